@@ -34,17 +34,17 @@ impl KnownAddresses {
     /// Applies addresses announced by the control plane, ignoring empty values. Returns `true` if
     /// anything changed.
     pub fn update(&mut self, quic: Vec<String>, url: Option<String>) -> bool {
-        let before = self.clone();
+        let previous_state = self.clone();
         if !quic.is_empty() && quic != self.quic {
-            let replaced = std::mem::replace(&mut self.quic, quic);
+            let old_addresses = std::mem::replace(&mut self.quic, quic);
             if self.token_addresses.is_empty() {
-                self.token_addresses = replaced;
+                self.token_addresses = old_addresses;
             }
         }
         if url.is_some() {
             self.url = url;
         }
-        *self != before
+        *self != previous_state
     }
 
     /// Replaces `routes` with the known addresses that `transport` allows.
@@ -77,17 +77,17 @@ mod tests {
     use ed25519_dalek::SigningKey;
 
     #[test]
-    fn token_addresses_remain_as_fallbacks_after_update() {
+    fn enrolment_addresses_remain_as_fallbacks_after_update() {
         let agent_id = AgentId::from_key(&SigningKey::from_bytes(&[1; 32]).verifying_key());
-        let enrolled = r#"{ "addresses": ["a:1", "b:1", "c:1"] }"#;
-        let mut known: KnownAddresses = serde_json::from_str(enrolled).unwrap();
+        let enrolment_json = r#"{ "addresses": ["a:1", "b:1", "c:1"] }"#;
+        let mut known_addresses: KnownAddresses = serde_json::from_str(enrolment_json).unwrap();
         for (gateway, expected) in [("b:1", ["b:1", "a:1", "c:1"]), ("c:1", ["c:1", "a:1", "b:1"])]
         {
-            assert!(known.update(vec![gateway.to_owned()], None));
-            assert!(!known.update(vec![gateway.to_owned()], None));
-            known = serde_json::from_str(&serde_json::to_string(&known).unwrap()).unwrap();
+            assert!(known_addresses.update(vec![gateway.to_owned()], None));
+            assert!(!known_addresses.update(vec![gateway.to_owned()], None));
+            known_addresses = serde_json::from_str(&serde_json::to_string(&known_addresses).unwrap()).unwrap();
             assert_eq!(
-                known.routes(agent_id, Transport::Auto).all(),
+                known_addresses.routes(agent_id, Transport::Auto).all(),
                 expected.map(Route::from_address)
             );
         }

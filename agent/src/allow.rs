@@ -20,19 +20,19 @@ struct EgressSection {
 /// Adds networks to the configuration file at `path`. Each argument may be a comma-separated list.
 pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let networks = arguments.iter().flat_map(|argument| argument.split(',')).map(str::trim);
-    let allow: Vec<String> =
+    let new_networks: Vec<String> =
         networks.filter(|network| !network.is_empty()).map(str::to_owned).collect();
-    ensure!(!allow.is_empty(), "name an address or a network, such as 10.0.0.0/8");
-    Egress { allow: allow.clone(), ..Egress::default() }.policy()?;
+    ensure!(!new_networks.is_empty(), "name an address or a network, such as 10.0.0.0/8");
+    Egress { allow: new_networks.clone(), ..Egress::default() }.policy()?;
 
     let display_path = path.display();
     let error_context = || format!("cannot edit {display_path}, which usually needs root");
     let text = std::fs::read_to_string(path).with_context(error_context)?;
-    let changed = allow.iter().try_fold(text, |text, network| add_network(text, network));
-    let changed =
-        changed.with_context(|| format!("edit `[egress] allow` in {display_path} by hand"))?;
+    let updated_text = new_networks.iter().try_fold(text, |text, network| add_network(text, network));
+    let updated_text =
+        updated_text.with_context(|| format!("edit `[egress] allow` in {display_path} by hand"))?;
     // Write in place to preserve the file's owner and permissions.
-    std::fs::write(path, changed).with_context(error_context)
+    std::fs::write(path, updated_text).with_context(error_context)
 }
 
 fn parse_allow_list(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> {
@@ -78,28 +78,28 @@ mod tests {
     }
 
     #[test]
-    fn allow_preserves_rest_of_file() {
-        let packaged = include_str!("../../packaging/config/agent.toml");
+    fn allow_command_preserves_other_config_lines() {
+        let default_config = include_str!("../../packaging/config/agent.toml");
         let allow_line = r#"allow = ["fd00::/8", "10.0.0.0/8"]"#;
-        for (before, expected) in [
-            (packaged, packaged.replace("#allow = []", allow_line)),
+        for (original_text, expected) in [
+            (default_config, default_config.replace("#allow = []", allow_line)),
             ("", format!("\n[egress]\n{allow_line}\n")),
             ("[egress]\ntrace = false\n", format!("[egress]\n{allow_line}\ntrace = false\n")),
             ("egress.allow = [] # none\n", format!("egress.{allow_line} # none\n")),
         ] {
-            let (result, text) = run_allow(before, &["10.0.0.0/8, fd00::/8", "10.0.0.0/8"]);
+            let (result, text) = run_allow(original_text, &["10.0.0.0/8, fd00::/8", "10.0.0.0/8"]);
             result.unwrap();
             assert_eq!(text, expected);
         }
     }
 
     #[test]
-    fn invalid_input_leaves_file_unchanged() {
+    fn allow_command_leaves_config_unchanged_on_invalid_input() {
         assert!(run_allow("", &[""]).0.is_err());
-        for (before, network) in [("", "db.internal"), ("", "\"]"), ("not TOML", "10.0.0.1")] {
-            let (result, text) = run_allow(before, &["10.0.0.2", network]);
+        for (original_text, network) in [("", "db.internal"), ("", "\"]"), ("not TOML", "10.0.0.1")] {
+            let (result, text) = run_allow(original_text, &["10.0.0.2", network]);
             assert!(result.is_err(), "{network}");
-            assert_eq!(text, before);
+            assert_eq!(text, original_text);
         }
     }
 }

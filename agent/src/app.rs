@@ -36,7 +36,7 @@ pub async fn run<P: Prober>(
     let status = Arc::new(Status::default());
     let boot_id = clock::kernel_boot_id();
     let listener = listen(config, &enrolment).await?;
-    let (spool, recovered) = Spool::open(
+    let (spool, recovered_state) = Spool::open(
         &config.state_dir,
         spool_limits(config),
         key.clone(),
@@ -45,13 +45,13 @@ pub async fn run<P: Prober>(
     )?;
 
     let (inputs_tx, inputs) = mpsc::channel(limits::ENGINE_QUEUE_CAPACITY);
-    let set_version = restore_cached_assignments(config, &enrolment, boot_id, &inputs_tx).await;
+    let assignments_version = restore_cached_assignments(config, &enrolment, boot_id, &inputs_tx).await;
     let engine = Engine::new(
         engine::EngineContext {
             state_dir: config.state_dir.clone(),
             boot_id,
             spool: spool.clone(),
-            resume: recovered.resume.clone(),
+            resume_state: recovered_state.resume_state.clone(),
             metrics: metrics.clone(),
             status: status.clone(),
             concurrency: concurrency_limits(config),
@@ -60,7 +60,7 @@ pub async fn run<P: Prober>(
     );
 
     let connector = Connector::new(config, key, &enrolment);
-    let (leave_tx, handover_requests) = mpsc::channel(1);
+    let (handover_tx, handover_requests) = mpsc::channel(1);
     let link = LinkTask::new(
         task::LinkContext {
             connector,
@@ -69,13 +69,13 @@ pub async fn run<P: Prober>(
             state_dir: config.state_dir.clone(),
             boot_id,
             host_name: host_name(),
-            set_version,
+            assignments_version,
             spool: spool.clone(),
             engine: inputs_tx.clone(),
             metrics: metrics.clone(),
             status: status.clone(),
         },
-        recovered,
+        recovered_state,
     );
 
     let link_stop = CancellationToken::new();
@@ -85,12 +85,12 @@ pub async fn run<P: Prober>(
     let server =
         tokio::spawn(server::serve(listener, status.clone(), metrics, server_stop.clone()));
 
-    let crashed = stop.run_until_cancelled(&mut engine).await.is_some();
-    if crashed {
+    let engine_crashed = stop.run_until_cancelled(&mut engine).await.is_some();
+    if engine_crashed {
         error!("the engine stopped unexpectedly");
     } else {
         info!("stopping");
-        hand_over(&leave_tx, &status).await;
+        hand_over(&handover_tx, &status).await;
         stop_engine(&inputs_tx, engine).await;
     }
 
@@ -100,15 +100,15 @@ pub async fn run<P: Prober>(
     server_stop.cancel();
     server.abort();
 
-    ensure!(!crashed, "the engine stopped unexpectedly");
+    ensure!(!engine_crashed, "the engine stopped unexpectedly");
     info!("stopped");
     Ok(())
 }
 
 fn spool_limits(config: &Config) -> SpoolLimits {
     SpoolLimits {
-        bytes: config.limits.spool_bytes,
-        age_ms: i64::try_from(config.limits.spool_age.as_millis()).unwrap_or(i64::MAX),
+        max_bytes: config.limits.spool_bytes,
+        max_age_ms: i64::try_from(config.limits.spool_age.as_millis()).unwrap_or(i64::MAX),
     }
 }
 

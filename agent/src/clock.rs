@@ -56,8 +56,8 @@ impl ClockReading {
     /// Returns how long the host was suspended between this reading and `later`.
     pub fn suspended_duration(&self, later: &Self) -> Duration {
         let elapsed = later.boot_us.saturating_sub(self.boot_us).max(0);
-        let awake = later.monotonic.saturating_duration_since(self.monotonic);
-        Duration::from_micros(elapsed.unsigned_abs()).saturating_sub(awake)
+        let awake_duration = later.monotonic.saturating_duration_since(self.monotonic);
+        Duration::from_micros(elapsed.unsigned_abs()).saturating_sub(awake_duration)
     }
 }
 
@@ -76,21 +76,21 @@ pub fn kernel_boot_id() -> [u8; 16] {
 /// Reads the monotonic clock and the wall clock together, for converting kernel packet timestamps
 /// into durations.
 pub fn monotonic_and_wall() -> (Instant, Duration) {
-    let mut best: Option<(Duration, Instant, Duration)> = None;
+    let mut best_reading: Option<(Duration, Instant, Duration)> = None;
     // Preemption between the two reads would skew every timestamp, so retry and keep the closest
     // pair.
     for _ in 0..MAX_PAIRED_READ_ATTEMPTS {
-        let before = monotonic();
+        let read_at = monotonic();
         let wall = wall();
-        let gap = monotonic().saturating_duration_since(before);
-        if best.is_none_or(|(smallest_gap, ..)| gap < smallest_gap) {
-            best = Some((gap, before, wall));
+        let gap = monotonic().saturating_duration_since(read_at);
+        if best_reading.is_none_or(|(smallest_gap, ..)| gap < smallest_gap) {
+            best_reading = Some((gap, read_at, wall));
         }
         if gap <= MAX_PAIRED_READ_GAP {
             break;
         }
     }
-    best.map_or_else(|| (monotonic(), Duration::ZERO), |(_, now, wall)| (now, wall))
+    best_reading.map_or_else(|| (monotonic(), Duration::ZERO), |(_, now, wall)| (now, wall))
 }
 
 const MAX_PAIRED_READ_ATTEMPTS: u32 = 4;

@@ -167,10 +167,10 @@ impl Config {
             }
         }
 
-        let layered = merge_layers::<Self>(file_name, file, &overrides);
-        let mut config = layered.settings;
+        let merged_layers = merge_layers::<Self>(file_name, file, &overrides);
+        let mut config = merged_layers.settings;
         config.link.environment = proxies;
-        let mut problems: Vec<_> = layered.problems.into_iter().map(ConfigError::from).collect();
+        let mut problems: Vec<_> = merged_layers.problems.into_iter().map(ConfigError::from).collect();
         config.server.listen = config.server.listen.trim().to_owned();
         if let Some(port) = port {
             problems.extend(config.set_port(&port).err());
@@ -250,8 +250,8 @@ impl Config {
     }
 }
 
-fn invalid_value(key: &'static str, rule: impl Into<String>) -> ConfigError {
-    ConfigError::InvalidValue { key, rule: rule.into() }
+fn invalid_value(key: &'static str, message: impl Into<String>) -> ConfigError {
+    ConfigError::InvalidValue { key, rule: message.into() }
 }
 
 #[cfg(test)]
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn allow_list_accepts_host_bits_and_single_addresses() {
+    fn allow_list_accepts_non_canonical_cidr_and_single_ip() {
         let file = "[egress]\nallow = [\"127.0.0.1/8\", \" 192.0.2.7 \"]";
         let policy = load(file, &[]).expect("good").egress.policy().expect("good");
         let allowed =
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn validation_errors_include_key() {
+    fn config_errors_name_the_invalid_setting() {
         for (file, expected) in [
             ("[server]\nlisten = \"here\"", "server.listen"),
             ("state_dir = \"x\"", "state_dir must be an absolute path"),

@@ -59,11 +59,11 @@ mod tests {
     fn wall_clock_is_used_until_offset_is_set() {
         let time = ControlTime::default();
         let wall = clock::wall_ms() / 1_000;
-        let other = time.clone();
+        let cloned_time = time.clone();
         assert!((time.unix_s() - wall).abs() <= 5);
-        other.set_offset(4_000_000_000_000_000 - clock::boot_us());
+        cloned_time.set_offset(4_000_000_000_000_000 - clock::boot_us());
         assert!((4_000_000_000..4_000_000_005).contains(&time.unix_s()), "{}", time.unix_s());
-        let provided = time.current_time().expect("a time").as_secs();
-        assert!((4_000_000_000..4_000_000_005).contains(&provided), "{provided}");
+        let provider_secs = time.current_time().expect("a time").as_secs();
+        assert!((4_000_000_000..4_000_000_005).contains(&provider_secs), "{provider_secs}");
     }
 }

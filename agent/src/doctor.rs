@@ -81,10 +81,10 @@ pub async fn diagnose(config: &Config) -> Vec<Finding> {
 
 fn check_disk(state_dir: &Path) -> Finding {
     let test_file = state_dir.join("doctor.probe");
-    let written = durable::create_private_dir(state_dir)
+    let write_result = durable::create_private_dir(state_dir)
         .and_then(|()| durable::replace(&test_file, b"ok"))
         .and_then(|()| std::fs::remove_file(&test_file));
-    match written {
+    match write_result {
         Ok(()) => pass("disk", format!("{} can be written and synced", state_dir.display())),
         Err(error) => fail("disk", format!("{} cannot be written: {error}", state_dir.display())),
     }
@@ -100,14 +100,14 @@ fn check_ping() -> Finding {
 
 /// Compares the wall clock with the last known control-plane time.
 fn check_clock_skew(state_dir: &Path) -> Finding {
-    let Some(saved) = crate::engine::load_offset(state_dir) else {
+    let Some(saved_offset) = crate::engine::load_offset(state_dir) else {
         return pass("clock", "not compared yet: no session in this boot");
     };
-    if saved.boot_id != clock::kernel_boot_id() {
+    if saved_offset.boot_id != clock::kernel_boot_id() {
         return pass("clock", "not compared yet: no session in this boot");
     }
 
-    let control_ms = (clock::boot_us() + saved.offset_us) / 1_000;
+    let control_ms = (clock::boot_us() + saved_offset.offset_us) / 1_000;
     let skew_ms = clock::wall_ms() - control_ms;
     // Skew matters because the wall clock timestamps logs, and may be used to validate
     // certificates.

@@ -74,23 +74,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn replace_writes_private_file_without_leftovers() {
+    fn atomic_write_sets_private_mode_and_removes_temp_file() {
         let dir = tempfile::tempdir().expect("a directory");
-        let inner = dir.path().join("a/b");
-        create_private_dir(&inner).expect("made");
-        let path = inner.join("f.json");
+        let nested_dir = dir.path().join("a/b");
+        create_private_dir(&nested_dir).expect("made");
+        let path = nested_dir.join("f.json");
         assert_eq!(read(&path, 10).expect("absent"), None);
         replace(&path, b"one").expect("written");
         replace(&path, b"two").expect("written");
         assert_eq!(read(&path, 10).expect("there").as_deref(), Some(&b"two"[..]));
         assert!(read(&path, 2).is_err(), "over the limit");
         let mode = |path: &Path| path.metadata().expect("there").permissions().mode() & 0o777;
-        assert_eq!((mode(&path), mode(&inner)), (0o600, 0o700));
-        assert_eq!(std::fs::read_dir(&inner).expect("listed").count(), 1, "nothing left beside");
+        assert_eq!((mode(&path), mode(&nested_dir)), (0o600, 0o700));
+        assert_eq!(std::fs::read_dir(&nested_dir).expect("listed").count(), 1, "nothing left beside");
     }
 
     #[test]
-    fn concurrent_replaces_succeed() {
+    fn concurrent_atomic_writes_to_same_file_succeed() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("f.json");
         std::thread::scope(|scope| {

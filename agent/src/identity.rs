@@ -61,7 +61,7 @@ pub struct ActiveEnrollment {
     pub agent_id: AgentId,
     pub region: String,
     pub addresses: KnownAddresses,
-    pub pins: Vec<VerifyingKey>,
+    pub pinned_keys: Vec<VerifyingKey>,
     /// Trusted keys for assignment sets, oldest first.
     pub assignment_keys: Vec<VerifyingKey>,
 }
@@ -69,7 +69,7 @@ pub struct ActiveEnrollment {
 impl ActiveEnrollment {
     /// Returns `true` if both enrolments trust the same control plane keys.
     pub fn has_same_keys(&self, other: &Self) -> bool {
-        self.pins == other.pins && self.assignment_keys == other.assignment_keys
+        self.pinned_keys == other.pinned_keys && self.assignment_keys == other.assignment_keys
     }
 }
 
@@ -102,7 +102,7 @@ impl Enrollment {
             agent_id,
             region: self.region.clone(),
             addresses: self.addresses.clone(),
-            pins: self.link_keys.iter().map(decode_key).collect::<Result<_, _>>()?,
+            pinned_keys: self.link_keys.iter().map(decode_key).collect::<Result<_, _>>()?,
             assignment_keys: assignment_keys.map(decode_key).collect::<Result<_, _>>()?,
         })
     }
@@ -126,13 +126,13 @@ pub fn load_enrollment(
     key: &AgentKey,
 ) -> Result<Option<ActiveEnrollment>, IdentityError> {
     let Some(record) = read_enrollment(state_dir)? else { return Ok(None) };
-    let corrupt = |reason| IdentityError::CorruptEnrollment {
+    let corruption_error = |reason| IdentityError::CorruptEnrollment {
         path: state_dir.join(ENROLLMENT_FILE),
         rule: reason,
     };
-    let enrolment = record.decode().map_err(corrupt)?;
+    let enrolment = record.decode().map_err(corruption_error)?;
     if enrolment.agent_id != key.agent_id {
-        return Err(corrupt("it does not match agent.key".to_owned()));
+        return Err(corruption_error("it does not match agent.key".to_owned()));
     }
     Ok(Some(enrolment))
 }
@@ -154,24 +154,24 @@ fn read_enrollment(state_dir: &Path) -> Result<Option<Enrollment>, IdentityError
 /// the host has since been re-enrolled with different keys.
 pub fn save_changes(
     state_dir: &Path,
-    before: &ActiveEnrollment,
-    after: &ActiveEnrollment,
+    old_enrolment: &ActiveEnrollment,
+    new_enrolment: &ActiveEnrollment,
 ) -> Result<bool, IdentityError> {
-    let stored = read_enrollment(state_dir)?.and_then(|record| record.decode().ok());
+    let stored_enrolment = read_enrollment(state_dir)?.and_then(|record| record.decode().ok());
     let is_same = |candidate: &ActiveEnrollment| {
-        candidate.agent_id == before.agent_id && candidate.has_same_keys(before)
+        candidate.agent_id == old_enrolment.agent_id && candidate.has_same_keys(old_enrolment)
     };
-    let Some(stored) = stored.filter(is_same) else { return Ok(false) };
+    let Some(stored_enrolment) = stored_enrolment.filter(is_same) else { return Ok(false) };
 
-    let address_source = if after.addresses == before.addresses { &stored } else { after };
-    let mut assignment_keys: Vec<String> = after.assignment_keys.iter().map(hex::encode).collect();
+    let address_source = if new_enrolment.addresses == old_enrolment.addresses { &stored_enrolment } else { new_enrolment };
+    let mut assignment_keys: Vec<String> = new_enrolment.assignment_keys.iter().map(hex::encode).collect();
     let record = Enrollment {
         addresses: address_source.addresses.clone(),
-        link_keys: after.pins.iter().map(hex::encode).collect(),
+        link_keys: new_enrolment.pinned_keys.iter().map(hex::encode).collect(),
         assignment_key: assignment_keys.pop().unwrap_or_default(),
         old_assignment_keys: assignment_keys,
-        region: stored.region.clone(),
-        agent_id: stored.agent_id.to_string(),
+        region: stored_enrolment.region.clone(),
+        agent_id: stored_enrolment.agent_id.to_string(),
     };
     record.save(state_dir).map(|()| true)
 }
@@ -185,21 +185,21 @@ mod tests {
     fn enrolment_only_loads_with_matching_key() {
         let dir = tempfile::tempdir().expect("a directory");
         let key = AgentKey::load_or_create(dir.path()).expect("made");
-        let public = hex::encode(key.signing_key.verifying_key());
+        let public_key_hex = hex::encode(key.signing_key.verifying_key());
         let token = EnrollmentToken::new(
             vec!["localhost:4433".into()],
-            vec![public.clone()],
-            public,
+            vec![public_key_hex.clone()],
+            public_key_hex,
             "eu".into(),
             &[1; 32],
         );
         let record = Enrollment::new(&token, "eu".into(), key.agent_id);
         record.save(dir.path()).expect("saved");
         let enrolment = load_enrollment(dir.path(), &key).expect("good").expect("there");
-        assert_eq!(enrolment.pins, [key.signing_key.verifying_key()]);
-        let other = SigningKey::from_bytes(&[9; 32]).into();
+        assert_eq!(enrolment.pinned_keys, [key.signing_key.verifying_key()]);
+        let other_key = SigningKey::from_bytes(&[9; 32]).into();
         assert!(matches!(
-            load_enrollment(dir.path(), &other),
+            load_enrollment(dir.path(), &other_key),
             Err(IdentityError::CorruptEnrollment { .. })
         ));
         let text = std::fs::read_to_string(dir.path().join(ENROLLMENT_FILE)).expect("readable");

@@ -60,8 +60,8 @@ impl AgentKey {
     /// Completes a rotation by replacing the current key file with the next key.
     pub fn promote_next(state_dir: &Path) -> Result<(), IdentityError> {
         let path = state_dir.join(KEY_FILE);
-        let renamed = std::fs::rename(state_dir.join(NEXT_KEY_FILE), &path);
-        renamed.and_then(|()| durable::sync_parent(&path)).map_err(file_error(&path))
+        let rename_result = std::fs::rename(state_dir.join(NEXT_KEY_FILE), &path);
+        rename_result.and_then(|()| durable::sync_parent(&path)).map_err(file_error(&path))
     }
 
     fn write(self, path: &Path) -> Result<Self, IdentityError> {
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn key_is_created_once_and_must_stay_private() {
+    fn key_file_is_reused_and_rejected_if_world_readable() {
         let dir = tempfile::tempdir().expect("a directory");
         let state = dir.path().join("state");
         assert!(AgentKey::load(&state).expect("nothing there").is_none());
@@ -118,14 +118,14 @@ mod tests {
     }
 
     #[test]
-    fn interrupted_rotation_reuses_next_key_and_keeps_id() {
+    fn interrupted_key_rotation_resumes_with_same_new_key() {
         let dir = tempfile::tempdir().expect("a directory");
-        let first = AgentKey::load_or_create(dir.path()).expect("made");
-        let next = first.load_or_create_next(dir.path()).expect("made");
-        assert_eq!(first.load_or_create_next(dir.path()).expect("kept"), next);
-        assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&first));
+        let original_key = AgentKey::load_or_create(dir.path()).expect("made");
+        let next_key = original_key.load_or_create_next(dir.path()).expect("made");
+        assert_eq!(original_key.load_or_create_next(dir.path()).expect("kept"), next_key);
+        assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&original_key));
         AgentKey::promote_next(dir.path()).expect("renamed");
-        assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&next));
-        assert_eq!((next.agent_id, next.signing_key == first.signing_key), (first.agent_id, false));
+        assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&next_key));
+        assert_eq!((next_key.agent_id, next_key.signing_key == original_key.signing_key), (original_key.agent_id, false));
     }
 }

@@ -15,9 +15,9 @@ pub const ENGINE_QUEUE_CAPACITY: usize = 64;
 /// Maximum number of confirmation requests that can wait while new assignments are being prepared.
 pub const MAX_DEFERRED_CONFIRMATIONS: usize = 256;
 /// Maximum number of concurrent test runs.
-pub const MAX_CONCURRENT_TRIALS: usize = 16;
+pub const MAX_CONCURRENT_TEST_RUNS: usize = 16;
 /// Maximum number of concurrent traceroutes. Each uses up to 30 sockets.
-pub const MAX_CONCURRENT_TRACES: usize = 8;
+pub const MAX_CONCURRENT_TRACEROUTES: usize = 8;
 /// Capacity of the spool thread's command channel.
 pub const SPOOL_QUEUE_CAPACITY: usize = 256;
 /// Size of the in-memory cache of unacknowledged batches, which avoids most disk reads.
@@ -81,9 +81,9 @@ pub const MAX_ENGINE_SLEEP_MS: i64 = 500;
 /// How often the clock offset and the assignment set's age are saved.
 pub const PERSIST_INTERVAL_MS: i64 = 30_000;
 /// Maximum lifetime of an assignment set.
-pub const MAX_SET_LIFETIME_MS: u64 = 7 * 24 * 3600 * 1000;
+pub const MAX_ASSIGNMENTS_LIFETIME_MS: u64 = 7 * 24 * 3600 * 1000;
 /// Maximum size of the cached assignment set file.
-pub const MAX_SET_FILE_BYTES: u64 = 160 * 1024 * 1024;
+pub const MAX_ASSIGNMENTS_FILE_BYTES: u64 = 160 * 1024 * 1024;
 /// Upper bound for the timestamps and check sequence numbers in an assignment. As a timestamp, this
 /// is around the year 144,000.
 pub const MAX_TIMESTAMP_MS: i64 = 1 << 52;

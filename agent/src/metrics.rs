@@ -35,7 +35,7 @@ pub struct Metrics {
     pub assignment_set_version: IntGauge,
     pub assignment_sets_rejected_total: IntCounter,
     /// Labelled by `result`: `taken` if accepted, otherwise the reason for rejection.
-    pub confirmation_orders_total: IntCounterVec,
+    pub confirmation_requests_total: IntCounterVec,
     pub link_up: IntGauge,
     pub link_connects_total: IntCounter,
     pub spool: SpoolMetrics,
@@ -46,7 +46,7 @@ pub struct Metrics {
 #[derive(Debug)]
 struct CheckMetrics {
     /// Indexed by [`outcome_index`].
-    executed: [IntCounter; OUTCOMES.len()],
+    executed_total: [IntCounter; OUTCOMES.len()],
     duration: Histogram,
     /// One histogram for each entry in [`PHASES`].
     phases: [Histogram; PHASES.len()],
@@ -182,7 +182,7 @@ impl Metrics {
                 "agent_assignment_sets_refused_total",
                 "Assignment sets refused as forged, damaged or outdated.",
             ),
-            confirmation_orders_total: counter_vec(
+            confirmation_requests_total: counter_vec(
                 r,
                 "agent_burst_orders_total",
                 "result", &confirmation_results,
@@ -201,7 +201,7 @@ impl Metrics {
 
     /// Records the outcome and timings of a finished check.
     pub fn observe(&self, observation: &Observation, elapsed: Duration) {
-        self.checks.executed[outcome_index(observation.outcome)].inc();
+        self.checks.executed_total[outcome_index(observation.outcome)].inc();
         self.checks.duration.observe(elapsed.as_secs_f64());
 
         let phases = &observation.phases;
@@ -228,7 +228,7 @@ impl CheckMetrics {
         let help = "Phases of checks.";
         let phases = duration_histogram_vec(registry, "probe_http_duration_seconds", "phase", help);
         Self {
-            executed: OUTCOMES.map(|outcome| executed.with_label_values(&[outcome])),
+            executed_total: OUTCOMES.map(|outcome| executed.with_label_values(&[outcome])),
             duration: duration_histogram(registry, "probe_duration_seconds", "Whole checks."),
             phases: PHASES.map(|phase| phases.with_label_values(&[phase])),
         }
@@ -300,7 +300,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn observe_updates_counter_and_histogram() {
+    fn finished_check_updates_counter_and_histogram() {
         let metrics = Metrics::new();
         let observation = Observation::new(Outcome::Ok, None, "");
         metrics.observe(&observation, Duration::from_millis(3));

@@ -56,8 +56,8 @@ impl Prober for RealProber {
         Some(Self { context: self.context.with_preview() })
     }
 
-    async fn run(&self, prepared: &PreparedMonitor, check: CheckId<'_>) -> Observation {
-        prepared.run(&self.context, &check).await
+    async fn run(&self, monitor: &PreparedMonitor, check: CheckId<'_>) -> Observation {
+        monitor.run(&self.context, &check).await
     }
 
     async fn trace(&self, target: SocketAddr) -> Result<TraceAnswer, String> {

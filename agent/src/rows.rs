@@ -83,22 +83,22 @@ fn outcome_to_wire(outcome: Outcome) -> wire::Outcome {
 
 fn phases_to_wire(phases: &Phases) -> wire::Phases {
     wire::Phases {
-        resolve_us: phases.resolve.map(micros),
-        connect_us: phases.connect.map(micros),
-        tls_us: phases.tls.map(micros),
-        processing_us: phases.processing.map(micros),
-        transfer_us: phases.transfer.map(micros),
+        resolve_us: phases.resolve.map(to_micros),
+        connect_us: phases.connect.map(to_micros),
+        tls_us: phases.tls.map(to_micros),
+        processing_us: phases.processing.map(to_micros),
+        transfer_us: phases.transfer.map(to_micros),
     }
 }
 
-fn micros(duration: Duration) -> u64 {
+fn to_micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
 fn format_address(address: SocketAddr) -> String {
     let mut text = String::with_capacity(ADDRESS_CAPACITY);
     // Writing to a `String` can't fail.
-    let _written = write!(text, "{address}");
+    let _result = write!(text, "{address}");
     text
 }
 

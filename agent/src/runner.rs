@@ -123,7 +123,7 @@ impl<P: Prober> Runner<P> {
     /// known. `queue_timer` measures the delay before the task starts.
     pub(crate) fn start(
         &self,
-        due: DueCheck<Arc<Check<P::Prepared>>>,
+        due_check: DueCheck<Arc<Check<P::Prepared>>>,
         offset_us: Option<i64>,
         queue_timer: SpawnGuard,
     ) {
@@ -131,14 +131,14 @@ impl<P: Prober> Runner<P> {
         let results = self.results.clone();
         let metrics = self.metrics.clone();
         tokio::spawn(async move {
-            let started = ClockReading::now();
-            queue_timer.mark_polled(started.monotonic);
-            let observation = run_check(&*prober, &due.check, due.slot, due.confirmation).await;
-            let ended = ClockReading::now();
+            let started_at = ClockReading::now();
+            queue_timer.mark_polled(started_at.monotonic);
+            let observation = run_check(&*prober, &due_check.check, due_check.slot, due_check.confirmation).await;
+            let ended_at = ClockReading::now();
             let outcome = observation.outcome;
             metrics.observe(
                 &observation,
-                ended.monotonic.saturating_duration_since(started.monotonic),
+                ended_at.monotonic.saturating_duration_since(started_at.monotonic),
             );
 
             // Reserve channel capacity before building the row, because holding a row would triple
@@ -146,21 +146,21 @@ impl<P: Prober> Runner<P> {
             // already reported the check as missed.
             let Ok(permit) = results.reserve().await else { return };
             let to_timestamp =
-                |moment: ClockReading| moment.boot_us.saturating_add(offset_us.unwrap_or(0));
+                |reading: ClockReading| reading.boot_us.saturating_add(offset_us.unwrap_or(0));
             let timing = Timing {
-                monitor: due.monitor,
-                revision: due.revision,
-                slot: due.slot,
-                due_us: due.due_ms.saturating_mul(1_000),
-                confirmation: due.confirmation,
-                started_us: to_timestamp(started),
-                ended_us: to_timestamp(ended),
+                monitor: due_check.monitor,
+                revision: due_check.revision,
+                slot: due_check.slot,
+                due_us: due_check.due_ms.saturating_mul(1_000),
+                confirmation: due_check.confirmation,
+                started_us: to_timestamp(started_at),
+                ended_us: to_timestamp(ended_at),
             };
 
-            let row = rows::build_row(timing, observation, due.check.trace_seed());
+            let row = rows::build_row(timing, observation, due_check.check.trace_seed());
             let encoded_len = row.encoded_len();
             let undated = offset_us.is_none();
-            permit.send(CompletedCheck { ticket: due.ticket, outcome, row, encoded_len, undated });
+            permit.send(CompletedCheck { ticket: due_check.ticket, outcome, row, encoded_len, undated });
         });
     }
 }
@@ -190,10 +190,10 @@ pub(crate) async fn run_check<P: Prober>(
         seed.context_for_check(slot, id, index.into())
     });
     let id = CheckId { monitor_name: name, region, slot, trace };
-    let run = AssertUnwindSafe(prober.run(prepared, id)).catch_unwind();
+    let check_future = AssertUnwindSafe(prober.run(prepared, id)).catch_unwind();
     let agent_error =
         |message| Observation::new(Outcome::Unsupported, Some(Reason::AgentFault), message);
-    match tokio::time::timeout(timeout + limits::MAX_PROBE_OVERRUN, run).await {
+    match tokio::time::timeout(timeout + limits::MAX_PROBE_OVERRUN, check_future).await {
         Ok(Ok(observation)) => observation,
         Ok(Err(_)) => agent_error("the probe crashed"),
         Err(_) => agent_error("the probe did not end by its timeout"),

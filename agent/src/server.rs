@@ -143,8 +143,8 @@ mod tests {
         let response = get(address, "/ready").await;
         assert!(response.starts_with("HTTP/1.1 503") && response.contains("no assignment set"));
 
-        status.set_version.store(3, Relaxed);
-        status.set_expires_boot_ms.store(i64::MAX, Relaxed);
+        status.assignments_version.store(3, Relaxed);
+        status.assignments_expiry_boot_ms.store(i64::MAX, Relaxed);
         assert!(get(address, "/ready").await.starts_with("HTTP/1.1 200"));
         assert!(get(address, "/metrics").await.contains("agent_spool_bytes 17"));
 

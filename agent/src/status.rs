@@ -12,9 +12,9 @@ const ACK_OVERDUE_MS: i64 = 60_000;
 #[derive(Debug, Default)]
 pub struct Status {
     /// Version of the current assignment set, or 0 if there is none.
-    pub set_version: AtomicU64,
+    pub assignments_version: AtomicU64,
     /// When the assignment set expires, in milliseconds on the boot clock.
-    pub set_expires_boot_ms: AtomicI64,
+    pub assignments_expiry_boot_ms: AtomicI64,
     /// Number of monitors in the assignment set.
     pub monitor_count: AtomicU64,
     /// Whether the last attempt to write to the spool dropped any results.
@@ -77,9 +77,9 @@ impl Status {
         if link.is_rejected {
             reasons.push("the control plane refuses this agent");
         }
-        if self.set_version.load(Relaxed) == 0 {
+        if self.assignments_version.load(Relaxed) == 0 {
             reasons.push("no assignment set has arrived");
-        } else if boot_ms >= self.set_expires_boot_ms.load(Relaxed) {
+        } else if boot_ms >= self.assignments_expiry_boot_ms.load(Relaxed) {
             reasons.push("the assignment set has expired");
         }
         if self.spool_failing.load(Relaxed) && link.session.is_none() {
@@ -97,8 +97,8 @@ impl Status {
             None => {
                 problems.push(link.last_error.clone().unwrap_or_else(|| "connecting".to_owned()))
             }
-            Some((_, connected_ms)) => {
-                let last_progress_ms = link.last_ack_ms.unwrap_or_default().max(*connected_ms);
+            Some((_, connected_at_ms)) => {
+                let last_progress_ms = link.last_ack_ms.unwrap_or_default().max(*connected_at_ms);
                 if link.waiting_batches > 0 && boot_ms - last_progress_ms > ACK_OVERDUE_MS {
                     problems.push("the control plane stores no results; see its log".to_owned());
                 }

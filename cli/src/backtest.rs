@@ -117,9 +117,9 @@ fn print_backtest(backtest: &Backtest) {
         None => "-".to_owned(),
     };
     let to_row = |item: &BacktestDifference| {
-        let sent = format_delay(item.other_delay_ms);
-        let proposed = format_delay(item.proposed_delay_ms);
-        row![item.difference, item.first_failed_at, sent, proposed, item.why]
+        let actual_delay = format_delay(item.other_delay_ms);
+        let proposed_delay = format_delay(item.proposed_delay_ms);
+        row![item.difference, item.first_failed_at, actual_delay, proposed_delay, item.why]
     };
     let rows: Vec<_> = backtest.against_sent.items.iter().map(to_row).collect();
     let header = ["NOTIFICATION", "FIRST FAILED CHECK", "SENT AFTER", "PROPOSED AFTER", "WHY"];

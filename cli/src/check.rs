@@ -120,8 +120,8 @@ impl ResultPrinter {
     }
 
     fn print_summary(&self, check: &Check) {
-        for missing in &check.missing {
-            print::line(&describe_missing_region(missing));
+        for missing_region in &check.missing {
+            print::line(&describe_missing_region(missing_region));
         }
         check.preview.iter().for_each(print_preview);
         print::line(&format!("Verdict: {}", check.verdict));
@@ -137,8 +137,8 @@ fn print_preview(preview: &Preview) {
             print::line(&format!("{}: {}", header.name, header.value));
         }
         print::line("");
-        let withheld = "Only admins see the body, because the check uses a stored secret.";
-        response.body.as_deref().unwrap_or(withheld).lines().for_each(print::line);
+        let hidden_body_message = "Only admins see the body, because the check uses a stored secret.";
+        response.body.as_deref().unwrap_or(hidden_body_message).lines().for_each(print::line);
         if response.truncated {
             print::line("The body is longer.");
         }
@@ -147,8 +147,8 @@ fn print_preview(preview: &Preview) {
 }
 
 fn print_row(cells: &[String; 8]) {
-    let padded = cells.iter().zip(COLUMNS).map(|(cell, (_, width))| format!("{cell:width$}"));
-    print::line(padded.collect::<Vec<_>>().join("  ").trim_end());
+    let padded_cells = cells.iter().zip(COLUMNS).map(|(cell, (_, width))| format!("{cell:width$}"));
+    print::line(padded_cells.collect::<Vec<_>>().join("  ").trim_end());
 }
 
 /// Returns a check's message, followed by its trace if the check failed.

@@ -42,11 +42,11 @@ impl Environment {
     pub(crate) fn session_client(&self, file: TokenFile) -> Result<Client> {
         let client = Client::from_token_file(file)?;
         if let (Some(url), None) = (&self.url, &self.token) {
-            let requested = parse_base_url("HYPERVERGE_URL", url)?;
-            let signed_in = client.base_url().to_owned();
-            if Url::parse(&requested) != Url::parse(&signed_in) {
+            let requested_url = parse_base_url("HYPERVERGE_URL", url)?;
+            let session_url = client.base_url().to_owned();
+            if Url::parse(&requested_url) != Url::parse(&session_url) {
                 return Err(
-                    ClientError::ControlPlaneMismatch { wanted: requested, signed_in }.into()
+                    ClientError::ControlPlaneMismatch { wanted: requested_url, signed_in: session_url }.into()
                 );
             }
         }

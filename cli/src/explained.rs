@@ -7,7 +7,7 @@ use hyperverge_api_types::{
 };
 
 /// Prints the state of each region.
-pub(crate) fn print_votes(count: &VoteCount, indent: &str) {
+pub(crate) fn print_region_states(count: &VoteCount, indent: &str) {
     for Vote { region, state, why, .. } in &count.votes {
         print::line(&format!("{indent}{region}: {state}, {why}"));
     }
@@ -15,7 +15,7 @@ pub(crate) fn print_votes(count: &VoteCount, indent: &str) {
 
 /// Prints the extra checks that were run to confirm a failure, and the reasons for any that were
 /// skipped.
-pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
+pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped_confirmations: &[SkippedConfirmation]) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
         let reason = if *is_recheck {
             "to see whether it still fails".to_owned()
@@ -33,10 +33,10 @@ pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped: &[Skipp
         }
     }
 
-    if !skipped.is_empty() {
+    if !skipped_confirmations.is_empty() {
         print::line("");
     }
-    for SkippedConfirmation { at, region, why, .. } in skipped {
+    for SkippedConfirmation { at, region, why, .. } in skipped_confirmations {
         print::line(&format!("No confirmation checks at {at} after a failure in {region}: {why}"));
     }
 }
@@ -91,10 +91,10 @@ pub(crate) fn print_group(group: Option<&ExplainedGroup>) {
     let resolution =
         group.resolved_at.map_or("not resolved".to_owned(), |time| format!("resolved at {time}"));
     let total = group.member_count;
-    let unresolved = group.unresolved_count;
+    let unresolved_count = group.unresolved_count;
     let opened_at = group.opened_at;
     print::line(&format!(
-        "  members       {total}, {unresolved} of them still failing; opened at {opened_at}, {resolution}"
+        "  members       {total}, {unresolved_count} of them still failing; opened at {opened_at}, {resolution}"
     ));
 
     let to_row = |member: &GroupMember| {
@@ -104,10 +104,10 @@ pub(crate) fn print_group(group: Option<&ExplainedGroup>) {
     let rows: Vec<_> = group.members.iter().map(to_row).collect();
     print::table(&["  MEMBER", "VERDICT", "SCOPE", "STATE", "BEGAN", "INCIDENT"], &rows);
 
-    let omitted = u64::from(total).saturating_sub(rows.len() as u64);
-    if omitted > 0 {
+    let omitted_count = u64::from(total).saturating_sub(rows.len() as u64);
+    if omitted_count > 0 {
         print::line(&format!(
-            "  and {omitted} more: hyperverge incidents list --group {}",
+            "  and {omitted_count} more: hyperverge incidents list --group {}",
             group.id
         ));
     }
@@ -115,11 +115,11 @@ pub(crate) fn print_group(group: Option<&ExplainedGroup>) {
 
 /// Prints the planned notifications and their deliveries.
 pub(crate) fn print_notifications(
-    planned: &[PlannedNotification],
+    planned_notifications: &[PlannedNotification],
     deliveries: &[ExplainedDelivery],
     group: Option<&ExplainedGroup>,
 ) {
-    for notification in planned {
+    for notification in planned_notifications {
         let outcome = match (&notification.outcome, &notification.held) {
             (None, None) => "waiting".to_owned(),
             (None, Some(suppression)) => format!("waiting: {suppression}"),
@@ -127,8 +127,8 @@ pub(crate) fn print_notifications(
         };
         let label = if notification.quiet { "Low-priority notification" } else { "Notification" };
         let verb = event_verb(&notification.kind);
-        let due = notification.due_at;
-        print::line(&format!("{label} that it {verb}, due at {due}: {outcome}"));
+        let due_at = notification.due_at;
+        print::line(&format!("{label} that it {verb}, due at {due_at}: {outcome}"));
     }
     for entry in deliveries {
         print::line(&format_delivery(entry, group));
@@ -142,8 +142,8 @@ fn format_delivery(delivery: &ExplainedDelivery, group: Option<&ExplainedGroup>)
     } else {
         format!(" {}", delivery.recipient)
     };
-    let lead = group.map_or("a group", |group| &group.lead.name);
-    let via_group = display_or_empty(&delivery.through.map(|_| format!(" (through {lead})")));
+    let primary_incident_name = group.map_or("a group", |group| &group.lead.name);
+    let via_group = display_or_empty(&delivery.through.map(|_| format!(" (through {primary_incident_name})")));
     let attempts = match delivery.attempts {
         1 => "1 attempt".to_owned(),
         count => format!("{count} attempts"),
@@ -170,7 +170,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn delivery_with_deleted_channel_and_group_uses_fallbacks() {
+    fn formatted_delivery_uses_placeholders_for_missing_channel_and_group() {
         let id = "0198c0de-0000-7000-8000-000000000001";
         let response = json!({
             "id": id, "through": id, "event": 1, "kind": "opened", "quiet": false,

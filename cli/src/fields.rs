@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn other_fields_parse_to_typed_values() {
+    fn non_string_fields_parse_to_typed_values() {
         for (field, text, expected) in [
             ("policy.quorum", "2", json!(2)),
             ("enabled", "no", json!(false)),

@@ -188,10 +188,10 @@ mod tests {
     #[test]
     fn json_and_yaml_escape_every_control_character() {
         for control in ('\0'..='\u{9f}').filter(|c| c.is_control()).chain(BIDI_CONTROLS) {
-            let short = format!("é{control}2J");
-            let long = "word ".repeat(40);
-            let texts = [short.clone(), format!("a\n{short}"), format!("{long}{short}")];
-            let value = json!({ short: texts });
+            let short_text = format!("é{control}2J");
+            let long_text = "word ".repeat(40);
+            let texts = [short_text.clone(), format!("a\n{short_text}"), format!("{long_text}{short_text}")];
+            let value = json!({ short_text: texts });
             let json = to_escaped_json(&value);
             let yaml = to_yaml(&value);
             assert_eq!(serde_json::from_str::<Value>(&json).unwrap(), value);

@@ -69,8 +69,8 @@ pub(crate) fn parse_argument<T: DeserializeOwned>(
     text: &str,
 ) -> Result<T, ClientError> {
     hyperverge_protocol::json::read(json!(text).to_string().as_bytes()).map_err(|problems| {
-        let rule = problems.into_iter().next().map(|problem| problem.rule).unwrap_or_default();
-        let problem = FieldProblem::new(field, rule);
+        let message = problems.into_iter().next().map(|problem| problem.rule).unwrap_or_default();
+        let problem = FieldProblem::new(field, message);
         validation_error("The request breaks a rule", &problem.to_string(), vec![problem])
     })
 }
@@ -94,11 +94,11 @@ pub(crate) fn to_yaml(value: &Value) -> String {
 
     // The YAML serialiser doesn't escape bidirectional controls. Prefix each with U+0001 to force a
     // double-quoted string, then replace the pair with an escape sequence.
-    let mark = |json: String, c: char| json.replace(c, &format!("\\u0001{c}"));
+    let add_marker = |json: String, c: char| json.replace(c, &format!("\\u0001{c}"));
     let escape = |text: String, c: char| {
         text.replace(&format!("\\x01{c}"), &format!("\\u{:04x}", u32::from(c)))
     };
-    match serde_json::from_str(&BIDI_CONTROLS.into_iter().fold(value.to_string(), mark)) {
+    match serde_json::from_str(&BIDI_CONTROLS.into_iter().fold(value.to_string(), add_marker)) {
         Ok(marked) => BIDI_CONTROLS.into_iter().fold(serialise(&marked), escape),
         Err(_) => text,
     }
@@ -183,10 +183,10 @@ pub(crate) fn with_query<'a>(
     path: &str,
     parameters: impl IntoIterator<Item = (&'a str, Option<String>)>,
 ) -> String {
-    let pair = |(name, value): (&str, Option<String>)| {
+    let format_pair = |(name, value): (&str, Option<String>)| {
         Some(format!("{name}={}", encode_query_value(&value?)))
     };
-    let query: Vec<_> = parameters.into_iter().filter_map(pair).collect();
+    let query: Vec<_> = parameters.into_iter().filter_map(format_pair).collect();
     if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
 }
 
@@ -196,7 +196,7 @@ mod tests {
     use hyperverge_control_core::people::Role;
 
     #[test]
-    fn invalid_argument_error_includes_field_and_rule() {
+    fn invalid_argument_error_includes_field_and_allowed_values() {
         assert_eq!(parse_argument::<Role>("role", "admin").unwrap(), Role::Admin);
         let Err(ClientError::Problem { status, errors, .. }) =
             parse_argument::<Role>("role", "boss")

@@ -43,9 +43,9 @@ use tokio_util::sync::CancellationToken;
 /// Runs the control plane until `stop` is cancelled, normally by the caller's signal handler.
 /// Reloads the configuration on each SIGHUP.
 pub fn serve(
-    configured: ValidatedConfig,
+    config: ValidatedConfig,
     roles: Roles,
-    hangups: Signal,
+    sighup: Signal,
     stop: CancellationToken,
 ) -> LocalBoxFuture<'static, anyhow::Result<()>> {
     Box::pin(async move {
@@ -53,11 +53,11 @@ pub fn serve(
         // the process.
         let _sigxfsz_handler = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
 
-        let opened = database::open(configured.settings.database.url.expose(), &stop).await;
-        let Some(store) = opened.context("database.url")? else { return Ok(()) };
-        store.set_credentials_source(database::url_source(configured.source.clone()));
+        let open_result = database::open(config.settings.database.url.expose(), &stop).await;
+        let Some(store) = open_result.context("database.url")? else { return Ok(()) };
+        store.set_credentials_source(database::url_source(config.source.clone()));
 
-        let mut app = App::start(configured, store, &roles, hangups).await?;
+        let mut app = App::start(config, store, &roles, sighup).await?;
         let mut tasks = Tasks::new(stop.clone());
         app.spawn_tasks(&roles, &mut tasks).await?;
 
@@ -99,19 +99,19 @@ struct App {
     shared: Arc<Shared>,
     readiness: Arc<Readiness>,
     listener: Option<TcpListener>,
-    reload: Option<ConfigReloader>,
+    reloader: Option<ConfigReloader>,
     link_endpoint: Option<quinn::Endpoint>,
-    upkeep_enabled: bool,
+    can_scrub_database: bool,
 }
 
 impl App {
     async fn start(
-        configured: ValidatedConfig,
+        config: ValidatedConfig,
         store: Store,
         roles: &Roles,
-        hangups: Signal,
+        sighup: Signal,
     ) -> anyhow::Result<Self> {
-        let ValidatedConfig { source, settings, sources, certificate, roots } = configured;
+        let ValidatedConfig { source, settings, sources, certificate, roots } = config;
         let on_missing_keys = if known_keys::has_registered_keys(&store).await? {
             OnMissingKey::Fail
         } else {
@@ -126,12 +126,12 @@ impl App {
             info!(rows = encrypted_rows, "stored secrets are encrypted");
         }
 
-        let upkeep_enabled = store.can_overwrite_unused().await?;
-        if upkeep_enabled {
+        let can_scrub_database = store.can_overwrite_unused().await?;
+        if can_scrub_database {
             upkeep::scrub_at_startup(&store).await;
         }
         let lacks_console = roles.contains(Role::Api) && CONSOLE_FILES.is_empty();
-        if let Some(advice) = startup::incomplete_build_warning(lacks_console, !upkeep_enabled) {
+        if let Some(advice) = startup::incomplete_build_warning(lacks_console, !can_scrub_database) {
             info!("{advice}");
         }
 
@@ -168,36 +168,36 @@ impl App {
             version = env!("CARGO_PKG_VERSION"),
             "listening"
         );
-        let reload =
-            Some(ConfigReloader { source, settings, certificate, bound_addresses, hangups });
+        let reloader =
+            Some(ConfigReloader { source, settings, certificate, bound_addresses, sighup });
         Ok(Self {
             shared,
             readiness,
             listener: Some(listener),
-            reload,
+            reloader,
             link_endpoint,
-            upkeep_enabled,
+            can_scrub_database,
         })
     }
 
     async fn spawn_tasks(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
-        let upkeep_enabled = self.upkeep_enabled;
+        let upkeep_enabled = self.can_scrub_database;
         let stop = tasks.stop.clone();
-        let process = TaskContext {
+        let task_context = TaskContext {
             shared: shared.clone(),
             roles: roles.clone(),
             can_scrub_database: upkeep_enabled,
             stop,
         };
-        tasks.spawn_periodic(&process, None);
+        tasks.spawn_periodic(&task_context, None);
 
         if roles.contains(Role::Api) {
             // Record the API's downtime before any heartbeat monitor is evaluated. Errors are
             // ignored here because the periodic task logs them.
             presence::run_once(shared, shared.instance_id).await.ok();
         }
-        tasks.spawn_periodic(&process, Some(Role::Api));
+        tasks.spawn_periodic(&task_context, Some(Role::Api));
         if let Some(host) =
             SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api))
         {
@@ -214,12 +214,12 @@ impl App {
             tasks.spawn("gateway", gateway.run(tasks.stop.clone()));
         }
 
-        if let (Some(listener), Some(reload)) = (self.listener.take(), self.reload.take()) {
-            let tls = watch::Sender::new(reload.certificate.as_ref().map(Certificate::acceptor));
+        if let (Some(listener), Some(reloader)) = (self.listener.take(), self.reloader.take()) {
+            let tls = watch::Sender::new(reloader.certificate.as_ref().map(Certificate::acceptor));
             let router = routes::router(shared, roles, self.readiness.clone(), websocket_acceptor);
             let server_task = server::serve(listener, tls.subscribe(), router, tasks.stop.clone());
             tasks.spawn("server", server_task);
-            tasks.spawn("reload", reload.run(shared.clone(), tls, tasks.stop.clone()));
+            tasks.spawn("reload", reloader.run(shared.clone(), tls, tasks.stop.clone()));
         }
 
         let readiness = self.readiness.clone();
@@ -236,8 +236,8 @@ impl App {
             });
         }
 
-        tasks.spawn_periodic(&process, Some(Role::Notifier));
-        tasks.spawn_periodic(&process, Some(Role::Scheduler));
+        tasks.spawn_periodic(&task_context, Some(Role::Notifier));
+        tasks.spawn_periodic(&task_context, Some(Role::Scheduler));
         Ok(())
     }
 }

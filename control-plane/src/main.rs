@@ -159,7 +159,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
         Command::Metrics => print_metrics(),
         Command::Man { folder } => Ok(clap_mangen::generate_to(Cli::command(), folder)?),
         Command::GeneratePast { source, plan, checks } => {
-            let store = open_existing(&load_settings(&source)?).await?;
+            let store = open_existing_store(&load_settings(&source)?).await?;
             let count = generation::generate(&store, &plan, checks.as_deref()).await;
             store.close().await;
             print(&format!("generated {} checks\n", count?))
@@ -183,15 +183,15 @@ async fn run(command: Command) -> anyhow::Result<()> {
 
 async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     // Register this handler first, because SIGHUP terminates a process that doesn't handle it.
-    let hangups = signal(SignalKind::hangup())?;
+    let sighup = signal(SignalKind::hangup())?;
     let roles = Roles::new(roles);
-    let configured = startup::load_for_startup(source.source()?, &roles).map_err(|error| {
+    let config = startup::load_for_startup(source.source()?, &roles).map_err(|error| {
         let hint =
             "`hyperverge-control-plane check-config` checks the configuration without a start";
         anyhow::anyhow!("{}\n{hint}", telemetry::error_chain(&error))
     })?;
 
-    let _logging = telemetry::install(&configured.settings.log)?;
+    let _logging = telemetry::install(&config.settings.log)?;
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         anyhow::bail!("another TLS provider is installed already");
     }
@@ -200,7 +200,7 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let terminate = signal(SignalKind::terminate())?;
     let interrupt = signal(SignalKind::interrupt())?;
     tokio::spawn(handle_shutdown_signals(terminate, interrupt, stop.clone()));
-    app::serve(configured, roles, hangups, stop).await
+    app::serve(config, roles, sighup, stop).await
 }
 
 async fn handle_shutdown_signals(
@@ -223,13 +223,13 @@ async fn handle_shutdown_signals(
 
 async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let roles = Roles::new(roles);
-    let configured = startup::load_for_startup(source.source()?, &roles)?;
+    let config = startup::load_for_startup(source.source()?, &roles)?;
     if let Some(warning) =
-        rotation::check_keys(&configured.settings, roles.signs_assignments()).await?
+        rotation::check_keys(&config.settings, roles.signs_assignments()).await?
     {
         writeln!(std::io::stderr(), "warning: {warning}").context("standard error")?;
     }
-    let keys_dir = configured.settings.keys_dir();
+    let keys_dir = config.settings.keys_dir();
     print(&format!("configuration is good; keys are in {}\n", keys_dir.display()))
 }
 
@@ -237,8 +237,8 @@ async fn healthcheck(source: &SettingsArgs) -> anyhow::Result<()> {
     // Ignore errors in other settings, since they don't affect the running process. Don't resolve
     // secrets either, because the probe must work while a secret manager is unreachable.
     let server = source.source()?.load(&|_, _| Ok(String::new()))?.settings.server;
-    let listen = server.listen.parse().context("server.listen")?;
-    Ok(server::probe(listen, !server.tls_cert.is_empty()).await?)
+    let listen_address = server.listen.parse().context("server.listen")?;
+    Ok(server::probe(listen_address, !server.tls_cert.is_empty()).await?)
 }
 
 fn print_openapi() -> anyhow::Result<()> {
@@ -266,7 +266,7 @@ async fn run_organisation_command(command: OrganisationCommand) -> anyhow::Resul
 
 /// Opens the database, failing if the SQLite file doesn't exist. This stops a command run without
 /// its configuration from creating an empty database at the default path.
-async fn open_existing(settings: &Settings) -> anyhow::Result<Store> {
+async fn open_existing_store(settings: &Settings) -> anyhow::Result<Store> {
     if let Some(file) = settings.sqlite_file().filter(|file| !file.exists()) {
         anyhow::bail!(
             "database.url: {} does not exist; name the configuration with --config",

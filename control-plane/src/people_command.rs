@@ -1,6 +1,6 @@
 //! The `people recover` and `people link` commands.
 
-use super::{open_existing, print, read_or_generate_password};
+use super::{open_existing_store, print, read_or_generate_password};
 use clap::Subcommand;
 use hyperverge_control_base::settings::SettingsArgs;
 use hyperverge_control_plane::recovery;
@@ -30,7 +30,7 @@ impl PeopleCommand {
     pub(super) async fn run(self) -> anyhow::Result<()> {
         let (Self::Recover { source, .. } | Self::Link { source, .. }) = &self;
         let settings = load_settings(source)?;
-        let store = open_existing(&settings).await?;
+        let store = open_existing_store(&settings).await?;
 
         let (message, warnings) = match self {
             Self::Recover { email, .. } => {

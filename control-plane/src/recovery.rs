@@ -66,12 +66,12 @@ pub async fn link_sso_account(
 ) -> Result<Vec<String>> {
     let mut tx = store.begin().await?;
     let user = load_user_for_update(&mut tx, email).await?;
-    let has_provider = methods::has_provider(&mut tx, &settings.oidc, user.organisation).await?;
+    let has_provider = methods::has_sso_provider(&mut tx, &settings.oidc, user.organisation).await?;
     ensure!(has_provider, "`[oidc]` names no provider for the organisation of {}", user.email);
 
     let author = Author::host_command(user.organisation);
-    let linked = oidc::link_subject(&mut tx, &settings.oidc, &author, &user, subject).await?;
-    let Some(message) = linked.map_err(|problem| anyhow!("{problem}"))? else {
+    let link_result = oidc::link_subject(&mut tx, &settings.oidc, &author, &user, subject).await?;
+    let Some(message) = link_result.map_err(|problem| anyhow!("{problem}"))? else {
         return Ok(Vec::new());
     };
     tx.commit().await?;

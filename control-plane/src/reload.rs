@@ -30,7 +30,7 @@ pub struct ConfigReloader {
     pub settings: Settings,
     pub certificate: Option<Certificate>,
     pub bound_addresses: BoundAddresses,
-    pub hangups: Signal,
+    pub sighup: Signal,
 }
 
 impl ConfigReloader {
@@ -40,7 +40,7 @@ impl ConfigReloader {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                Some(()) = self.hangups.recv() => self.reload(&shared, &tls),
+                Some(()) = self.sighup.recv() => self.reload(&shared, &tls),
                 () = tokio::time::sleep(CERTIFICATE_POLL_INTERVAL) => self.renew_certificate(&tls),
             }
         }
@@ -67,29 +67,29 @@ impl ConfigReloader {
     }
 
     fn reload(&mut self, shared: &Shared, tls: &AcceptorSender) {
-        let new = match startup::load_for_reload(self.source.clone()) {
-            Ok(new) => new,
+        let new_config = match startup::load_for_reload(self.source.clone()) {
+            Ok(config) => config,
             Err(error) => {
                 error!(%error, "the new configuration has errors; the old one stays");
                 return;
             }
         };
 
-        let settings = keep_startup_settings(&self.settings, new.settings.clone());
+        let settings = keep_startup_settings(&self.settings, new_config.settings.clone());
         if let Err(error) = hyperverge_logging::set_level(&settings.log.level) {
             warn!(%error, "the log level stays as it was");
         }
 
         let changed = changed_keys(&self.settings, &settings).join(", ");
-        let needs_restart = changed_keys(&settings, &new.settings).join(", ");
-        let old = std::mem::replace(&mut self.certificate, new.certificate);
+        let needs_restart = changed_keys(&settings, &new_config.settings).join(", ");
+        let old_certificate = std::mem::replace(&mut self.certificate, new_config.certificate);
         self.publish_certificate(tls);
-        if old.zip(self.certificate.as_ref()).is_some_and(|(old, new)| old.differs_from(new)) {
+        if old_certificate.zip(self.certificate.as_ref()).is_some_and(|(old, new)| old.differs_from(new)) {
             info!("{CERTIFICATE_RENEWED_MESSAGE}");
         }
 
-        shared.set_roots(new.roots.with_host_store());
-        shared.set_settings(self.bound_addresses.apply_to(settings.clone(), &new.sources));
+        shared.set_roots(new_config.roots.with_host_store());
+        shared.set_settings(self.bound_addresses.apply_to(settings.clone(), &new_config.sources));
         self.settings = settings;
         info!(changed, "the configuration was read again");
         if !needs_restart.is_empty() {
@@ -103,10 +103,10 @@ fn keep_startup_settings(old: &Settings, mut new: Settings) -> Settings {
     new.server.listen.clone_from(&old.server.listen);
     new.link.listen.clone_from(&old.link.listen);
     // New database credentials don't require a restart, because the store reloads them on demand.
-    let [before, after] =
+    let [old_servers, new_servers] =
         [old, &new].map(|settings| postgres_urls::parse_servers(settings.database.url.expose()));
     let is_same_database =
-        before.ok().zip(after.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
+        old_servers.ok().zip(new_servers.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
     if old.sqlite_file().is_some() || !is_same_database {
         new.database.clone_from(&old.database);
     }
@@ -125,13 +125,13 @@ fn changed_keys(old: &Settings, new: &Settings) -> Vec<String> {
     let old = sections(old);
     let new = sections(new);
 
-    let mut changed = Vec::new();
+    let mut changed_names = Vec::new();
     for (section, keys) in &new {
         for (key, value) in keys.as_object().into_iter().flatten() {
             if old.get(section).and_then(|keys| keys.get(key)) != Some(value) {
-                changed.push(format!("{section}.{key}"));
+                changed_names.push(format!("{section}.{key}"));
             }
         }
     }
-    changed
+    changed_names
 }

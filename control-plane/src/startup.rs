@@ -83,8 +83,8 @@ pub fn load_for_startup(
             addresses.push(("link.listen", &settings.link.listen));
         }
         problems.extend(addresses.into_iter().filter_map(|(key, listen)| {
-            let rule = format!("{key} {listen}: {}", bind_error(listen)?);
-            Some(StartupError::HostEnvironment { origin: sources.location(key).to_owned(), rule })
+            let message = format!("{key} {listen}: {}", bind_error(listen)?);
+            Some(StartupError::HostEnvironment { origin: sources.location(key).to_owned(), rule: message })
         }));
         problems.extend(check_database_dir(settings, sources));
         problems
@@ -119,8 +119,8 @@ fn load_and_validate(
 
 /// Returns an error if this host can't bind the IP address. The port isn't tested, because a
 /// running control plane may be using it.
-fn bind_error(listen: &str) -> Option<std::io::Error> {
-    let ip: IpAddr = listen.parse::<SocketAddr>().ok()?.ip();
+fn bind_error(listen_address: &str) -> Option<std::io::Error> {
+    let ip: IpAddr = listen_address.parse::<SocketAddr>().ok()?.ip();
     TcpListener::bind((ip, 0)).err()
 }
 

@@ -19,10 +19,10 @@ impl Backoff {
     /// The delay is `first * 2^attempt`, limited to `cap` and then scaled by a random factor
     /// between 0.5 and 1. The jitter prevents many agents from reconnecting at once.
     pub fn delay(&self, attempt: u32, rng: &mut impl Rng) -> Duration {
-        let uncapped =
+        let uncapped_delay =
             self.first.saturating_mul(1u32.checked_shl(attempt.min(20)).unwrap_or(u32::MAX));
-        let capped = uncapped.min(self.cap);
-        capped.mul_f64(rng.random_range(0.5..=1.0))
+        let capped_delay = uncapped_delay.min(self.cap);
+        capped_delay.mul_f64(rng.random_range(0.5..=1.0))
     }
 }
 
@@ -47,8 +47,8 @@ pub fn delivery_delay(
 ) -> Option<Duration> {
     let index = usize::try_from(attempt.checked_sub(1)?).ok()?;
     let base = Duration::from_secs(*DELIVERY_RETRY_SECS.get(index)?);
-    let requested = retry_after.unwrap_or_default().min(RETRY_AFTER_MAX);
-    Some(base.max(requested).mul_f64(rng.random_range(1.0..=1.1)))
+    let requested_delay = retry_after.unwrap_or_default().min(RETRY_AFTER_MAX);
+    Some(base.max(requested_delay).mul_f64(rng.random_range(1.0..=1.1)))
 }
 
 #[cfg(test)]

@@ -58,8 +58,8 @@ mod tests {
 
     #[test]
     fn last_day_of_year_9999_round_trips() {
-        let never = "9999-12-31T23:59:59.000Z";
-        assert_eq!(parse_rfc3339(never).map(rfc3339).as_deref(), Some(never));
+        let max_date = "9999-12-31T23:59:59.000Z";
+        assert_eq!(parse_rfc3339(max_date).map(rfc3339).as_deref(), Some(max_date));
         assert_eq!(rfc3339(i64::MAX), "9999-12-31T23:59:59.999Z");
     }
 

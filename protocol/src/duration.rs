@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn bare_number_requires_default_unit() {
+    fn unitless_duration_is_rejected_unless_field_has_default_unit() {
         #[derive(Debug, serde::Deserialize)]
         struct Durations {
             #[serde(default, deserialize_with = "some_seconds")]

@@ -94,36 +94,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn open_rejects_wrong_key_purpose_or_payload() {
+    fn signature_verification_rejects_wrong_key_purpose_or_payload() {
         let key = SigningKey::from_bytes(&[1; 32]);
         let other_key = SigningKey::from_bytes(&[2; 32]);
-        let sealed = seal(Purpose::ResultBatch, Bytes::from_static(b"rows"), &key);
+        let envelope = seal(Purpose::ResultBatch, Bytes::from_static(b"rows"), &key);
         let public_key = key.verifying_key();
 
         assert_eq!(
-            open(Purpose::ResultBatch, &sealed, &public_key).map(|p| &p[..]),
+            open(Purpose::ResultBatch, &envelope, &public_key).map(|p| &p[..]),
             Ok(&b"rows"[..])
         );
         assert_eq!(
-            open(Purpose::AssignmentSet, &sealed, &public_key),
+            open(Purpose::AssignmentSet, &envelope, &public_key),
             Err(EnvelopeError::BadSignature)
         );
         assert_eq!(
-            open(Purpose::ResultBatch, &sealed, &other_key.verifying_key()),
+            open(Purpose::ResultBatch, &envelope, &other_key.verifying_key()),
             Err(EnvelopeError::WrongKey)
         );
 
-        let mut tampered = sealed.clone();
-        tampered.payload = Bytes::from_static(b"Rows");
+        let mut tampered_envelope = envelope.clone();
+        tampered_envelope.payload = Bytes::from_static(b"Rows");
         assert_eq!(
-            open(Purpose::ResultBatch, &tampered, &public_key),
+            open(Purpose::ResultBatch, &tampered_envelope, &public_key),
             Err(EnvelopeError::BadSignature)
         );
 
-        let mut truncated = sealed;
-        truncated.signature.truncate(63);
+        let mut truncated_envelope = envelope;
+        truncated_envelope.signature.truncate(63);
         assert_eq!(
-            open(Purpose::ResultBatch, &truncated, &public_key),
+            open(Purpose::ResultBatch, &truncated_envelope, &public_key),
             Err(EnvelopeError::SignatureLength)
         );
     }

@@ -58,7 +58,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn length_rejects_empty_and_oversized_frames() {
+    fn empty_and_oversized_frames_are_rejected() {
         assert_eq!(length([0, 0, 0, 0]), Err(FrameError::Empty));
         assert!(matches!(length([0xff; 4]), Err(FrameError::TooLarge { .. })));
         assert_eq!(length([0, 0, 1, 2]), Ok(258));

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn small_order_key_is_rejected() {
+    fn weak_small_order_public_key_is_rejected() {
         let mut identity_point = [0u8; 32];
         identity_point[0] = 1;
         assert_eq!(public_key(&identity_point), Err(IdentityError::WeakKey));

@@ -158,12 +158,12 @@ fn map_build_error(error: &dyn std::error::Error, too_large: bool) -> PatternErr
         return PatternError::TooLarge;
     }
 
-    let mut innermost = error;
-    while let Some(source) = innermost.source() {
-        innermost = source;
+    let mut root_cause = error;
+    while let Some(source) = root_cause.source() {
+        root_cause = source;
     }
 
-    let text = innermost.to_string();
+    let text = root_cause.to_string();
     let message = text.lines().rev().find_map(|line| line.strip_prefix("error: "));
     PatternError::Syntax(message.unwrap_or(&text).to_owned())
 }
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn long_input_matches_in_linear_time_or_aborts() {
+    fn regex_search_of_long_input_has_bounded_cost() {
         let text = b"ab".repeat(128 * 1024);
         assert_eq!(is_match(r"[ab]{90}c", &text), Ok(false));
         assert_eq!(is_match(r"(?:.{1,40}x){1,5}", &text), Ok(false));

@@ -163,7 +163,7 @@ impl Layers {
         source_name: &str,
         parse: impl FnOnce(&Value) -> Result<Value, &'static str>,
     ) {
-        if let Err(error) = require_known(key, &self.known_keys, source_name) {
+        if let Err(error) = ensure_known_key(key, &self.known_keys, source_name) {
             return self.problems.push(error);
         }
 
@@ -184,10 +184,10 @@ impl Layers {
     fn finish<T: DeserializeOwned + Default>(mut self, defaults: &Table) -> Layered<T> {
         for (key, source_name) in &self.sources {
             let Some(value) = lookup_mut(&mut self.merged, key) else { continue };
-            let mut isolated = defaults.clone();
-            let Some(default) = lookup_mut(&mut isolated, key) else { continue };
+            let mut single_override_table = defaults.clone();
+            let Some(default) = lookup_mut(&mut single_override_table, key) else { continue };
             let default = std::mem::replace(default, value.clone());
-            if let Err(error) = Value::Table(isolated).try_into::<T>() {
+            if let Err(error) = Value::Table(single_override_table).try_into::<T>() {
                 let message = error.message();
                 self.problems.push(SettingsError::Value(format!("{source_name}: {key} {message}")));
                 *value = default;
@@ -217,12 +217,12 @@ fn lookup_mut<'a>(table: &'a mut Table, key: &str) -> Option<&'a mut Value> {
     }
 }
 
-fn require_known(key: &str, known: &[String], source_name: &str) -> Result<(), SettingsError> {
-    if known.iter().any(|candidate| candidate == key) {
+fn ensure_known_key(key: &str, known_keys: &[String], source_name: &str) -> Result<(), SettingsError> {
+    if known_keys.iter().any(|candidate| candidate == key) {
         return Ok(());
     }
 
-    let nearest = known
+    let nearest = known_keys
         .iter()
         .map(|candidate| (strsim::damerau_levenshtein(candidate, key), candidate))
         .min()
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn all_errors_are_reported_and_defaults_kept() {
+    fn invalid_settings_are_all_reported_and_keep_defaults() {
         let file = "[server]\nworkers = -1\nlisten = 4\nlisen = \"x\"\nallow = [\"a\"]";
         let env_override = Override::from_env("HYPERVERGE_STATE_DRI", "x").expect("ours");
         let loaded = merge_layers::<Settings>("a.toml", Some(file), &[env_override]);

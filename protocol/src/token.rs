@@ -93,7 +93,7 @@ impl EnrollmentToken {
     }
 
     fn validate(&self) -> Result<(), TokenError> {
-        let invalid = |field, rule| Err(TokenError::Field { field, rule });
+        let invalid = |field, message| Err(TokenError::Field { field, rule: message });
         if self.addresses.is_empty() {
             return invalid("addresses", "must hold 1 to 16 addresses");
         }
@@ -124,7 +124,7 @@ impl std::fmt::Debug for EnrollmentToken {
 
 /// Validates the control plane addresses in a token or signed statement.
 pub fn check_addresses(addresses: &[String], url: Option<&str>) -> Result<(), TokenError> {
-    let invalid = |field, rule| Err(TokenError::Field { field, rule });
+    let invalid = |field, message| Err(TokenError::Field { field, rule: message });
     if addresses.len() > MAX_GATEWAY_ADDRESSES {
         return invalid("addresses", "must hold 1 to 16 addresses");
     }

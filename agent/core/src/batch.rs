@@ -28,27 +28,27 @@ pub struct DraftBatch {
     pub rows: Vec<ResultRow>,
     /// Encoded size of the rows.
     pub rows_bytes: usize,
-    pub missed: Vec<MissedRange>,
+    pub missed_ranges: Vec<MissedRange>,
     /// The time up to which all results have been reported. When several batches are produced at
     /// once, only the last has this set, because it covers them all.
     pub complete_through_ms: Option<i64>,
-    pub undated: bool,
+    pub clock_unsynced: bool,
 }
 
 impl DraftBatch {
     /// Returns `true` if the draft has nothing to report.
     pub fn is_empty(&self) -> bool {
-        self.rows.is_empty() && self.missed.is_empty() && self.complete_through_ms.is_none()
+        self.rows.is_empty() && self.missed_ranges.is_empty() && self.complete_through_ms.is_none()
     }
 
     /// Returns an upper bound on the encoded size, in bytes.
     pub fn max_encoded_len(&self) -> usize {
-        self.rows_bytes + self.missed.len() * MAX_MISSED_RANGE_BYTES
+        self.rows_bytes + self.missed_ranges.len() * MAX_MISSED_RANGE_BYTES
     }
 
     fn has_room_for(&self, range_count: usize) -> bool {
-        !self.undated
-            && self.missed.is_empty()
+        !self.clock_unsynced
+            && self.missed_ranges.is_empty()
             && self.rows_bytes + range_count * MAX_MISSED_RANGE_BYTES <= MAX_BATCH_BYTES
     }
 }
@@ -57,9 +57,9 @@ impl DraftBatch {
 #[derive(Debug)]
 pub struct Batcher {
     rows: Vec<ResultRow>,
-    bytes: usize,
-    undated: bool,
-    missed: MissedRanges,
+    rows_bytes: usize,
+    clock_unsynced: bool,
+    missed_ranges: MissedRanges,
     ready_drafts: VecDeque<DraftBatch>,
     /// When the oldest buffered result or missed check was added.
     pending_since_ms: Option<i64>,
@@ -75,9 +75,9 @@ impl Batcher {
     pub fn new(boot_ms: i64) -> Self {
         Self {
             rows: Vec::new(),
-            bytes: 0,
-            undated: false,
-            missed: MissedRanges::default(),
+            rows_bytes: 0,
+            clock_unsynced: false,
+            missed_ranges: MissedRanges::default(),
             ready_drafts: VecDeque::new(),
             pending_since_ms: None,
             urgent_since_ms: None,
@@ -87,15 +87,15 @@ impl Batcher {
     }
 
     /// Adds the result of a completed check. `encoded_len` is the row's size on the wire.
-    pub fn handle_row(&mut self, row: ResultRow, encoded_len: usize, undated: bool, boot_ms: i64) {
+    pub fn handle_row(&mut self, row: ResultRow, encoded_len: usize, clock_unsynced: bool, boot_ms: i64) {
         let bytes = encoded_len + ROW_OVERHEAD_BYTES;
-        let is_full = self.rows.len() >= MAX_BATCH_ROWS || self.bytes + bytes > MAX_BATCH_BYTES;
-        if is_full || (undated != self.undated && !self.rows.is_empty()) {
+        let is_full = self.rows.len() >= MAX_BATCH_ROWS || self.rows_bytes + bytes > MAX_BATCH_BYTES;
+        if is_full || (clock_unsynced != self.clock_unsynced && !self.rows.is_empty()) {
             self.finish_draft();
         }
 
-        self.undated = undated;
-        self.bytes += bytes;
+        self.clock_unsynced = clock_unsynced;
+        self.rows_bytes += bytes;
         self.rows.push(row);
         self.pending_since_ms.get_or_insert(boot_ms);
     }
@@ -106,8 +106,8 @@ impl Batcher {
     }
 
     /// Records a range of scheduled checks that were not run.
-    pub fn handle_missed(&mut self, missed: MissedRange, boot_ms: i64) {
-        self.missed.add(missed);
+    pub fn handle_missed(&mut self, missed_range: MissedRange, boot_ms: i64) {
+        self.missed_ranges.add(missed_range);
         self.pending_since_ms.get_or_insert(boot_ms);
     }
 
@@ -115,10 +115,10 @@ impl Batcher {
     /// they are retried later.
     pub fn requeue(&mut self, drafts: impl IntoIterator<Item = DraftBatch>, boot_ms: i64) {
         for draft in drafts {
-            draft.missed.into_iter().for_each(|missed| self.handle_missed(missed, boot_ms));
+            draft.missed_ranges.into_iter().for_each(|missed| self.handle_missed(missed, boot_ms));
             for row in draft.rows {
                 let length = prost::Message::encoded_len(&row);
-                self.handle_row(row, length, draft.undated, boot_ms);
+                self.handle_row(row, length, draft.clock_unsynced, boot_ms);
             }
         }
         self.retry_at_ms = boot_ms.saturating_add(SEAL_RETRY_DELAY_MS);
@@ -126,20 +126,20 @@ impl Batcher {
 
     /// Returns the boot clock time at which [`Self::take`] should next be called.
     pub fn next_seal_ms(&self) -> i64 {
-        self.due_ms().max(self.retry_at_ms)
+        self.earliest_deadline_ms().max(self.retry_at_ms)
     }
 
-    fn due_ms(&self) -> i64 {
+    fn earliest_deadline_ms(&self) -> i64 {
         if !self.ready_drafts.is_empty() {
             return i64::MIN;
         }
 
         let idle_deadline = self.sealed_at_ms + EMPTY_BATCH_INTERVAL_MS;
         let rows_deadline = self.pending_since_ms.map(|since| since + MAX_BATCH_DELAY_MS);
-        let earliest_urgent_seal = self.sealed_at_ms + MIN_URGENT_BATCH_INTERVAL_MS;
+        let earliest_urgent_flush_ms = self.sealed_at_ms + MIN_URGENT_BATCH_INTERVAL_MS;
         let urgent_deadline = self
             .urgent_since_ms
-            .map(|since| (since + URGENT_BATCH_DELAY_MS).max(earliest_urgent_seal));
+            .map(|since| (since + URGENT_BATCH_DELAY_MS).max(earliest_urgent_flush_ms));
         [rows_deadline, urgent_deadline].into_iter().flatten().fold(idle_deadline, i64::min)
     }
 
@@ -151,13 +151,13 @@ impl Batcher {
 
     /// Returns `true` if no results or missed checks are buffered.
     pub fn is_empty(&self) -> bool {
-        self.rows.is_empty() && self.ready_drafts.is_empty() && self.missed.is_empty()
+        self.rows.is_empty() && self.ready_drafts.is_empty() && self.missed_ranges.is_empty()
     }
 
     /// Returns the number of missed checks that were discarded without being reported, and resets
     /// the count.
     pub fn take_dropped_count(&mut self) -> u64 {
-        self.missed.take_dropped_count()
+        self.missed_ranges.take_dropped_count()
     }
 
     /// Removes and returns all pending data as drafts.
@@ -166,15 +166,15 @@ impl Batcher {
     /// the clock is unsynchronised, in which case no empty batch is produced.
     pub fn take(&mut self, complete_through_ms: Option<i64>, boot_ms: i64) -> VecDeque<DraftBatch> {
         self.finish_draft();
-        while !self.missed.is_empty() {
-            let missed = self.missed.take(MAX_MISSED_RANGES_PER_BATCH);
-            match self.ready_drafts.back_mut().filter(|last| last.has_room_for(missed.len())) {
-                Some(last) => last.missed = missed,
-                None => self.ready_drafts.push_back(DraftBatch { missed, ..DraftBatch::default() }),
+        while !self.missed_ranges.is_empty() {
+            let missed_ranges = self.missed_ranges.take(MAX_MISSED_RANGES_PER_BATCH);
+            match self.ready_drafts.back_mut().filter(|last| last.has_room_for(missed_ranges.len())) {
+                Some(last) => last.missed_ranges = missed_ranges,
+                None => self.ready_drafts.push_back(DraftBatch { missed_ranges, ..DraftBatch::default() }),
             }
         }
 
-        if complete_through_ms.is_some() && self.ready_drafts.back().is_none_or(|last| last.undated)
+        if complete_through_ms.is_some() && self.ready_drafts.back().is_none_or(|last| last.clock_unsynced)
         {
             self.ready_drafts.push_back(DraftBatch::default());
         }
@@ -193,12 +193,12 @@ impl Batcher {
             return;
         }
         let rows = std::mem::take(&mut self.rows);
-        let rows_bytes = std::mem::take(&mut self.bytes);
-        let undated = self.undated;
+        let rows_bytes = std::mem::take(&mut self.rows_bytes);
+        let clock_unsynced = self.clock_unsynced;
         self.ready_drafts.push_back(DraftBatch {
             rows,
             rows_bytes,
-            undated,
+            clock_unsynced,
             ..DraftBatch::default()
         });
     }
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_seal_after_one_second_and_empty_batches_after_ten() {
+    fn batch_is_flushed_after_one_second_or_ten_if_empty() {
         let mut batcher = Batcher::new(0);
         assert_eq!(batcher.next_seal_ms(), EMPTY_BATCH_INTERVAL_MS);
         batcher.handle_row(row(1), 10, false, 300);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn urgent_rows_seal_early_with_minimum_spacing() {
+    fn urgent_results_flush_batch_early_but_are_rate_limited() {
         let mut batcher = Batcher::new(0);
         batcher.handle_row(row(1), 10, false, 2_000);
         batcher.mark_urgent(2_000);
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn requeued_drafts_are_retried_after_delay() {
+    fn requeued_batches_are_retried_after_delay() {
         let mut batcher = Batcher::new(0);
         let rows = 0..2 * MAX_BATCH_ROWS as i64 + 1;
         rows.clone().for_each(|slot| batcher.handle_row(row(slot), 10, false, 0));
@@ -269,21 +269,21 @@ mod tests {
         batcher.requeue(drafts, 5_000);
         assert_eq!(batcher.next_seal_ms(), 5_000 + SEAL_RETRY_DELAY_MS);
         assert_eq!(batcher.pending_rows(), rows.clone().count());
-        let retried = batcher.take(Some(2), 5_100);
+        let retried_drafts = batcher.take(Some(2), 5_100);
         let slots: Vec<i64> =
-            retried.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
+            retried_drafts.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
         assert_eq!(slots, rows.collect::<Vec<_>>());
-        assert_eq!(retried.iter().flat_map(|draft| &draft.missed).collect::<Vec<_>>(), [&missed]);
+        assert_eq!(retried_drafts.iter().flat_map(|draft| &draft.missed_ranges).collect::<Vec<_>>(), [&missed]);
     }
 
     #[test]
-    fn dated_and_undated_rows_use_separate_batches() {
+    fn results_before_and_after_clock_sync_use_separate_batches() {
         let mut batcher = Batcher::new(0);
         batcher.handle_row(row(1), 10, true, 0);
         batcher.handle_row(row(2), 10, false, 0);
         let drafts = batcher.take(Some(1), 0);
         let kinds: Vec<_> =
-            drafts.iter().map(|draft| (draft.undated, draft.complete_through_ms)).collect();
+            drafts.iter().map(|draft| (draft.clock_unsynced, draft.complete_through_ms)).collect();
         assert_eq!(kinds, [(true, None), (false, Some(1))]);
     }
 
@@ -291,7 +291,7 @@ mod tests {
         /// Every result and missed check is emitted once and in order, and no batch exceeds the
         /// size limits.
         #[test]
-        fn drafts_preserve_all_rows_within_size_limits(
+        fn batches_preserve_all_results_within_size_limits(
             sizes in prop::collection::vec(1usize..4_000, 0..6_000),
             gaps in 0i64..12_000,
         ) {
@@ -309,14 +309,14 @@ mod tests {
                 drafts.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
             prop_assert_eq!(slots, (0..sizes.len() as i64).collect::<Vec<_>>());
             let missed: Vec<i64> =
-                drafts.iter().flat_map(|draft| &draft.missed).map(|range| range.first / 2).collect();
+                drafts.iter().flat_map(|draft| &draft.missed_ranges).map(|range| range.first_slot / 2).collect();
             prop_assert_eq!(missed, (0..gaps).collect::<Vec<_>>());
 
             for draft in &drafts {
                 let bytes: usize = draft.rows.iter().map(|row| sizes[row.slot as usize] + 8).sum();
                 prop_assert_eq!(bytes, draft.rows_bytes);
                 prop_assert!(bytes <= MAX_BATCH_BYTES && draft.rows.len() <= MAX_BATCH_ROWS);
-                prop_assert!(draft.missed.len() <= MAX_MISSED_RANGES_PER_BATCH);
+                prop_assert!(draft.missed_ranges.len() <= MAX_MISSED_RANGES_PER_BATCH);
             }
             let last = drafts.len() - 1;
             for (index, draft) in drafts.iter().enumerate() {

@@ -115,7 +115,7 @@ impl ControlClock {
 
     /// Converts a boot clock time to control plane time. Returns `None` if the clock is not
     /// synchronised.
-    pub fn control_us(&self, boot_us: i64) -> Option<i64> {
+    pub fn to_control_plane_us(&self, boot_us: i64) -> Option<i64> {
         self.offset_us.map(|offset| boot_us.saturating_add(offset))
     }
 
@@ -139,14 +139,14 @@ mod tests {
     const SECOND: i64 = 1_000_000;
 
     #[test]
-    fn shortest_round_trip_determines_offset() {
+    fn shortest_round_trip_determines_clock_offset() {
         let mut clock = ControlClock::default();
-        assert_eq!(clock.control_us(5), None);
+        assert_eq!(clock.to_control_plane_us(5), None);
         clock.handle_sample(0, 400_000, 1_000_300);
         clock.handle_sample(10 * SECOND, 10 * SECOND + 2_000, 1_010_001);
-        let exact = clock.control_us(10 * SECOND);
+        let best_estimate = clock.to_control_plane_us(10 * SECOND);
         clock.handle_sample(20 * SECOND, 20 * SECOND + 900_000, 1_020_100);
-        assert_eq!(clock.control_us(10 * SECOND), exact, "a slow answer changes nothing");
+        assert_eq!(clock.to_control_plane_us(10 * SECOND), best_estimate, "a slow answer changes nothing");
     }
 
     #[test]
@@ -154,24 +154,24 @@ mod tests {
         let mut clock = ControlClock::default();
         clock.handle_sample(0, 1_000, 1_000_000);
         clock.handle_sample(10 * SECOND, 10 * SECOND + 100_000, 4_600_000 + 10_000);
-        let now = clock.control_us(10 * SECOND).expect("dated");
+        let now = clock.to_control_plane_us(10 * SECOND).expect("dated");
         assert!((now - 4_610_000_000).abs() <= 100_000, "{now}");
     }
 
     #[test]
-    fn saved_offset_is_only_restored_in_same_boot() {
+    fn saved_clock_offset_is_discarded_after_reboot() {
         let mut clock = ControlClock::default();
         clock.handle_sample(0, 1_000, 1_000_000);
         let saved = clock.to_saved([1; 16], SECOND).expect("dated");
         let resumed = ControlClock::resume(Some(&saved), &[1; 16]);
-        assert_eq!(resumed.control_us(SECOND), clock.control_us(SECOND));
+        assert_eq!(resumed.to_control_plane_us(SECOND), clock.to_control_plane_us(SECOND));
         assert!(!ControlClock::resume(Some(&saved), &[2; 16]).is_synced());
     }
 
     proptest! {
         /// The error never exceeds half the shortest round trip, plus rounding and drift.
         #[test]
-        fn offset_error_is_bounded(
+        fn clock_offset_error_is_bounded(
             trips in prop::collection::vec((1i64..2_000_000, 0.0f64..1.0), 1..40),
         ) {
             let true_offset = 1_700_000_000_000_000i64;
@@ -182,7 +182,7 @@ mod tests {
                 let server_read_at = sent + (*rtt as f64 * fraction) as i64;
                 clock.handle_sample(sent, sent + rtt, (server_read_at + true_offset) / 1_000);
                 best = best.min(rtt / 2);
-                let error = (clock.control_us(sent).expect("dated") - sent - true_offset).abs();
+                let error = (clock.to_control_plane_us(sent).expect("dated") - sent - true_offset).abs();
                 let drift = (index as i64 + 1) * 10 * CLOCK_DRIFT_PPM;
                 prop_assert!(error <= best + CLOCK_ROUNDING_US + drift, "{error} {best}");
             }

@@ -80,19 +80,19 @@ mod tests {
             destination: to.parse().expect("an address"),
             source: from.parse().ok(),
         };
-        let public = pair("93.184.215.14", "192.168.1.7");
+        let public_ipv4 = pair("93.184.215.14", "192.168.1.7");
         for (v6, v4, expects_ipv4) in [
-            (pair("2606:2800::1", "2a02:8070::7"), public, false),
+            (pair("2606:2800::1", "2a02:8070::7"), public_ipv4, false),
             // Containers and home networks often have only a private IPv6 address.
-            (pair("2606:2800::1", "fd00::7"), public, true),
-            (pair("2606:2800::1", "none"), public, true),
-            (pair("2606:2800::1", "fe80::7"), public, true),
+            (pair("2606:2800::1", "fd00::7"), public_ipv4, true),
+            (pair("2606:2800::1", "none"), public_ipv4, true),
+            (pair("2606:2800::1", "fe80::7"), public_ipv4, true),
             (pair("2606:2800::1", "2a02:8070::7"), pair("93.184.215.14", "none"), false),
             // Both destinations are on the private network.
             (pair("fd00::1", "fd00::7"), pair("10.0.0.1", "10.0.0.7"), true),
             (pair("::1", "::1"), pair("127.0.0.1", "127.0.0.1"), false),
             // Teredo and 6to4 are the last resort.
-            (pair("2001::1", "2001::7"), public, true),
+            (pair("2001::1", "2001::7"), public_ipv4, true),
         ] {
             assert_eq!(prefers_ipv4(v6, v4), expects_ipv4, "{v6:?} {v4:?}");
         }

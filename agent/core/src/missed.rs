@@ -48,19 +48,19 @@ impl MissedReason {
 pub struct MissedRange {
     pub monitor: Uuid,
     pub revision: u64,
-    pub first: i64,
-    pub last: i64,
+    pub first_slot: i64,
+    pub last_slot: i64,
     pub reason: MissedReason,
 }
 
 impl MissedRange {
     pub fn single(monitor: Uuid, revision: u64, slot: i64, reason: MissedReason) -> Self {
-        Self { monitor, revision, first: slot, last: slot, reason }
+        Self { monitor, revision, first_slot: slot, last_slot: slot, reason }
     }
 
     /// Returns the number of missed checks in the range.
     pub fn slot_count(&self) -> u64 {
-        self.last.abs_diff(self.first).saturating_add(1)
+        self.last_slot.abs_diff(self.first_slot).saturating_add(1)
     }
 }
 
@@ -84,8 +84,8 @@ impl MissedRanges {
         let key = merge_key(&missed);
         let latest = self.latest_by_key.get(&key).and_then(|id| self.ranges.get_mut(id));
         match latest {
-            Some(range) if range.last.checked_add(1) == Some(missed.first) => {
-                range.last = missed.last;
+            Some(range) if range.last_slot.checked_add(1) == Some(missed.first_slot) => {
+                range.last_slot = missed.last_slot;
             }
             _ => {
                 self.latest_by_key.insert(key, self.next_id);
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn adjacent_slots_merge_into_one_range() {
+    fn consecutive_missed_checks_merge_into_one_range() {
         let mut ranges = MissedRanges::default();
         let a = Uuid::from_u128(1);
         let b = Uuid::from_u128(2);
@@ -144,9 +144,9 @@ mod tests {
             ranges.add(MissedRange::single(a, 1, slot, MissedReason::Suspend));
         }
         assert_eq!(ranges.len(), 4);
-        let first = ranges.take(3);
+        let oldest_ranges = ranges.take(3);
         assert_eq!(
-            first.iter().map(|range| (range.monitor, range.first, range.last)).collect::<Vec<_>>(),
+            oldest_ranges.iter().map(|range| (range.monitor, range.first_slot, range.last_slot)).collect::<Vec<_>>(),
             [(b, 1, 3), (a, 1, 3), (b, 7, 7)]
         );
         assert_eq!(ranges.take(9).len(), 1);
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn overflow_drops_and_counts_oldest_ranges() {
+    fn full_missed_check_queue_drops_oldest_entries() {
         let mut ranges = MissedRanges::default();
         let monitor = |slot: i64| Uuid::from_u128(u128::MAX - slot.unsigned_abs() as u128);
         for slot in 0..MAX_PENDING_MISSED_RANGES as i64 + 5 {
@@ -162,6 +162,6 @@ mod tests {
         }
         assert_eq!((ranges.len(), ranges.take_dropped_count()), (MAX_PENDING_MISSED_RANGES, 5));
         assert_eq!(ranges.take_dropped_count(), 0);
-        assert_eq!(ranges.take(1)[0].first, 5, "the first five are gone");
+        assert_eq!(ranges.take(1)[0].first_slot, 5, "the first five are gone");
     }
 }

@@ -9,29 +9,29 @@ const MINUTE_US: i64 = 60_000_000;
 #[derive(Debug)]
 pub struct TargetRateLimiter {
     /// The time needed to replenish the allowance for one check.
-    cost_us: i64,
+    refill_interval_us: i64,
     /// When each target's allowance will be fully replenished.
-    full_at_us: BTreeMap<String, i64>,
+    refilled_at_us: BTreeMap<String, i64>,
     last_pruned_us: i64,
 }
 
 impl TargetRateLimiter {
     pub fn new(per_minute: u32) -> Self {
-        let cost_us = MINUTE_US / i64::from(per_minute.max(1));
-        Self { cost_us, full_at_us: BTreeMap::new(), last_pruned_us: 0 }
+        let refill_interval_us = MINUTE_US / i64::from(per_minute.max(1));
+        Self { refill_interval_us, refilled_at_us: BTreeMap::new(), last_pruned_us: 0 }
     }
 
     /// Records a check of `host`, or returns `false` if it would exceed the limit.
     pub fn try_acquire(&mut self, host: &str, now_us: i64) -> bool {
         if now_us - self.last_pruned_us >= MINUTE_US {
-            self.full_at_us.retain(|_, full_at| *full_at > now_us);
+            self.refilled_at_us.retain(|_, full_at| *full_at > now_us);
             self.last_pruned_us = now_us;
         }
-        let full_at = self.full_at_us.entry(host.to_owned()).or_insert(now_us);
-        let next = (*full_at).max(now_us) + self.cost_us;
-        let is_allowed = next - now_us <= MINUTE_US;
+        let refilled_at = self.refilled_at_us.entry(host.to_owned()).or_insert(now_us);
+        let new_refilled_at = (*refilled_at).max(now_us) + self.refill_interval_us;
+        let is_allowed = new_refilled_at - now_us <= MINUTE_US;
         if is_allowed {
-            *full_at = next;
+            *refilled_at = new_refilled_at;
         }
         is_allowed
     }

@@ -6,12 +6,12 @@ use crate::limits::SESSION_STABLE_MS;
 #[derive(Debug, Default)]
 pub struct ReconnectBackoff {
     failures: u32,
-    established_ms: Option<i64>,
+    established_at_ms: Option<i64>,
 }
 
 impl ReconnectBackoff {
     pub fn handle_established(&mut self, now_ms: i64) {
-        self.established_ms = Some(now_ms);
+        self.established_at_ms = Some(now_ms);
     }
 
     /// Resets the backoff, because an acknowledged batch proves that the session worked, however
@@ -22,7 +22,7 @@ impl ReconnectBackoff {
 
     /// Records the end of a session, and resets the backoff if the session was stable.
     pub fn handle_disconnected(&mut self, now_ms: i64) {
-        if self.established_ms.take().is_some_and(|since| now_ms - since >= SESSION_STABLE_MS) {
+        if self.established_at_ms.take().is_some_and(|since| now_ms - since >= SESSION_STABLE_MS) {
             self.failures = 0;
         }
     }

@@ -25,9 +25,9 @@ pub fn is_complete(replies: &[Option<Reply>]) -> bool {
 /// network.
 pub fn build_result(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
     let mut hops = Vec::new();
-    let mut responding_len = 0;
+    let mut last_responding_hop = 0;
     let mut end = TraceEnd::NoAnswer;
-    let mut previous = None;
+    let mut previous_address = None;
     for reply in replies {
         let Some(reply) = reply else {
             hops.push(Hop::default());
@@ -35,19 +35,19 @@ pub fn build_result(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAn
         };
         // Avoid listing a router twice if it reports TTL expiry for one packet and rejects the
         // next.
-        if reply.end.is_none() || previous != Some(reply.from) {
+        if reply.end.is_none() || previous_address != Some(reply.from) {
             let is_allowed = egress.check_address(reply.from).is_ok();
             let address = if is_allowed { reply.from.to_string() } else { String::new() };
             hops.push(Hop { address, round_trip_us: Some(reply.round_trip_us) });
-            responding_len = hops.len();
+            last_responding_hop = hops.len();
         }
-        previous = Some(reply.from);
-        if let Some(reached) = reply.end {
-            end = reached;
+        previous_address = Some(reply.from);
+        if let Some(trace_end) = reply.end {
+            end = trace_end;
             break;
         }
     }
-    hops.truncate(responding_len);
+    hops.truncate(last_responding_hop);
     TraceAnswer { hops, end: end.into(), ..TraceAnswer::default() }
 }
 
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn trace_ends_at_first_final_reply_or_last_router() {
+    fn traceroute_ends_at_destination_or_last_responding_router() {
         let router = reply("1.1.1.1", None);
         let target = reply("9.9.9.9", Some(Connected));
         let rejection = reply("1.1.1.1", Some(Unreachable));
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn trace_is_incomplete_until_earlier_hops_reply() {
+    fn traceroute_is_incomplete_until_earlier_hops_reply() {
         let router = reply("1.1.1.1", None);
         let target = reply("9.9.9.9", Some(Connected));
         assert!(is_complete(&[router, target, None]));

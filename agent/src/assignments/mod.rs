@@ -27,7 +27,7 @@ use sha2::{Digest, Sha256};
 use std::time::Duration;
 use uuid::Uuid;
 
-pub use order::{OrderError, Trial};
+pub use order::{OrderError, TestRunRequest};
 
 /// The reason that an assignment set was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -79,7 +79,7 @@ impl VerifiedAssignment {
 
 /// An assignment set whose signature and hashes have been verified.
 #[derive(Debug, Clone, PartialEq)]
-pub struct VerifiedSet {
+pub struct VerifiedAssignmentSet {
     pub version: u64,
     /// When the control plane issued these assignments, by its own clock.
     pub issued_ms: i64,
@@ -91,7 +91,7 @@ pub struct VerifiedSet {
 /// A verified assignment set, along with the original signed messages for saving to disk.
 #[derive(Debug)]
 pub struct AssembledSet {
-    pub set: VerifiedSet,
+    pub set: VerifiedAssignmentSet,
     pub manifest: SetManifest,
     pub parts: Vec<SetPart>,
     /// The signing keys to trust from now on, if the assignment set includes any.
@@ -100,12 +100,12 @@ pub struct AssembledSet {
 
 /// Reassembles and verifies an assignment set from its manifest and parts.
 #[derive(Debug)]
-pub struct Assembler {
+pub struct AssignmentAssembler {
     keys: Vec<VerifyingKey>,
     agent_id: AgentId,
     /// Only assignment sets with a higher version than this are accepted.
     current_version: u64,
-    pending: Option<PartialSet>,
+    partial_set: Option<PartialSet>,
 }
 
 #[derive(Debug)]
@@ -115,11 +115,11 @@ struct PartialSet {
     parts: Vec<Option<Bytes>>,
 }
 
-impl Assembler {
+impl AssignmentAssembler {
     /// Creates an assembler that accepts assignments signed for `agent_id` by any of `keys`, if
     /// they are newer than `current_version`.
     pub fn new(keys: Vec<VerifyingKey>, agent_id: AgentId, current_version: u64) -> Self {
-        Self { keys, agent_id, current_version, pending: None }
+        Self { keys, agent_id, current_version, partial_set: None }
     }
 
     /// Replaces the keys that may sign assignments and on-demand check requests.
@@ -146,7 +146,7 @@ impl Assembler {
         let envelope = manifest.envelope.as_ref().ok_or(AssignmentSetError::NoEnvelope)?;
         let set = self.verify(envelope)?;
         let parts = vec![None; set.part_hashes.len()];
-        self.pending = Some(PartialSet { manifest, set, parts });
+        self.partial_set = Some(PartialSet { manifest, set, parts });
         self.try_finish()
     }
 
@@ -159,13 +159,13 @@ impl Assembler {
     }
 
     /// Verifies a signed request for a test run of an unsaved monitor.
-    pub fn verify_trial(&self, envelope: &Envelope) -> Result<Trial, OrderError> {
-        order::verify_trial(envelope, &self.keys, &self.agent_id)
+    pub fn verify_test_run(&self, envelope: &Envelope) -> Result<TestRunRequest, OrderError> {
+        order::verify_test_run(envelope, &self.keys, &self.agent_id)
     }
 
     /// Verifies a signed request for a traceroute.
-    pub fn verify_trace(&self, envelope: &Envelope) -> Result<TraceOrder, OrderError> {
-        order::verify_trace(envelope, &self.keys, &self.agent_id)
+    pub fn verify_traceroute(&self, envelope: &Envelope) -> Result<TraceOrder, OrderError> {
+        order::verify_traceroute(envelope, &self.keys, &self.agent_id)
     }
 
     /// Adds a chunk to the assignment set being assembled. Returns `Ok(None)` if other chunks are
@@ -180,7 +180,7 @@ impl Assembler {
         }
 
         let unexpected_part = AssignmentSetError::UnexpectedPart { version, index };
-        let pending = self.pending.as_mut().filter(|pending| pending.set.version == version);
+        let pending = self.partial_set.as_mut().filter(|pending| pending.set.version == version);
         let pending = pending.ok_or(unexpected_part.clone())?;
         let hash = pending.set.part_hashes.get(index as usize).ok_or(unexpected_part)?;
         if Sha256::digest(&payload).as_slice() != hash.as_ref() {
@@ -211,10 +211,10 @@ impl Assembler {
     }
 
     fn try_finish(&mut self) -> Result<Option<AssembledSet>, AssignmentSetError> {
-        if !self.pending.as_ref().is_some_and(|pending| pending.parts.iter().all(Option::is_some)) {
+        if !self.partial_set.as_ref().is_some_and(|pending| pending.parts.iter().all(Option::is_some)) {
             return Ok(None);
         }
-        let Some(PartialSet { manifest, set, parts }) = self.pending.take() else {
+        let Some(PartialSet { manifest, set, parts }) = self.partial_set.take() else {
             return Ok(None);
         };
 
@@ -227,15 +227,15 @@ impl Assembler {
             signed_parts.push(SetPart { version: set.version, index: index as u32, payload });
         }
 
-        let verified = VerifiedSet {
+        let verified_set = VerifiedAssignmentSet {
             version: set.version,
             issued_ms: set.issued_ms.clamp(-MAX_TIMESTAMP_MS, MAX_TIMESTAMP_MS),
-            lifetime_ms: set.lifetime_ms.min(crate::limits::MAX_SET_LIFETIME_MS),
+            lifetime_ms: set.lifetime_ms.min(crate::limits::MAX_ASSIGNMENTS_LIFETIME_MS),
             region: set.region,
             assignments,
         };
         let keys = hyperverge_protocol::identity::public_keys(&set.assignment_keys);
-        Ok(Some(AssembledSet { set: verified, manifest, parts: signed_parts, keys }))
+        Ok(Some(AssembledSet { set: verified_set, manifest, parts: signed_parts, keys }))
     }
 }
 

@@ -26,7 +26,7 @@ pub enum OrderError {
 
 /// A request for a test run: a one-off check of an unsaved monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trial {
+pub struct TestRunRequest {
     pub id: Uuid,
     pub region: String,
     pub spec_json: Bytes,
@@ -56,19 +56,19 @@ pub(super) fn verify_confirmation(
 }
 
 /// Decodes a test run request, verifying that it was signed for `agent` by one of `keys`.
-pub(super) fn verify_trial(
+pub(super) fn verify_test_run(
     envelope: &Envelope,
     keys: &[VerifyingKey],
     agent: &AgentId,
-) -> Result<Trial, OrderError> {
+) -> Result<TestRunRequest, OrderError> {
     let order: TrialOrder = verify_and_decode(Purpose::TrialOrder, envelope, keys)?;
     check_recipient(&order.agent_id, agent)?;
     let TrialOrder { trial_id, region, spec_json, traceparent, expires_ms, preview, .. } = order;
-    Ok(Trial { id: parse_uuid(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
+    Ok(TestRunRequest { id: parse_uuid(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
 }
 
 /// Decodes a traceroute request, verifying that it was signed for `agent` by one of `keys`.
-pub(super) fn verify_trace(
+pub(super) fn verify_traceroute(
     envelope: &Envelope,
     keys: &[VerifyingKey],
     agent: &AgentId,

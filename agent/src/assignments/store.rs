@@ -4,7 +4,7 @@
 //! `life.json` records the set's age at a given boot clock time. After a reboot, ageing resumes
 //! from the saved value, because the length of the downtime is unknown.
 
-use super::{AssembledSet, Assembler, AssignmentSetError, VerifiedSet};
+use super::{AssembledSet, AssignmentAssembler, AssignmentSetError, VerifiedAssignmentSet};
 use crate::{durable, limits};
 use bytes::{Buf, Bytes};
 use ed25519_dalek::VerifyingKey;
@@ -28,14 +28,14 @@ pub enum StoreError {
 
 /// How much of an assignment set's lifetime had elapsed at a given boot clock time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SetAge {
+pub struct AssignmentsAge {
     pub version: u64,
     pub consumed_ms: u64,
     pub boot_id: [u8; 16],
     pub boot_ms: i64,
 }
 
-impl SetAge {
+impl AssignmentsAge {
     /// Creates an age of zero for newly received assignments.
     pub fn new(version: u64, boot_id: [u8; 16], boot_ms: i64) -> Self {
         Self { version, consumed_ms: 0, boot_id, boot_ms }
@@ -61,7 +61,7 @@ fn cache_dir(state_dir: &Path) -> PathBuf {
     state_dir.join("assignments")
 }
 
-fn set_path(state_dir: &Path) -> PathBuf {
+fn assignments_path(state_dir: &Path) -> PathBuf {
     cache_dir(state_dir).join("current.set")
 }
 
@@ -77,7 +77,7 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError + '_ {
 ///
 /// After a crash between the two writes, the saved age belongs to an older version and is ignored,
 /// so the new assignments get their full lifetime.
-pub fn save(state_dir: &Path, assembled: &AssembledSet, age: &SetAge) -> Result<(), StoreError> {
+pub fn save(state_dir: &Path, assembled: &AssembledSet, age: &AssignmentsAge) -> Result<(), StoreError> {
     let dir = cache_dir(state_dir);
     durable::create_private_dir(&dir).map_err(file_error(&dir))?;
 
@@ -86,7 +86,7 @@ pub fn save(state_dir: &Path, assembled: &AssembledSet, age: &SetAge) -> Result<
     let mut frames = std::iter::once(manifest)
         .chain(parts)
         .map(|body| frame::encode(&ControlFrame { body: Some(body) }));
-    let path = set_path(state_dir);
+    let path = assignments_path(state_dir);
     durable::replace_with(&path, &mut |file| {
         frames.try_for_each(|frame| file.write_all(&frame.map_err(io::Error::other)?))
     })
@@ -104,7 +104,7 @@ pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
 }
 
 /// Saves the age of the current assignments.
-pub fn save_age(state_dir: &Path, age: &SetAge) -> Result<(), StoreError> {
+pub fn save_age(state_dir: &Path, age: &AssignmentsAge) -> Result<(), StoreError> {
     let path = age_path(state_dir);
     let json = serde_json::to_vec(age).map_err(|_| StoreError::Corrupt)?;
     durable::replace(&path, &json).map_err(file_error(&path))
@@ -118,28 +118,28 @@ pub fn load(
     agent_id: AgentId,
     boot_id: [u8; 16],
     boot_ms: i64,
-) -> Result<Option<(VerifiedSet, SetAge)>, StoreError> {
-    let path = set_path(state_dir);
+) -> Result<Option<(VerifiedAssignmentSet, AssignmentsAge)>, StoreError> {
+    let path = assignments_path(state_dir);
     let Some(bytes) =
-        durable::read(&path, limits::MAX_SET_FILE_BYTES).map_err(file_error(&path))?
+        durable::read(&path, limits::MAX_ASSIGNMENTS_FILE_BYTES).map_err(file_error(&path))?
     else {
         return Ok(None);
     };
-    let set = decode(bytes.into(), Assembler::new(keys, agent_id, 0))?;
+    let set = decode(bytes.into(), AssignmentAssembler::new(keys, agent_id, 0))?;
 
     let path = age_path(state_dir);
-    let saved = durable::read(&path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(&path))?;
-    let saved: Option<SetAge> = saved.and_then(|json| serde_json::from_slice(&json).ok());
+    let age_json = durable::read(&path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(&path))?;
+    let saved_age: Option<AssignmentsAge> = age_json.and_then(|json| serde_json::from_slice(&json).ok());
     // A missing age means that the agent crashed just after saving the assignments, so treat them
     // as new.
-    let age = match saved.filter(|age| age.version == set.version) {
+    let age = match saved_age.filter(|age| age.version == set.version) {
         Some(age) => age.advanced_to(boot_id, boot_ms),
-        None => SetAge::new(set.version, boot_id, boot_ms),
+        None => AssignmentsAge::new(set.version, boot_id, boot_ms),
     };
     Ok(Some((set, age)))
 }
 
-fn decode(mut bytes: Bytes, mut assembler: Assembler) -> Result<VerifiedSet, StoreError> {
+fn decode(mut bytes: Bytes, mut assembler: AssignmentAssembler) -> Result<VerifiedAssignmentSet, StoreError> {
     while bytes.len() >= frame::PREFIX_BYTES {
         let length = frame::length([bytes[0], bytes[1], bytes[2], bytes[3]])
             .map_err(|_| StoreError::Corrupt)?;

@@ -1,4 +1,4 @@
-use super::store::{self, SetAge};
+use super::store::{self, AssignmentsAge};
 use super::*;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::identity;
@@ -53,8 +53,8 @@ fn part(version: u64, index: u32) -> SetPart {
     SetPart { version, index, payload: parts()[index as usize].clone() }
 }
 
-fn assembler(current_version: u64) -> Assembler {
-    Assembler::new(vec![signer().verifying_key()], agent(), current_version)
+fn assembler(current_version: u64) -> AssignmentAssembler {
+    AssignmentAssembler::new(vec![signer().verifying_key()], agent(), current_version)
 }
 
 fn assemble(version: u64) -> AssembledSet {
@@ -67,7 +67,7 @@ fn assemble(version: u64) -> AssembledSet {
 }
 
 #[test]
-fn set_completes_when_last_part_arrives() {
+fn assignments_are_assembled_when_last_chunk_arrives() {
     let set = assemble(9).set;
     assert_eq!((set.version, set.lifetime_ms, set.region.as_str()), (9, DAY_MS, "eu"));
     assert_eq!(set.assignments.len(), 2);
@@ -77,18 +77,18 @@ fn set_completes_when_last_part_arrives() {
 }
 
 #[test]
-fn forged_misaddressed_and_stale_sets_are_rejected() {
+fn forged_misaddressed_and_stale_assignments_are_rejected() {
     let reject = |current_version, manifest| {
         assembler(current_version).handle_manifest(manifest).expect_err("refused")
     };
-    let forger = SigningKey::from_bytes(&[8; 32]);
+    let untrusted_key = SigningKey::from_bytes(&[8; 32]);
     assert_eq!(
-        reject(0, manifest(5, agent(), &forger)),
+        reject(0, manifest(5, agent(), &untrusted_key)),
         AssignmentSetError::Signature(EnvelopeError::WrongKey)
     );
 
-    let other = identity::fingerprint(&forger);
-    assert_eq!(reject(0, manifest(5, other, &signer())), AssignmentSetError::WrongAgent);
+    let other_agent = identity::fingerprint(&untrusted_key);
+    assert_eq!(reject(0, manifest(5, other_agent, &signer())), AssignmentSetError::WrongAgent);
     for current_version in [5, 6] {
         assert_eq!(
             reject(current_version, manifest(5, agent(), &signer())),
@@ -106,16 +106,16 @@ fn forged_misaddressed_and_stale_sets_are_rejected() {
 }
 
 #[test]
-fn parts_must_match_manifest() {
+fn assignment_chunks_not_matching_manifest_are_rejected() {
     let mut assembler = assembler(0);
     assert_eq!(
         assembler.handle_part(part(5, 0)).expect_err("nothing awaited"),
         AssignmentSetError::UnexpectedPart { version: 5, index: 0 }
     );
     assembler.handle_manifest(manifest(5, agent(), &signer())).expect("good");
-    let swapped = SetPart { index: 1, ..part(5, 0) };
+    let misnumbered_part = SetPart { index: 1, ..part(5, 0) };
     assert_eq!(
-        assembler.handle_part(swapped).expect_err("hash"),
+        assembler.handle_part(misnumbered_part).expect_err("hash"),
         AssignmentSetError::PartHashMismatch { index: 1 }
     );
     let out_of_range = SetPart { index: 2, ..part(5, 0) };
@@ -127,21 +127,21 @@ fn parts_must_match_manifest() {
 
 #[test]
 fn invalid_assignments_are_skipped() {
-    let good = wire_assignment(1, "{}");
-    for bad in [
-        Assignment { interval_ms: 0, ..good.clone() },
-        Assignment { interval_ms: u64::MAX, ..good.clone() },
-        Assignment { anchor_ms: i64::MIN, ..good.clone() },
-        Assignment { first_slot: i64::MAX, ..good.clone() },
-        Assignment { monitor_id: Bytes::from_static(b"short"), ..good.clone() },
+    let valid_assignment = wire_assignment(1, "{}");
+    for invalid_assignment in [
+        Assignment { interval_ms: 0, ..valid_assignment.clone() },
+        Assignment { interval_ms: u64::MAX, ..valid_assignment.clone() },
+        Assignment { anchor_ms: i64::MIN, ..valid_assignment.clone() },
+        Assignment { first_slot: i64::MAX, ..valid_assignment.clone() },
+        Assignment { monitor_id: Bytes::from_static(b"short"), ..valid_assignment.clone() },
     ] {
-        assert_eq!(parse_assignment(bad), None);
+        assert_eq!(parse_assignment(invalid_assignment), None);
     }
-    assert!(parse_assignment(good).is_some());
+    assert!(parse_assignment(valid_assignment).is_some());
 }
 
 #[test]
-fn cached_set_is_verified_and_keeps_ageing() {
+fn cached_assignments_keep_their_age_across_restarts() {
     let dir = tempfile::tempdir().expect("a directory");
     let load = |key: &SigningKey, boot: u8, boot_ms| {
         store::load(dir.path(), vec![key.verifying_key()], agent(), [boot; 16], boot_ms)
@@ -149,7 +149,7 @@ fn cached_set_is_verified_and_keeps_ageing() {
     assert!(load(&signer(), 1, 0).expect("nothing there").is_none());
 
     let assembled = assemble(9);
-    store::save(dir.path(), &assembled, &SetAge::new(9, [1; 16], 1_000)).expect("saved");
+    store::save(dir.path(), &assembled, &AssignmentsAge::new(9, [1; 16], 1_000)).expect("saved");
     let (set, age) = load(&signer(), 1, 61_000).expect("good").expect("there");
     assert_eq!(set, assembled.set);
     assert_eq!(age.consumed_ms, 60_000);

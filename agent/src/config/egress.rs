@@ -87,7 +87,7 @@ impl Egress {
                 .transpose()
                 .map_err(|error| invalid_value("egress.proxy", error.to_string()))?,
             no_proxy: self.no_proxy.clone(),
-            forbids_traces: !self.trace,
+            forbids_traceroutes: !self.trace,
         })
     }
 }

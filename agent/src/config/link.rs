@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn proxy_variables_follow_common_conventions() {
+    fn https_proxy_and_no_proxy_variables_are_honoured() {
         for (text, port) in [("proxy.test:3128", 3128), ("http://u:p@proxy.test/", 80)] {
             let mut link = Link::default();
             link.environment.apply_var("HTTPS_PROXY", text);

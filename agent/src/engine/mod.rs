@@ -18,8 +18,8 @@ pub(crate) mod tick;
 mod trace;
 mod trial;
 
-use crate::assignments::store::{self, SetAge};
-use crate::assignments::{Trial, VerifiedSet};
+use crate::assignments::store::{self, AssignmentsAge};
+use crate::assignments::{TestRunRequest, VerifiedAssignmentSet};
 use crate::metrics::{CONFIRMATION_ACCEPTED, DROPPED_BUFFER_FULL, Metrics};
 use crate::runner::{Check, CompletedCheck, Prober, Runner};
 use crate::spool::{SealReport, SealRequest, Spool};
@@ -45,13 +45,13 @@ use tracing::{error, info, warn};
 #[derive(Debug)]
 pub enum Input {
     /// A verified and saved assignment set, with its age.
-    AssignmentSet(Arc<VerifiedSet>, SetAge),
+    AssignmentSet(Arc<VerifiedAssignmentSet>, AssignmentsAge),
     /// A verified request for confirmation checks.
     Confirmation(ConfirmationRound),
     /// A request for a test run, and the channel for its result.
-    Trial(Trial, mpsc::Sender<agent_frame::Body>),
+    TestRun(TestRunRequest, mpsc::Sender<agent_frame::Body>),
     /// A verified request for a traceroute, and the channel for its result.
-    Trace(TraceOrder, mpsc::Sender<agent_frame::Body>),
+    Traceroute(TraceOrder, mpsc::Sender<agent_frame::Body>),
     /// A round trip to the control plane. `sent_us` and `received_us` are boot clock times.
     ClockSample { sent_us: i64, received_us: i64, control_ms: i64 },
     /// The control plane has revoked this agent, so all checks must stop.
@@ -67,7 +67,7 @@ pub struct EngineContext {
     pub state_dir: PathBuf,
     pub boot_id: [u8; 16],
     pub spool: Spool,
-    pub resume: ResumeState,
+    pub resume_state: ResumeState,
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
     pub concurrency: ConcurrencyLimits,
@@ -83,19 +83,19 @@ pub struct Engine<P: Prober> {
     schedule: Schedule<Arc<Check<P::Prepared>>>,
     batcher: Batcher,
     clock: ControlClock,
-    active_set: Option<(set::ActiveSet, SetAge)>,
+    active_assignments: Option<(set::ActiveAssignments, AssignmentsAge)>,
     checks: Arc<set::PreparedChecks<P>>,
-    preparing: Option<set::PrepareTask<P>>,
+    prepare_task: Option<set::PrepareTask<P>>,
     /// The latest assignments that arrived while earlier assignments were still being prepared.
-    next_set: Option<(Arc<VerifiedSet>, SetAge)>,
+    queued_assignments: Option<(Arc<VerifiedAssignmentSet>, AssignmentsAge)>,
     /// Confirmation requests that are deferred because their monitor may be among the assignments
     /// being prepared.
     deferred_confirmations: Vec<ConfirmationRound>,
     /// Limits concurrent test runs.
-    trial_permits: Arc<Semaphore>,
+    test_run_permits: Arc<Semaphore>,
     /// Limits concurrent traceroutes.
-    trace_permits: Arc<Semaphore>,
-    pending_seal: Option<oneshot::Receiver<SealReport>>,
+    traceroute_permits: Arc<Semaphore>,
+    pending_spool_write: Option<oneshot::Receiver<SealReport>>,
     shutdown: Option<(oneshot::Sender<()>, i64)>,
     last_persisted_ms: i64,
 }
@@ -104,8 +104,8 @@ pub struct Engine<P: Prober> {
 enum Wakeup<P: Prober> {
     Results,
     Input(Option<Input>),
-    SetPrepared(Option<Box<set::PreparedSet<P>>>),
-    Sealed(Option<SealReport>),
+    AssignmentsPrepared(Option<Box<set::PreparedAssignments<P>>>),
+    BatchWritten(Option<SealReport>),
     Timer,
 }
 
@@ -119,33 +119,33 @@ impl<P: Prober> Engine<P> {
     /// Creates an engine, restoring the saved clock offset unless the host has rebooted.
     pub fn new(context: EngineContext, prober: Arc<P>) -> Self {
         let (results_tx, results) = mpsc::channel(limits::RESULT_QUEUE_CAPACITY);
-        let saved = load_offset(&context.state_dir);
+        let saved_offset = load_offset(&context.state_dir);
         let boot_ms = clock::boot_ms();
-        let control_clock = ControlClock::resume(saved.as_ref(), &context.boot_id);
+        let control_clock = ControlClock::resume(saved_offset.as_ref(), &context.boot_id);
         control_clock
             .offset_us()
             .into_iter()
             .for_each(|offset_us| prober.set_clock_offset(offset_us));
         // The resume state is in control plane time, so it can't be used until the clock is
         // synchronised.
-        let resume =
-            if control_clock.is_synced() { context.resume.clone() } else { ResumeState::default() };
+        let resume_state =
+            if control_clock.is_synced() { context.resume_state.clone() } else { ResumeState::default() };
         Self {
             runner: Runner::new(prober.clone(), results_tx, context.metrics.clone()),
             prober,
             results,
             tick: Tick::default(),
-            schedule: Schedule::new(context.concurrency, resume),
+            schedule: Schedule::new(context.concurrency, resume_state),
             batcher: Batcher::new(boot_ms),
             clock: control_clock,
-            active_set: None,
+            active_assignments: None,
             checks: Arc::default(),
-            preparing: None,
-            next_set: None,
+            prepare_task: None,
+            queued_assignments: None,
             deferred_confirmations: Vec::new(),
-            trial_permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_TRIALS)),
-            trace_permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_TRACES)),
-            pending_seal: None,
+            test_run_permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_TEST_RUNS)),
+            traceroute_permits: Arc::new(Semaphore::new(limits::MAX_CONCURRENT_TRACEROUTES)),
+            pending_spool_write: None,
             shutdown: None,
             last_persisted_ms: boot_ms,
             context,
@@ -162,20 +162,20 @@ impl<P: Prober> Engine<P> {
             if self.poll_shutdown(now) {
                 return;
             }
-            self.seal_if_due(now);
+            self.flush_batch_if_due(now);
             self.persist_if_due(now);
 
-            let blocked = self.is_blocked(now);
-            let wait = self.sleep_duration(now, blocked);
-            let pending_seal = &mut self.pending_seal;
+            let has_waiting_checks = self.is_blocked(now);
+            let wait = self.sleep_duration(now, has_waiting_checks);
+            let pending_spool_write = &mut self.pending_spool_write;
             let results = &mut self.results;
             let wakeup = tokio::select! {
                 biased;
-                report = wait_for_seal(pending_seal) => Wakeup::Sealed(report),
+                report = wait_for_spool_write(pending_spool_write) => Wakeup::BatchWritten(report),
                 input = inputs.recv() => Wakeup::Input(input),
                 _ = results.recv_many(&mut rows, limits::RESULT_BATCH_SIZE) => Wakeup::Results,
-                () = self.tick.wait_until_polled(), if blocked => Wakeup::Timer,
-                ready = set::wait_for_prepared(&mut self.preparing) => Wakeup::SetPrepared(ready),
+                () = self.tick.wait_until_polled(), if has_waiting_checks => Wakeup::Timer,
+                ready = set::wait_for_prepared(&mut self.prepare_task) => Wakeup::AssignmentsPrepared(ready),
                 () = tokio::time::sleep(wait) => Wakeup::Timer,
             };
 
@@ -183,9 +183,9 @@ impl<P: Prober> Engine<P> {
                 Wakeup::Results => {
                     rows.drain(..).for_each(|finished| self.handle_finished(finished))
                 }
-                Wakeup::SetPrepared(ready) => self.handle_set_prepared(ready),
-                Wakeup::Sealed(Some(report)) => self.handle_sealed(report),
-                Wakeup::Sealed(None) => {
+                Wakeup::AssignmentsPrepared(ready) => self.handle_assignments_prepared(ready),
+                Wakeup::BatchWritten(Some(report)) => self.handle_batch_written(report),
+                Wakeup::BatchWritten(None) => {
                     error!("the spool's thread is gone");
                     return;
                 }
@@ -222,24 +222,24 @@ impl<P: Prober> Engine<P> {
 
     fn now(&self) -> Now {
         let boot_us = clock::boot_us();
-        let control_us = self.clock.control_us(boot_us).unwrap_or(boot_us);
+        let control_us = self.clock.to_control_plane_us(boot_us).unwrap_or(boot_us);
         Now { control_ms: control_us.div_euclid(1_000), boot_ms: boot_us / 1_000 }
     }
 
     /// Returns control plane time, or boot time if the clock is not synchronised.
     fn now_us(&self) -> i64 {
         let boot_us = clock::boot_us();
-        self.clock.control_us(boot_us).unwrap_or(boot_us)
+        self.clock.to_control_plane_us(boot_us).unwrap_or(boot_us)
     }
 
-    fn sleep_duration(&self, now: Now, blocked: bool) -> Duration {
-        let next_wakeup = if blocked { None } else { self.schedule.next_wakeup() };
-        let due = next_wakeup.map_or(i64::MAX, |at| at.saturating_sub(now.control_ms));
-        let until_seal = match self.pending_seal {
+    fn sleep_duration(&self, now: Now, has_waiting_checks: bool) -> Duration {
+        let next_wakeup = if has_waiting_checks { None } else { self.schedule.next_wakeup() };
+        let until_next_check_ms = next_wakeup.map_or(i64::MAX, |at| at.saturating_sub(now.control_ms));
+        let until_flush_ms = match self.pending_spool_write {
             Some(_) => i64::MAX,
             None => self.batcher.next_seal_ms().saturating_sub(now.boot_ms),
         };
-        let wait_us = due.min(until_seal).clamp(0, limits::MAX_ENGINE_SLEEP_MS) * 1_000;
+        let wait_us = until_next_check_ms.min(until_flush_ms).clamp(0, limits::MAX_ENGINE_SLEEP_MS) * 1_000;
         // Subtract the time elapsed since `now`, which was rounded down to milliseconds.
         let elapsed_us = self.now_us() - now.control_ms.saturating_mul(1_000);
         Duration::from_micros(wait_us.saturating_sub(elapsed_us).max(0).unsigned_abs())
@@ -257,28 +257,28 @@ impl<P: Prober> Engine<P> {
             }
         }
 
-        let running = self.schedule.in_flight().len();
-        self.context.metrics.probes_in_flight.set(running as i64);
-        self.context.status.probes_in_flight.store(running as u32, Relaxed);
+        let running_count = self.schedule.in_flight().len();
+        self.context.metrics.probes_in_flight.set(running_count as i64);
+        self.context.status.probes_in_flight.store(running_count as u32, Relaxed);
     }
 
-    fn handle_missed(&mut self, missed: MissedRange, boot_ms: i64) {
-        let reason = missed.reason.as_str();
+    fn handle_missed(&mut self, missed_range: MissedRange, boot_ms: i64) {
+        let reason = missed_range.reason.as_str();
         self.context
             .metrics
             .missed_slots_total
             .with_label_values(&[reason])
-            .inc_by(missed.slot_count());
+            .inc_by(missed_range.slot_count());
         // Only report missed checks once the clock is synchronised. Before that, they are numbered
         // from boot time, which means nothing to the control plane.
         if self.clock.is_synced() {
-            self.batcher.handle_missed(missed, boot_ms);
+            self.batcher.handle_missed(missed_range, boot_ms);
         }
     }
 
-    fn handle_finished(&mut self, finished: CompletedCheck) {
+    fn handle_finished(&mut self, completed_check: CompletedCheck) {
         let now = self.now();
-        let CompletedCheck { ticket, outcome, row, encoded_len, undated } = finished;
+        let CompletedCheck { ticket, outcome, row, encoded_len, undated } = completed_check;
         if self.batcher.pending_rows() >= limits::MAX_PENDING_ROWS {
             self.context
                 .metrics
@@ -297,34 +297,34 @@ impl<P: Prober> Engine<P> {
         self.schedule.handle_finished(ticket, outcome, now);
     }
 
-    fn seal_if_due(&mut self, now: Now) {
+    fn flush_batch_if_due(&mut self, now: Now) {
         let is_final_flush = self.is_drained() && !self.batcher.is_empty();
         let is_due = now.boot_ms >= self.batcher.next_seal_ms() || is_final_flush;
-        if self.pending_seal.is_some() || !is_due {
+        if self.pending_spool_write.is_some() || !is_due {
             return;
         }
 
         let is_synced = self.clock.is_synced();
-        let through = if is_synced { self.schedule.complete_through(now.control_ms) } else { None };
+        let complete_through_ms = if is_synced { self.schedule.complete_through(now.control_ms) } else { None };
         let dropped_slots = self.batcher.take_dropped_count();
         self.context.metrics.missed_slots_dropped_total.inc_by(dropped_slots);
-        let drafts = self.batcher.take(through, now.boot_ms);
+        let drafts = self.batcher.take(complete_through_ms, now.boot_ms);
         if drafts.is_empty() {
             return;
         }
 
-        let set_version = self.active_set.as_ref().map_or(0, |(set, _)| set.version);
+        let assignments_version = self.active_assignments.as_ref().map_or(0, |(set, _)| set.version);
         let request =
-            SealRequest { drafts, set_version, now_ms: is_synced.then_some(now.control_ms) };
+            SealRequest { drafts, assignments_version, now_ms: is_synced.then_some(now.control_ms) };
         match self.context.spool.seal(request) {
-            Ok(reply) => self.pending_seal = Some(reply),
+            Ok(reply) => self.pending_spool_write = Some(reply),
             // The spool thread is busy, so retry later.
             Err(request) => self.batcher.requeue(request.drafts, now.boot_ms),
         }
     }
 
-    fn handle_sealed(&mut self, report: SealReport) {
-        self.pending_seal = None;
+    fn handle_batch_written(&mut self, report: SealReport) {
+        self.pending_spool_write = None;
         let boot_ms = clock::boot_ms();
         self.context.status.spool_failing.store(!report.missed.is_empty(), Relaxed);
         for missed in report.missed {
@@ -336,8 +336,8 @@ impl<P: Prober> Engine<P> {
         match input {
             Input::AssignmentSet(set, age) => self.handle_assignment_set(set, age),
             Input::Confirmation(round) => self.handle_confirmation(round),
-            Input::Trial(trial, reply_tx) => self.handle_trial(trial, reply_tx),
-            Input::Trace(order, reply_tx) => self.handle_trace(order, reply_tx),
+            Input::TestRun(test_run, reply_tx) => self.handle_test_run(test_run, reply_tx),
+            Input::Traceroute(order, reply_tx) => self.handle_traceroute(order, reply_tx),
             Input::ClockSample { sent_us, received_us, control_ms } => {
                 self.handle_clock_sample(sent_us, received_us, control_ms);
             }
@@ -375,12 +375,12 @@ impl<P: Prober> Engine<P> {
                 reason
             }
         };
-        self.context.metrics.confirmation_orders_total.with_label_values(&[result_label]).inc();
+        self.context.metrics.confirmation_requests_total.with_label_values(&[result_label]).inc();
         self.drain_effects(now);
     }
 
     fn can_defer_confirmation(&self) -> bool {
-        self.preparing.is_some()
+        self.prepare_task.is_some()
             && self.deferred_confirmations.len() < limits::MAX_DEFERRED_CONFIRMATIONS
     }
 
@@ -393,8 +393,8 @@ impl<P: Prober> Engine<P> {
         match old_offset {
             None => {
                 info!("control-plane time is known; the schedule starts");
-                self.schedule.reset(self.context.resume.clone());
-                self.apply_set();
+                self.schedule.reset(self.context.resume_state.clone());
+                self.apply_assignments();
                 self.persist();
             }
             Some(old_offset)
@@ -422,8 +422,8 @@ impl<P: Prober> Engine<P> {
             return false;
         };
         if now.boot_ms >= deadline_ms {
-            let running: Vec<_> = self.schedule.in_flight().collect();
-            for ticket in running {
+            let running_tickets: Vec<_> = self.schedule.in_flight().collect();
+            for ticket in running_tickets {
                 self.schedule.handle_abandoned(ticket, MissedReason::Stopped, now);
             }
             self.drain_effects(now);
@@ -434,7 +434,7 @@ impl<P: Prober> Engine<P> {
 
         // Results that aren't on disk by this deadline are reported as missed after the next start.
         let timed_out = now.boot_ms >= deadline_ms.saturating_add(SHUTDOWN_FLUSH_TIMEOUT_MS);
-        if timed_out || (self.pending_seal.is_none() && self.batcher.is_empty()) {
+        if timed_out || (self.pending_spool_write.is_none() && self.batcher.is_empty()) {
             self.persist();
             if let Some((done, _)) = self.shutdown.take() {
                 let _result = done.send(());
@@ -454,15 +454,15 @@ impl<P: Prober> Engine<P> {
     fn persist(&mut self) {
         let boot_us = clock::boot_us();
         self.last_persisted_ms = boot_us / 1_000;
-        let saved = self.clock.to_saved(self.context.boot_id, boot_us);
+        let saved_offset = self.clock.to_saved(self.context.boot_id, boot_us);
         let age = self
-            .active_set
+            .active_assignments
             .as_ref()
             .map(|(_, age)| age.advanced_to(self.context.boot_id, boot_us / 1_000));
         let state_dir = self.context.state_dir.clone();
 
         tokio::task::spawn_blocking(move || {
-            if let Some(json) = saved.and_then(|saved| serde_json::to_vec(&saved).ok())
+            if let Some(json) = saved_offset.and_then(|saved| serde_json::to_vec(&saved).ok())
                 && let Err(error) = durable::replace(&state_dir.join(OFFSET_FILE), &json)
             {
                 warn!(%error, "the clock's offset cannot be stored");
@@ -477,10 +477,10 @@ impl<P: Prober> Engine<P> {
 }
 
 /// Waits for the spool thread's reply. Never resolves if no request is pending.
-async fn wait_for_seal(
-    pending_seal: &mut Option<oneshot::Receiver<SealReport>>,
+async fn wait_for_spool_write(
+    pending_write: &mut Option<oneshot::Receiver<SealReport>>,
 ) -> Option<SealReport> {
-    match pending_seal {
+    match pending_write {
         Some(reply) => reply.await.ok(),
         None => std::future::pending().await,
     }

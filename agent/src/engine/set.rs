@@ -5,8 +5,8 @@
 //! applied atomically.
 
 use super::Engine;
-use crate::assignments::store::SetAge;
-use crate::assignments::{VerifiedAssignment, VerifiedSet};
+use crate::assignments::store::AssignmentsAge;
+use crate::assignments::{VerifiedAssignment, VerifiedAssignmentSet};
 use crate::clock;
 use crate::runner::{Check, Prober};
 use hyperverge_agent_core::schedule::AssignedMonitor;
@@ -25,7 +25,7 @@ type PreparedCheck<P> = (Arc<Check<<P as Prober>::Prepared>>, Arc<str>);
 
 /// The scheduling data of an assignment set. Monitor specs are dropped after preparation.
 #[derive(Debug, Clone)]
-pub(super) struct ActiveSet {
+pub(super) struct ActiveAssignments {
     pub(super) version: u64,
     issued_ms: i64,
     lifetime_ms: u64,
@@ -57,15 +57,15 @@ impl SlotTiming {
 }
 
 /// An assignment set that is ready to apply.
-pub(super) struct PreparedSet<P: Prober> {
-    active_set: ActiveSet,
-    age: SetAge,
+pub(super) struct PreparedAssignments<P: Prober> {
+    active_assignments: ActiveAssignments,
+    age: AssignmentsAge,
     checks: PreparedChecks<P>,
 }
 
 /// A background task that prepares an assignment set. Cancelled on drop.
 pub(super) struct PrepareTask<P: Prober> {
-    task: JoinHandle<Option<PreparedSet<P>>>,
+    task: JoinHandle<Option<PreparedAssignments<P>>>,
     _cancel_on_drop: DropGuard,
 }
 
@@ -74,17 +74,17 @@ impl<P: Prober> PrepareTask<P> {
     fn spawn(
         prober: Arc<P>,
         checks: Arc<PreparedChecks<P>>,
-        set: Arc<VerifiedSet>,
-        age: SetAge,
+        set: Arc<VerifiedAssignmentSet>,
+        age: AssignmentsAge,
     ) -> Self {
         let cancel = CancellationToken::new();
         let task_cancel = cancel.clone();
         let task = spawn_blocking(move || {
             let checks = prepare_all(&*prober, &checks, &set, &task_cancel)?;
             let timings = set.assignments.iter().map(SlotTiming::from_assignment).collect();
-            let VerifiedSet { version, issued_ms, lifetime_ms, .. } = *set;
-            let active_set = ActiveSet { version, issued_ms, lifetime_ms, timings };
-            Some(PreparedSet { active_set, age, checks })
+            let VerifiedAssignmentSet { version, issued_ms, lifetime_ms, .. } = *set;
+            let active_assignments = ActiveAssignments { version, issued_ms, lifetime_ms, timings };
+            Some(PreparedAssignments { active_assignments, age, checks })
         });
         Self { task, _cancel_on_drop: cancel.drop_guard() }
     }
@@ -93,10 +93,10 @@ impl<P: Prober> PrepareTask<P> {
 /// Waits for new assignments to be prepared, returning `None` if that failed. Never resolves if no
 /// assignments are being prepared.
 pub(super) async fn wait_for_prepared<P: Prober>(
-    preparing: &mut Option<PrepareTask<P>>,
-) -> Option<Box<PreparedSet<P>>> {
-    let Some(preparing) = preparing else { return std::future::pending().await };
-    match (&mut preparing.task).await {
+    prepare_task: &mut Option<PrepareTask<P>>,
+) -> Option<Box<PreparedAssignments<P>>> {
+    let Some(prepare_task) = prepare_task else { return std::future::pending().await };
+    match (&mut prepare_task.task).await {
         Ok(ready) => ready.map(Box::new),
         Err(error) => {
             error!(%error, "cannot prepare an assignment set, so it is not applied");
@@ -109,7 +109,7 @@ pub(super) async fn wait_for_prepared<P: Prober>(
 fn prepare_all<P: Prober>(
     prober: &P,
     existing: &PreparedChecks<P>,
-    set: &VerifiedSet,
+    set: &VerifiedAssignmentSet,
     cancel: &CancellationToken,
 ) -> Option<PreparedChecks<P>> {
     let region: Arc<str> = set.region.as_str().into();
@@ -157,53 +157,53 @@ pub(super) fn prepare<P: Prober>(
 impl<P: Prober> Engine<P> {
     /// Starts preparing new assignments. If earlier assignments are still being prepared, queues
     /// the new ones instead, replacing any that are already queued.
-    pub(super) fn handle_assignment_set(&mut self, set: Arc<VerifiedSet>, age: SetAge) {
+    pub(super) fn handle_assignment_set(&mut self, set: Arc<VerifiedAssignmentSet>, age: AssignmentsAge) {
         self.context.status.link().region.clone_from(&set.region);
-        if self.preparing.is_some() {
-            self.next_set = Some((set, age));
+        if self.prepare_task.is_some() {
+            self.queued_assignments = Some((set, age));
             return;
         }
         let prober = self.prober.clone();
         let checks = self.checks.clone();
-        self.preparing = Some(PrepareTask::spawn(prober, checks, set, age));
+        self.prepare_task = Some(PrepareTask::spawn(prober, checks, set, age));
     }
 
     /// Applies the prepared assignments, then starts preparing the queued assignments, if any.
-    pub(super) fn handle_set_prepared(&mut self, ready: Option<Box<PreparedSet<P>>>) {
-        self.preparing = None;
-        if let Some(ready) = ready {
-            let PreparedSet { active_set, age, checks } = *ready;
+    pub(super) fn handle_assignments_prepared(&mut self, prepared_assignments: Option<Box<PreparedAssignments<P>>>) {
+        self.prepare_task = None;
+        if let Some(ready) = prepared_assignments {
+            let PreparedAssignments { active_assignments, age, checks } = *ready;
             let old_checks = std::mem::replace(&mut self.checks, Arc::new(checks));
-            self.active_set = Some((active_set, age));
-            self.apply_set();
+            self.active_assignments = Some((active_assignments, age));
+            self.apply_assignments();
             // Dropping thousands of checks is slow, so do it off the main loop.
             spawn_blocking(move || drop(old_checks));
         }
 
-        if let Some((set, age)) = self.next_set.take() {
+        if let Some((set, age)) = self.queued_assignments.take() {
             self.handle_assignment_set(set, age);
         }
-        let deferred = std::mem::take(&mut self.deferred_confirmations);
-        deferred.into_iter().for_each(|round| self.handle_confirmation(round));
+        let deferred_requests = std::mem::take(&mut self.deferred_confirmations);
+        deferred_requests.into_iter().for_each(|round| self.handle_confirmation(round));
     }
 
     /// Discards the active assignments and any that are waiting to be applied.
     pub(super) fn clear_assignments(&mut self) {
-        self.active_set = None;
-        self.preparing = None;
-        self.next_set = None;
+        self.active_assignments = None;
+        self.prepare_task = None;
+        self.queued_assignments = None;
         self.deferred_confirmations.clear();
         self.schedule.set_assignments(Vec::new(), i64::MIN, i64::MIN, self.now());
         self.checks = Arc::default();
-        self.context.status.set_version.store(0, Relaxed);
+        self.context.status.assignments_version.store(0, Relaxed);
         self.context.status.monitor_count.store(0, Relaxed);
         self.context.metrics.assignments.set(0);
     }
 
     /// Passes the active assignments to the schedule, using control plane time if the clock is
     /// synchronised.
-    pub(super) fn apply_set(&mut self) {
-        let Some((set, age)) = &self.active_set else { return };
+    pub(super) fn apply_assignments(&mut self) {
+        let Some((set, age)) = &self.active_assignments else { return };
         let is_synced = self.clock.is_synced();
         let find_check =
             |timing: &SlotTiming| self.checks.get(&(timing.monitor, timing.revision)).cloned();
@@ -228,8 +228,8 @@ impl<P: Prober> Engine<P> {
         self.schedule.set_assignments(assignments, issued_ms, expires_boot_ms, now);
         self.drain_effects(now);
 
-        self.context.status.set_version.store(version, Relaxed);
-        self.context.status.set_expires_boot_ms.store(expires_boot_ms, Relaxed);
+        self.context.status.assignments_version.store(version, Relaxed);
+        self.context.status.assignments_expiry_boot_ms.store(expires_boot_ms, Relaxed);
         self.context.metrics.assignment_set_version.set(version as i64);
         let monitors = self.schedule.assignment_count();
         self.context.metrics.assignments.set(monitors as i64);

@@ -22,7 +22,7 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Default)]
 struct BlockingProber {
     check_count: Mutex<u32>,
-    checked: Condvar,
+    check_finished: Condvar,
     /// Number of checks of the existing monitor that ran while preparation was blocked.
     checks_while_blocked: Mutex<Option<u32>>,
     prepare_counts: Mutex<BTreeMap<String, u32>>,
@@ -39,7 +39,7 @@ impl Prober for BlockingProber {
         let checks = self.check_count.lock().expect("a number");
         let target_count = *checks + CHECKS_DURING_PREPARE;
         let (checks, _) = self
-            .checked
+            .check_finished
             .wait_timeout_while(checks, TEST_TIMEOUT, |n| *n < target_count)
             .expect("a number");
         *self.checks_while_blocked.lock().expect("notes") =
@@ -49,7 +49,7 @@ impl Prober for BlockingProber {
     async fn run(&self, (): &(), check: CheckId<'_>) -> Observation {
         if check.monitor_name == "old" {
             *self.check_count.lock().expect("a number") += 1;
-            self.checked.notify_all();
+            self.check_finished.notify_all();
         }
         Observation::new(Outcome::Ok, None, "")
     }
@@ -68,12 +68,12 @@ fn test_assignment(monitor: u128, name: &str, interval_ms: i64) -> VerifiedAssig
     }
 }
 
-fn test_set(version: u64, new_count: u128) -> Arc<VerifiedSet> {
+fn test_assignments(version: u64, new_count: u128) -> Arc<VerifiedAssignmentSet> {
     let new_assignments =
         (1..=new_count).map(|id| test_assignment(id, &format!("new-{id}"), 3_600_000));
     let assignments =
         std::iter::once(test_assignment(0, "old", 20)).chain(new_assignments).collect();
-    Arc::new(VerifiedSet {
+    Arc::new(VerifiedAssignmentSet {
         version,
         issued_ms: 1,
         lifetime_ms: 3_600_000,
@@ -94,33 +94,33 @@ async fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
 }
 
 #[tokio::test]
-async fn checks_keep_running_while_large_set_is_prepared() {
+async fn checks_keep_running_while_many_new_monitors_are_loaded() {
     let state = tempfile::tempdir().expect("a directory");
     spool::create(state.path()).expect("made");
     let boot_id = clock::kernel_boot_id();
     let metrics = Arc::new(Metrics::new());
     let status = Arc::new(Status::default());
     let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
-    let limits = SpoolLimits { bytes: 64 * 1024 * 1024, age_ms: 3_600_000 };
+    let limits = SpoolLimits { max_bytes: 64 * 1024 * 1024, max_age_ms: 3_600_000 };
     let (spool, recovered) =
         Spool::open(state.path(), limits, key.into(), boot_id, metrics.clone()).expect("a spool");
     let context = EngineContext {
         state_dir: state.path().to_owned(),
         boot_id,
         spool: spool.clone(),
-        resume: recovered.resume,
+        resume_state: recovered.resume_state,
         metrics,
         status: status.clone(),
         concurrency: ConcurrencyLimits { in_flight: 100, per_target: 100 },
     };
 
     let prober = Arc::new(BlockingProber::default());
-    let (inputs, received) = mpsc::channel(8);
-    let engine = tokio::spawn(Engine::new(context, prober.clone()).run(received));
+    let (inputs, inputs_rx) = mpsc::channel(8);
+    let engine = tokio::spawn(Engine::new(context, prober.clone()).run(inputs_rx));
     let send = async |version, new_count| {
-        let age = SetAge::new(version, boot_id, clock::boot_ms());
+        let age = AssignmentsAge::new(version, boot_id, clock::boot_ms());
         inputs
-            .send(Input::AssignmentSet(test_set(version, new_count), age))
+            .send(Input::AssignmentSet(test_assignments(version, new_count), age))
             .await
             .expect("the engine");
     };
@@ -131,11 +131,11 @@ async fn checks_keep_running_while_large_set_is_prepared() {
     // These assignments arrive while the previous ones are being prepared, and remove half of the
     // monitors.
     send(3, NEW_MONITOR_COUNT / 2).await;
-    wait_until("the last set is in force", || status.set_version.load(Relaxed) == 3).await;
+    wait_until("the last set is in force", || status.assignments_version.load(Relaxed) == 3).await;
 
-    let (done, stopped) = oneshot::channel();
-    inputs.send(Input::Stop(done)).await.expect("the engine");
-    stopped.await.expect("it stops in order");
+    let (done_tx, done_rx) = oneshot::channel();
+    inputs.send(Input::Stop(done_tx)).await.expect("the engine");
+    done_rx.await.expect("it stops in order");
     engine.await.expect("no panic");
     spool.shut_down().await;
 
@@ -145,7 +145,7 @@ async fn checks_keep_running_while_large_set_is_prepared() {
         checks_while_blocked >= CHECKS_DURING_PREPARE,
         "{checks_while_blocked} checks were made meanwhile"
     );
-    let prepared = prober.prepare_counts.lock().expect("notes");
-    assert_eq!(prepared.len() as u128, NEW_MONITOR_COUNT + 1);
-    assert!(prepared.values().all(|count| *count == 1), "what stays is kept: {prepared:?}");
+    let prepare_counts = prober.prepare_counts.lock().expect("notes");
+    assert_eq!(prepare_counts.len() as u128, NEW_MONITOR_COUNT + 1);
+    assert!(prepare_counts.values().all(|count| *count == 1), "what stays is kept: {prepare_counts:?}");
 }

@@ -20,7 +20,7 @@ pub(crate) struct Tick {
 #[derive(Debug, Default)]
 struct Shared {
     /// Number of spawned checks that haven't been polled yet.
-    pending: AtomicUsize,
+    unpolled_count: AtomicUsize,
     max_delay_us: AtomicU64,
     all_polled: Notify,
 }
@@ -37,13 +37,13 @@ impl Tick {
     /// Registers a check that was spawned at `now`.
     pub(crate) fn track_spawn(&mut self, now: Instant) -> SpawnGuard {
         self.has_spawned = true;
-        self.shared.pending.fetch_add(1, Ordering::Relaxed);
+        self.shared.unpolled_count.fetch_add(1, Ordering::Relaxed);
         SpawnGuard { shared: self.shared.clone(), spawned_at: now }
     }
 
     /// Returns `true` if any spawned check hasn't been polled yet.
     pub(crate) fn is_in_progress(&self) -> bool {
-        self.shared.pending.load(Ordering::Acquire) > 0
+        self.shared.unpolled_count.load(Ordering::Acquire) > 0
     }
 
     /// Waits until every spawned check has been polled.
@@ -63,15 +63,15 @@ impl Tick {
 impl SpawnGuard {
     /// Records that the check was first polled at `now`.
     pub(crate) fn mark_polled(self, now: Instant) {
-        let waited = now.saturating_duration_since(self.spawned_at).as_micros();
-        let waited = u64::try_from(waited).unwrap_or(u64::MAX);
-        self.shared.max_delay_us.fetch_max(waited, Ordering::Relaxed);
+        let delay_us = now.saturating_duration_since(self.spawned_at).as_micros();
+        let delay_us = u64::try_from(delay_us).unwrap_or(u64::MAX);
+        self.shared.max_delay_us.fetch_max(delay_us, Ordering::Relaxed);
     }
 }
 
 impl Drop for SpawnGuard {
     fn drop(&mut self) {
-        if self.shared.pending.fetch_sub(1, Ordering::AcqRel) == 1 {
+        if self.shared.unpolled_count.fetch_sub(1, Ordering::AcqRel) == 1 {
             self.shared.all_polled.notify_one();
         }
     }
@@ -84,7 +84,7 @@ mod tests {
     use futures_util::FutureExt;
 
     #[test]
-    fn tick_waits_for_all_checks_and_reports_longest_delay() {
+    fn scheduler_tick_reports_longest_spawn_to_poll_delay() {
         let start = clock::monotonic();
         let mut tick = Tick::default();
         assert_eq!(tick.finish(), None, "nothing was started");

@@ -1,7 +1,7 @@
 //! Test runs: one-off checks of unsaved monitors, which bypass the schedule and the spool.
 
 use super::{Engine, set};
-use crate::assignments::{Trial, VerifiedAssignment};
+use crate::assignments::{TestRunRequest, VerifiedAssignment};
 use crate::clock::ClockReading;
 use crate::rows::{self, Timing};
 use crate::runner::{self, Prober};
@@ -16,12 +16,12 @@ use tracing::warn;
 impl<P: Prober> Engine<P> {
     /// Starts a test run. If too many are already running, the request is dropped and the control
     /// plane reports that it got no response.
-    pub(super) fn handle_trial(&mut self, trial: Trial, reply_tx: mpsc::Sender<Body>) {
-        let Trial { id, region, spec_json, traceparent, expires_ms, preview } = trial;
+    pub(super) fn handle_test_run(&mut self, test_run: TestRunRequest, reply_tx: mpsc::Sender<Body>) {
+        let TestRunRequest { id, region, spec_json, traceparent, expires_ms, preview } = test_run;
         if self.clock.is_synced() && self.now().control_ms >= expires_ms {
             return;
         }
-        let Ok(permit) = self.trial_permits.clone().try_acquire_owned() else {
+        let Ok(permit) = self.test_run_permits.clone().try_acquire_owned() else {
             warn!(trial = %id, "too many checks of unsaved monitors are under way; this one is dropped");
             return;
         };

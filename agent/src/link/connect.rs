@@ -77,7 +77,7 @@ impl LinkTransport {
     pub(super) fn packets_received(&self) -> u64 {
         match self {
             Self::Quic { connection, .. } => connection.stats().udp_rx.datagrams,
-            Self::WebSocket(pump) => pump.received_count(),
+            Self::WebSocket(relay) => relay.received_count(),
         }
     }
 
@@ -103,14 +103,14 @@ impl LinkTransport {
 #[derive(Debug, Clone)]
 pub struct Connector {
     pub key: SigningKey,
-    pub pins: Vec<VerifyingKey>,
+    pub pinned_keys: Vec<VerifyingKey>,
     pub settings: config::Link,
 }
 
 impl Connector {
     /// Creates a connector that authenticates with `key` and trusts the enrolment's pinned keys.
     pub fn new(config: &Config, key: AgentKey, enrolment: &ActiveEnrollment) -> Self {
-        Self { key: key.signing_key, pins: enrolment.pins.clone(), settings: config.link.clone() }
+        Self { key: key.signing_key, pinned_keys: enrolment.pinned_keys.clone(), settings: config.link.clone() }
     }
 
     /// Races `attempts` and returns the first link to connect. QUIC attempts skip `excluded_peer`.
@@ -119,10 +119,10 @@ impl Connector {
         attempts: Vec<Attempt>,
         excluded_peer: Option<SocketAddr>,
     ) -> Result<Link, ConnectError> {
-        let open = |Attempt { route, delay_ms }| {
+        let to_delayed_future = |Attempt { route, delay_ms }| {
             (Duration::from_millis(delay_ms.unsigned_abs()), self.open(route, excluded_peer))
         };
-        race(attempts.into_iter().map(open).collect()).await
+        race(attempts.into_iter().map(to_delayed_future).collect()).await
     }
 
     /// Connects using a single route.
@@ -145,20 +145,20 @@ pub(super) async fn race<T>(
     attempts: Vec<(Duration, impl Future<Output = Result<T, ConnectError>>)>,
 ) -> Result<T, ConnectError> {
     let start = clock::monotonic();
-    let mut pending = attempts.into_iter().peekable();
-    let mut running = FuturesUnordered::new();
+    let mut pending_attempts = attempts.into_iter().peekable();
+    let mut running_attempts = FuturesUnordered::new();
     let mut errors = Vec::new();
-    while pending.peek().is_some() || !running.is_empty() {
-        let delay = pending.peek().map(|(delay, _)| *delay);
-        let start_after = delay.filter(|_| !running.is_empty()).unwrap_or_default();
+    while pending_attempts.peek().is_some() || !running_attempts.is_empty() {
+        let delay = pending_attempts.peek().map(|(delay, _)| *delay);
+        let start_after = delay.filter(|_| !running_attempts.is_empty()).unwrap_or_default();
         tokio::select! {
             biased;
-            Some(result) = running.next() => match result {
+            Some(result) = running_attempts.next() => match result {
                 Ok(connected) => return Ok(connected),
                 Err(error) => errors.push(error),
             },
             () = tokio::time::sleep_until((start + start_after).into()), if delay.is_some() => {
-                running.extend(pending.next().map(|(_, attempt)| attempt));
+                running_attempts.extend(pending_attempts.next().map(|(_, attempt)| attempt));
             }
         }
     }

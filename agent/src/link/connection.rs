@@ -77,9 +77,9 @@ impl Connection {
         self.outgoing.try_send(frame).map_err(queue_full)
     }
 
-    pub(super) fn stall(&mut self) -> Option<Stall> {
+    pub(super) fn detect_stall(&mut self) -> Option<Stall> {
         self.stall_detector.handle_packets(self.transport.packets_received());
-        self.stall_detector.stall(clock::boot_ms())
+        self.stall_detector.detect_stall(clock::boot_ms())
     }
 
     /// Closes the connection gracefully. Waits for the peer to end its stream first, because

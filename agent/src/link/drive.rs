@@ -66,9 +66,9 @@ impl LinkTask {
         self.spool.set_connected(false);
         self.status.link().session = None;
         self.metrics.link_up.set(0);
-        let closing = tokio::spawn(conn.close());
+        let close_task = tokio::spawn(conn.close());
         if matches!(reason, CloseReason::Stopped) {
-            let _closed = closing.await;
+            let _closed = close_task.await;
         }
         reason
     }
@@ -81,17 +81,17 @@ impl LinkTask {
         let mut shutdown_deadline_ms = None;
         let mut search = None;
         loop {
-            let blocked = self.drain_effects(conn).await?;
-            let unacked = self.update_unacked_count();
+            let is_send_queue_full = self.drain_effects(conn).await?;
+            let unacked_count = self.update_unacked_count();
             if let Some(deadline_ms) = shutdown_deadline_ms {
-                if unacked == 0 || clock::boot_ms() >= deadline_ms || !self.session.is_established()
+                if unacked_count == 0 || clock::boot_ms() >= deadline_ms || !self.session.is_established()
                 {
                     let goodbye = Goodbye { reason: "stopped".to_owned() };
                     let _result = conn.send(agent_frame::Body::Goodbye(goodbye));
                     return Err(CloseReason::Stopped);
                 }
             } else {
-                let stall = conn.stall();
+                let stall = conn.detect_stall();
                 self.update_route_search(
                     &mut search,
                     &conn.route, conn.transport.peer_addr(),
@@ -99,10 +99,10 @@ impl LinkTask {
                 );
             }
 
-            match self.next_wakeup(conn, &mut search, stop, shutdown_deadline_ms, blocked).await {
+            match self.next_wakeup(conn, &mut search, stop, shutdown_deadline_ms, is_send_queue_full).await {
                 Wakeup::Frame(frame) => {
                     let (frame, received_us) = frame.ok_or(LinkIoError::Closed)?;
-                    self.received_us = received_us;
+                    self.frame_received_us = received_us;
                     self.handle_frame(frame?, conn).await?;
                 }
                 Wakeup::BatchSealed => self.queue_new_batches(),
@@ -133,21 +133,21 @@ impl LinkTask {
         search: &mut Option<RouteSearch>,
         stop: &CancellationToken,
         shutdown_deadline_ms: Option<i64>,
-        blocked: bool,
+        is_send_queue_full: bool,
     ) -> Wakeup {
         let now = clock::boot_ms();
-        let wake = self.session.next_wakeup(now).into_iter().chain(shutdown_deadline_ms).min();
-        let wait = wake.map_or(MAX_SLEEP_MS, |at| at.saturating_sub(now)).clamp(0, MAX_SLEEP_MS);
+        let wakeup_ms = self.session.next_wakeup(now).into_iter().chain(shutdown_deadline_ms).min();
+        let wait = wakeup_ms.map_or(MAX_SLEEP_MS, |at| at.saturating_sub(now)).clamp(0, MAX_SLEEP_MS);
         let wait = Duration::from_millis(wait.unsigned_abs());
         tokio::select! {
             frame = conn.incoming.recv() => Wakeup::Frame(frame),
-            changed = self.spool_numbers.changed() => {
+            changed = self.next_batch_numbers.changed() => {
                 if changed.is_err() { Wakeup::Timer } else { Wakeup::BatchSealed }
             }
             Some(reply) = self.replies.1.recv(), if self.session.is_established() => {
                 Wakeup::EngineReply(reply)
             }
-            _ = conn.outgoing.reserve_many(limits::SEND_QUEUE_RESERVE + 1), if blocked => Wakeup::Timer,
+            _ = conn.outgoing.reserve_many(limits::SEND_QUEUE_RESERVE + 1), if is_send_queue_full => Wakeup::Timer,
             found = search::wait_for_route(search) => {
                 found.map_or(Wakeup::Timer, |(link, stall)| Wakeup::RouteFound(Box::new(link), stall))
             }
@@ -159,10 +159,10 @@ impl LinkTask {
 
     /// Queues any newly spooled batches in the session.
     pub(super) fn queue_new_batches(&mut self) {
-        let numbers = *self.spool_numbers.borrow_and_update();
+        let numbers = *self.next_batch_numbers.borrow_and_update();
         for lane in Lane::ALL {
             for number in self.next_to_queue.get(lane)..numbers.get(lane) {
-                self.session.handle_sealed(lane, number);
+                self.session.enqueue_batch(lane, number);
             }
         }
         self.next_to_queue.live = self.next_to_queue.live.max(numbers.live);
@@ -171,9 +171,9 @@ impl LinkTask {
 
     /// Publishes the number of unacknowledged batches to the agent's status, and returns it.
     pub(super) fn update_unacked_count(&self) -> usize {
-        let unacked = Lane::ALL.into_iter().map(|lane| self.session.unacked_count(lane)).sum();
-        self.status.link().waiting_batches = unacked;
-        unacked
+        let unacked_count = Lane::ALL.into_iter().map(|lane| self.session.unacked_count(lane)).sum();
+        self.status.link().waiting_batches = unacked_count;
+        unacked_count
     }
 
     /// Performs all of the session's pending effects. Returns `true` if the send queue has no room
@@ -199,11 +199,11 @@ impl LinkTask {
             Effect::SendBatch { lane, number } => self.send_batch(lane, number, conn).await,
             Effect::ClockSample { sent_boot_ms, control_ms } => {
                 let sent_us = sent_boot_ms.saturating_mul(1_000);
-                let received_us = self.received_us;
+                let received_us = self.frame_received_us;
                 self.send_to_engine(Input::ClockSample { sent_us, received_us, control_ms }).await
             }
-            Effect::Reconcile { live, backlog } => {
-                self.reconcile(live, backlog).await;
+            Effect::Reconcile { next_live_number, next_backlog_number } => {
+                self.reconcile(next_live_number, next_backlog_number).await;
                 Ok(())
             }
             Effect::Established { region } => {
@@ -215,8 +215,8 @@ impl LinkTask {
                 self.record_working_route(&conn.route).await;
                 Ok(())
             }
-            Effect::Acknowledged { lane, number, stored, duplicates, rejected } => {
-                let ack = BatchAcknowledgement { lane, number, stored, duplicates, rejected };
+            Effect::Acknowledged { lane, number, stored: stored_rows, duplicates: duplicate_rows, rejected: rejected_rows } => {
+                let ack = BatchAcknowledgement { lane, number, stored_rows, duplicate_rows, rejected_rows };
                 conn.stall_detector
                     .handle_acknowledged(self.update_unacked_count() > 0, clock::boot_ms());
                 self.backoff.handle_acknowledged();
@@ -242,10 +242,10 @@ impl LinkTask {
         self.engine.send(input).await.map_err(|_| CloseReason::EngineStopped)
     }
 
-    async fn reconcile(&mut self, live: Option<u64>, backlog: Option<u64>) {
+    async fn reconcile(&mut self, next_live_number: Option<u64>, next_backlog_number: Option<u64>) {
         self.queue_new_batches();
-        let outcome = self.spool.reconcile(live, backlog).await;
-        for (lane, number) in outcome.skipped_to {
+        let outcome = self.spool.reconcile(next_live_number, next_backlog_number).await;
+        for (lane, number) in outcome.advanced_sequences {
             match lane {
                 Lane::Live => self.next_to_queue.live = self.next_to_queue.live.max(number),
                 Lane::Backlog => {
@@ -254,7 +254,7 @@ impl LinkTask {
             }
         }
         for (lane, number) in outcome.replacements {
-            self.session.handle_sealed(lane, number);
+            self.session.enqueue_batch(lane, number);
         }
 
         self.queue_new_batches();

@@ -15,9 +15,9 @@ impl LinkTask {
     /// Reloads keys from disk, picking up changes made by `rotate-key` or `enroll`. Returns `true`
     /// if any key changed.
     pub(super) fn reload_keys(&mut self) -> bool {
-        let stored = identity::load(&self.state_dir).ok().flatten();
-        let stored = stored.filter(|(key, _)| key.agent_id == self.enrolment.agent_id);
-        let Some((key, enrolment)) = stored else { return false };
+        let stored_identity = identity::load(&self.state_dir).ok().flatten();
+        let stored_identity = stored_identity.filter(|(key, _)| key.agent_id == self.enrolment.agent_id);
+        let Some((key, enrolment)) = stored_identity else { return false };
 
         let has_new_key = key.signing_key != self.connector.key;
         let was_reenrolled = !enrolment.has_same_keys(&self.enrolment);
@@ -50,7 +50,7 @@ impl LinkTask {
 
     pub(super) fn report_keys(&self, conn: &mut Connection) -> Result<(), CloseReason> {
         if self.supports_key_reports {
-            let keys = self.enrolment.pins.iter().chain(&self.enrolment.assignment_keys);
+            let keys = self.enrolment.pinned_keys.iter().chain(&self.enrolment.assignment_keys);
             let ids = keys.map(|key| Bytes::copy_from_slice(Fingerprint::from_key(key).as_bytes()));
             conn.send(agent_frame::Body::TrustedKeys(TrustedKeys { key_ids: ids.collect() }))?;
         }
@@ -58,13 +58,13 @@ impl LinkTask {
     }
 
     /// Saves an updated enrolment. Returns `true` on success.
-    pub(super) async fn save_enrolment(&self, updated: &ActiveEnrollment) -> bool {
+    pub(super) async fn save_enrolment(&self, updated_enrolment: &ActiveEnrollment) -> bool {
         let state_dir = self.state_dir.clone();
-        let before = self.enrolment.clone();
-        let after = updated.clone();
-        let save = move || identity::save_changes(&state_dir, &before, &after);
-        let Ok(saved) = tokio::task::spawn_blocking(save).await else { return false };
-        saved.unwrap_or_else(|error| {
+        let old_enrolment = self.enrolment.clone();
+        let new_enrolment = updated_enrolment.clone();
+        let save = move || identity::save_changes(&state_dir, &old_enrolment, &new_enrolment);
+        let Ok(save_result) = tokio::task::spawn_blocking(save).await else { return false };
+        save_result.unwrap_or_else(|error| {
             warn!(%error, "cannot store the control plane's addresses and keys");
             false
         })
@@ -74,19 +74,19 @@ impl LinkTask {
     pub(super) fn apply_enrolment(&mut self, enrolment: ActiveEnrollment) {
         let transport = self.connector.settings.transport;
         enrolment.addresses.update_routes(&mut self.routes, enrolment.agent_id, transport);
-        self.connector.pins.clone_from(&enrolment.pins);
+        self.connector.pinned_keys.clone_from(&enrolment.pinned_keys);
         self.assembler.set_trusted_keys(enrolment.assignment_keys.clone());
         self.enrolment = enrolment;
     }
 
     /// Re-signs a spooled batch if it was signed with an older key. The payload is unchanged.
-    pub(super) fn sign_with_current_key(&self, stored: Bytes) -> Bytes {
+    pub(super) fn sign_with_current_key(&self, encoded_envelope: Bytes) -> Bytes {
         let key = &self.connector.key;
-        match Envelope::decode(stored.clone()) {
-            Ok(old) if old.key_id != fingerprint(key).as_bytes()[..] => {
-                envelope::seal(Purpose::ResultBatch, old.payload, key).encode_to_vec().into()
+        match Envelope::decode(encoded_envelope.clone()) {
+            Ok(old_envelope) if old_envelope.key_id != fingerprint(key).as_bytes()[..] => {
+                envelope::seal(Purpose::ResultBatch, old_envelope.payload, key).encode_to_vec().into()
             }
-            _ => stored,
+            _ => encoded_envelope,
         }
     }
 }

@@ -45,16 +45,16 @@ async fn handshake(
     peer: SocketAddr,
 ) -> Result<(Box<dyn Stream>, LinkTransport), ConnectError> {
     let pin_mismatch = PinMismatchFlag::default();
-    let tls = tls::client_config(&connector.key, &connector.pins, pin_mismatch.clone())?;
+    let tls = tls::client_config(&connector.key, &connector.pinned_keys, pin_mismatch.clone())?;
     let tls = QuicClientConfig::try_from(tls).map_err(|_| TlsSetupError::Quic)?;
     let mut config = ClientConfig::new(Arc::new(tls));
     config.transport_config(Arc::new(transport_config()));
 
-    let local: IpAddr = match peer {
+    let bind_address: IpAddr = match peer {
         SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
-    let endpoint = Endpoint::client(SocketAddr::new(local, 0)).map_err(ConnectError::Socket)?;
+    let endpoint = Endpoint::client(SocketAddr::new(bind_address, 0)).map_err(ConnectError::Socket)?;
     let handshake_error =
         |reason: String| ConnectError::Handshake { peer: peer.to_string(), rule: reason };
     let connecting = endpoint

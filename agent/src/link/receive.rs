@@ -3,7 +3,7 @@
 use super::connection::Connection;
 use super::drive::CloseReason;
 use super::task::LinkTask;
-use crate::assignments::store::{self, SetAge};
+use crate::assignments::store::{self, AssignmentsAge};
 use crate::assignments::{AssembledSet, AssignmentSetError};
 use crate::clock;
 use crate::engine::Input;
@@ -49,27 +49,27 @@ impl LinkTask {
             }
             Some(control_frame::Body::SetManifest(manifest)) => {
                 let result = self.assembler.handle_manifest(manifest);
-                self.handle_set(result, conn).await?;
+                self.handle_assignments(result, conn).await?;
             }
             Some(control_frame::Body::SetPart(part)) => {
                 let result = self.assembler.handle_part(part);
-                self.handle_set(result, conn).await?;
+                self.handle_assignments(result, conn).await?;
             }
             Some(control_frame::Body::Burst(envelope)) => {
                 self.handle_confirmation(&envelope).await?
             }
             Some(control_frame::Body::Trial(envelope)) => {
-                match self.assembler.verify_trial(&envelope) {
-                    Ok(trial) => {
-                        self.send_to_engine(Input::Trial(trial, self.replies.0.clone())).await?
+                match self.assembler.verify_test_run(&envelope) {
+                    Ok(test_run) => {
+                        self.send_to_engine(Input::TestRun(test_run, self.replies.0.clone())).await?
                     }
                     Err(error) => warn!(%error, "refused an order for a trial check"),
                 }
             }
             Some(control_frame::Body::Trace(envelope)) => {
-                match self.assembler.verify_trace(&envelope) {
+                match self.assembler.verify_traceroute(&envelope) {
                     Ok(order) => {
-                        self.send_to_engine(Input::Trace(order, self.replies.0.clone())).await?
+                        self.send_to_engine(Input::Traceroute(order, self.replies.0.clone())).await?
                     }
                     Err(error) => warn!(%error, "refused an order for a trace"),
                 }
@@ -85,7 +85,7 @@ impl LinkTask {
             Ok(round) => self.send_to_engine(Input::Confirmation(round)).await,
             Err(error) => {
                 self.metrics
-                    .confirmation_orders_total
+                    .confirmation_requests_total
                     .with_label_values(&[CONFIRMATION_FORGED])
                     .inc();
                 warn!(%error, "refused an order for confirmation checks");
@@ -94,12 +94,12 @@ impl LinkTask {
         }
     }
 
-    async fn handle_set(
+    async fn handle_assignments(
         &mut self,
         result: Result<Option<AssembledSet>, AssignmentSetError>,
         conn: &mut Connection,
     ) -> Result<(), CloseReason> {
-        let assembled = match result {
+        let assembled_set = match result {
             Ok(Some(assembled)) => assembled,
             Ok(None) => return Ok(()),
             Err(error) => {
@@ -108,7 +108,7 @@ impl LinkTask {
                 return Ok(());
             }
         };
-        if let Some(assignment_keys) = assembled.keys.clone() {
+        if let Some(assignment_keys) = assembled_set.keys.clone() {
             self.update_trusted_keys(
                 ActiveEnrollment { assignment_keys, ..self.enrolment.clone() },
                 conn,
@@ -116,12 +116,12 @@ impl LinkTask {
             .await?;
         }
 
-        let version = assembled.set.version;
-        let age = SetAge::new(version, self.boot_id, clock::boot_ms());
+        let version = assembled_set.set.version;
+        let age = AssignmentsAge::new(version, self.boot_id, clock::boot_ms());
         let state_dir = self.state_dir.clone();
         let saved_age = age.clone();
         let save_task = tokio::task::spawn_blocking(move || {
-            store::save(&state_dir, &assembled, &saved_age).map(|()| assembled.set)
+            store::save(&state_dir, &assembled_set, &saved_age).map(|()| assembled_set.set)
         });
         match save_task.await {
             Ok(Ok(set)) => {

@@ -32,9 +32,9 @@ pub(super) struct RouteSearch {
 pub(super) async fn wait_for_route(
     search: &mut Option<RouteSearch>,
 ) -> Option<(Link, Option<Stall>)> {
-    let Some(running) = search else { return std::future::pending().await };
-    let result = (&mut running.task).await;
-    let stall = running.stall;
+    let Some(active_search) = search else { return std::future::pending().await };
+    let result = (&mut active_search.task).await;
+    let stall = active_search.stall;
     *search = None;
     let link = result.ok()?.inspect_err(|error| debug!(%error, "no other route answers")).ok()?;
     Some((link, stall))
@@ -71,7 +71,7 @@ impl LinkTask {
         envelope: &Envelope,
         conn: &mut Connection,
     ) -> Result<(), CloseReason> {
-        let payload = envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolment.pins);
+        let payload = envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolment.pinned_keys);
         let announcement = payload.ok().and_then(|payload| Addresses::decode(payload.clone()).ok());
         let Some(Addresses { addresses, url, link_keys, .. }) =
             announcement.filter(|announcement| {
@@ -83,28 +83,28 @@ impl LinkTask {
             return Ok(());
         };
 
-        let mut known = self.enrolment.addresses.clone();
-        if known.update(addresses, url) {
-            info!(addresses = ?known.quic, url = known.url, "the control plane has new addresses");
-            self.set_addresses(known).await;
+        let mut known_addresses = self.enrolment.addresses.clone();
+        if known_addresses.update(addresses, url) {
+            info!(addresses = ?known_addresses.quic, url = known_addresses.url, "the control plane has new addresses");
+            self.set_addresses(known_addresses).await;
         }
-        let Some(pins) = public_keys(&link_keys) else { return Ok(()) };
-        self.update_trusted_keys(ActiveEnrollment { pins, ..self.enrolment.clone() }, conn).await
+        let Some(pinned_keys) = public_keys(&link_keys) else { return Ok(()) };
+        self.update_trusted_keys(ActiveEnrollment { pinned_keys, ..self.enrolment.clone() }, conn).await
     }
 
     /// Remembers `route` as the last route that worked.
     pub(super) async fn record_working_route(&mut self, route: &Route) {
-        let mut known = self.enrolment.addresses.clone();
-        known.last_connected = Some(route.address().to_owned());
-        if known != self.enrolment.addresses {
-            self.set_addresses(known).await;
+        let mut known_addresses = self.enrolment.addresses.clone();
+        known_addresses.last_connected = Some(route.address().to_owned());
+        if known_addresses != self.enrolment.addresses {
+            self.set_addresses(known_addresses).await;
         }
     }
 
     /// Switches to `addresses`, even if they can't be saved to disk.
     async fn set_addresses(&mut self, addresses: KnownAddresses) {
-        let updated = ActiveEnrollment { addresses, ..self.enrolment.clone() };
-        self.save_enrolment(&updated).await;
-        self.apply_enrolment(updated);
+        let updated_enrolment = ActiveEnrollment { addresses, ..self.enrolment.clone() };
+        self.save_enrolment(&updated_enrolment).await;
+        self.apply_enrolment(updated_enrolment);
     }
 }

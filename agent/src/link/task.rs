@@ -3,7 +3,7 @@
 use super::connect::{ConnectError, Connector, Link};
 use super::drive::CloseReason;
 use super::request::describe_rejection;
-use crate::assignments::{Assembler, store};
+use crate::assignments::{AssignmentAssembler, store};
 use crate::engine::Input;
 use crate::identity::ActiveEnrollment;
 use crate::metrics::Metrics;
@@ -36,7 +36,7 @@ pub struct LinkContext {
     pub boot_id: [u8; 16],
     pub host_name: String,
     /// Version of the cached assignment set, or 0 if there is none.
-    pub set_version: u64,
+    pub assignments_version: u64,
     pub spool: Spool,
     pub engine: mpsc::Sender<Input>,
     pub metrics: Arc<Metrics>,
@@ -56,18 +56,18 @@ pub struct LinkTask {
     pub(super) process_id: [u8; 16],
     pub(super) host_name: String,
     pub(super) spool: Spool,
-    pub(super) spool_numbers: watch::Receiver<SequenceNumbers>,
+    pub(super) next_batch_numbers: watch::Receiver<SequenceNumbers>,
     /// Channel for the results of test runs and traceroutes.
     pub(super) replies: (mpsc::Sender<agent_frame::Body>, mpsc::Receiver<agent_frame::Body>),
     /// All batches below these sequence numbers have been queued in the session.
     pub(super) next_to_queue: SequenceNumbers,
     pub(super) session: Session,
-    pub(super) assembler: Assembler,
+    pub(super) assembler: AssignmentAssembler,
     pub(super) engine: mpsc::Sender<Input>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) status: Arc<Status>,
     /// Boot clock time at which the frame being handled arrived.
-    pub(super) received_us: i64,
+    pub(super) frame_received_us: i64,
     pub(super) backoff: ReconnectBackoff,
     pub(super) handover_requests: mpsc::Receiver<oneshot::Sender<bool>>,
     /// Whether the control plane accepts reports of the keys that the agent trusts.
@@ -80,13 +80,13 @@ pub struct LinkTask {
 
 impl LinkTask {
     /// Creates a link task, queueing the unacknowledged batches recovered from the spool.
-    pub fn new(context: LinkContext, recovered: SpoolContents) -> Self {
-        let mut assembler = Assembler::new(
+    pub fn new(context: LinkContext, spool_contents: SpoolContents) -> Self {
+        let mut assembler = AssignmentAssembler::new(
             context.enrolment.assignment_keys.clone(),
             context.enrolment.agent_id,
             0,
         );
-        assembler.advance_version(context.set_version);
+        assembler.advance_version(context.assignments_version);
         let ActiveEnrollment { agent_id, region, addresses, .. } = &context.enrolment;
         context.status.link().agent = agent_id.to_string();
         context.status.link().region.clone_from(region);
@@ -99,16 +99,16 @@ impl LinkTask {
             boot_id: context.boot_id,
             process_id: clock::random_id(),
             host_name: context.host_name,
-            spool_numbers: context.spool.watch_numbers(),
+            next_batch_numbers: context.spool.watch_sequence_numbers(),
             spool: context.spool,
-            replies: mpsc::channel(limits::MAX_CONCURRENT_TRIALS + limits::MAX_CONCURRENT_TRACES),
-            next_to_queue: recovered.next_numbers,
-            session: Session::new(recovered.pending_live, recovered.pending_backlog),
+            replies: mpsc::channel(limits::MAX_CONCURRENT_TEST_RUNS + limits::MAX_CONCURRENT_TRACEROUTES),
+            next_to_queue: spool_contents.next_numbers,
+            session: Session::new(spool_contents.pending_live_batches, spool_contents.pending_backlog_batches),
             assembler,
             engine: context.engine,
             metrics: context.metrics,
             status: context.status,
-            received_us: 0,
+            frame_received_us: 0,
             backoff: ReconnectBackoff::default(),
             handover_requests: context.handover_requests,
             supports_key_reports: false,
@@ -140,7 +140,7 @@ impl LinkTask {
             self.queue_new_batches();
             self.update_unacked_count();
             let attempts = self.routes.attempts(clock::boot_ms());
-            let connected = match next_link.take() {
+            let connect_result = match next_link.take() {
                 Some(link) => Ok(link),
                 None => tokio::select! {
                     connected = self.connector.connect(attempts, None) => connected,
@@ -149,7 +149,7 @@ impl LinkTask {
             };
 
             let mut min_delay = Duration::ZERO;
-            match connected {
+            match connect_result {
                 Ok(link) => match self.run_session(link, &stop).await {
                     CloseReason::Stopped | CloseReason::EngineStopped => return,
                     CloseReason::Migrated(link, _) => {

@@ -51,8 +51,8 @@ async fn open(
             wrap_tls(&url, stream, false).await.map_err(|error| websocket_error(raw_url, error))?;
     }
 
-    let upgraded = websocket::connect(&url.as_str().replacen("http", "ws", 1), stream).await;
-    let (stream, pump) = upgraded.map_err(|error| match &error {
+    let upgrade_result = websocket::connect(&url.as_str().replacen("http", "ws", 1), stream).await;
+    let (stream, relay) = upgrade_result.map_err(|error| match &error {
         UpgradeError::Status(status) if status.as_u16() == 426 => websocket_error(
             raw_url,
             format!("{error}; its reverse proxy must pass the header Upgrade"),
@@ -61,12 +61,12 @@ async fn open(
     })?;
 
     let pin_mismatch = PinMismatchFlag::default();
-    let config = tls::client_config(&connector.key, &connector.pins, pin_mismatch.clone())?;
+    let config = tls::client_config(&connector.key, &connector.pinned_keys, pin_mismatch.clone())?;
     let name =
         ServerName::try_from(SERVER_NAME).map_err(|error| websocket_error(raw_url, error))?;
     let peer = raw_url.to_owned();
     match TlsConnector::from(Arc::new(config)).connect(name, stream).await {
-        Ok(stream) => Ok((Box::new(stream), LinkTransport::WebSocket(pump))),
+        Ok(stream) => Ok((Box::new(stream), LinkTransport::WebSocket(relay))),
         Err(_) if pin_mismatch.is_set() => Err(ConnectError::PinMismatch { peer }),
         Err(error) => Err(ConnectError::Handshake { peer, rule: error.to_string() }),
     }
@@ -90,11 +90,11 @@ async fn dial(
 async fn open_tunnel(proxy: &Proxy, target: &str) -> Result<Box<dyn Stream>, ConnectError> {
     let address = format!("{}:{}", proxy.url.host_str().unwrap_or_default(), proxy.port);
     let proxy_error = |message: String| ConnectError::Proxy(format!("{address} {message}"));
-    let unreachable = |error| proxy_error(format!("cannot be reached: {error}"));
-    let mut stream = dial(&address, unreachable).await?;
+    let unreachable_error = |error| proxy_error(format!("cannot be reached: {error}"));
+    let mut stream = dial(&address, unreachable_error).await?;
     if proxy.scheme == ProxyScheme::Https {
         // Verify the proxy's certificate, because this connection carries the proxy password.
-        stream = wrap_tls(&proxy.url, stream, true).await.map_err(unreachable)?;
+        stream = wrap_tls(&proxy.url, stream, true).await.map_err(unreachable_error)?;
     }
 
     match proxy::connect(&mut stream, proxy, target).await {

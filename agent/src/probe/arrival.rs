@@ -34,8 +34,8 @@ pub fn enable_timestamps(socket: &impl AsFd) {
     /// on every check.
     static PERSISTENT_SOCKET: OnceLock<Option<UdpSocket>> = OnceLock::new();
     PERSISTENT_SOCKET.get_or_init(|| {
-        let persistent = UdpSocket::bind(("127.0.0.1", 0)).ok()?;
-        Timestamping.set(&persistent, &timestamp_flags()).ok().map(|()| persistent)
+        let persistent_socket = UdpSocket::bind(("127.0.0.1", 0)).ok()?;
+        Timestamping.set(&persistent_socket, &timestamp_flags()).ok().map(|()| persistent_socket)
     });
     let _result = Timestamping.set(socket, &timestamp_flags());
 }
@@ -91,7 +91,7 @@ impl ClockPair {
 pub struct Arrival {
     pub bytes: usize,
     /// The sender, if the socket is not connected.
-    pub from: Option<SocketAddr>,
+    pub source_addr: Option<SocketAddr>,
     /// When the data arrived. Falls back to `read_at` if there is no usable timestamp.
     pub arrived_at: Instant,
     /// When the data was read.
@@ -106,14 +106,14 @@ struct CmsgBuffer([u8; cmsg_space::<Timestamps>()]);
 /// Reads from a socket and reports kernel receive timestamps.
 #[derive(Debug)]
 pub struct TimestampedReader {
-    opened: ClockPair,
+    opened_at: ClockPair,
 }
 
 impl TimestampedReader {
     /// Creates a reader for a new socket on which [`enable_timestamps`] was called. Timestamps from
     /// before this call are ignored.
     pub fn new() -> Self {
-        Self { opened: ClockPair::now() }
+        Self { opened_at: ClockPair::now() }
     }
 
     /// Calls `recvmsg(2)` once.
@@ -132,10 +132,10 @@ impl TimestampedReader {
             .ok()
             .and_then(|messages| messages.into_iter().find_map(software_timestamp));
         let arrived_at = timestamp
-            .and_then(|timestamp| now.arrival_time(timestamp, &self.opened))
+            .and_then(|timestamp| now.arrival_time(timestamp, &self.opened_at))
             .unwrap_or(now.monotonic);
-        let from = message.address.as_ref().and_then(socket_address);
-        Ok(Arrival { bytes: message.bytes, from, arrived_at, read_at: now.monotonic })
+        let source_addr = message.address.as_ref().and_then(socket_address);
+        Ok(Arrival { bytes: message.bytes, source_addr, arrived_at, read_at: now.monotonic })
     }
 }
 
@@ -167,10 +167,10 @@ mod tests {
 
     #[test]
     fn timestamp_converts_to_monotonic_time() {
-        let opened = ClockPair { monotonic: clock::monotonic(), wall: EPOCH };
-        let now = ClockPair { monotonic: opened.monotonic + MS * 30, wall: EPOCH + MS * 30 };
+        let opened_at = ClockPair { monotonic: clock::monotonic(), wall: EPOCH };
+        let now = ClockPair { monotonic: opened_at.monotonic + MS * 30, wall: EPOCH + MS * 30 };
         let offset_of =
-            |timestamp| now.arrival_time(timestamp, &opened).map(|at| at - opened.monotonic);
+            |timestamp| now.arrival_time(timestamp, &opened_at).map(|at| at - opened_at.monotonic);
         assert_eq!(offset_of(EPOCH + MS * 10), Some(MS * 10));
         assert_eq!(offset_of(EPOCH), Some(Duration::ZERO));
         assert_eq!(offset_of(EPOCH + MS * 31), None, "in the future");
@@ -180,13 +180,13 @@ mod tests {
 
     #[test]
     fn timestamp_is_ignored_after_wall_clock_step() {
-        let opened = ClockPair { monotonic: clock::monotonic(), wall: EPOCH };
-        let later = opened.monotonic + MS * 30;
+        let opened_at = ClockPair { monotonic: clock::monotonic(), wall: EPOCH };
+        let later = opened_at.monotonic + MS * 30;
         for wall in [EPOCH + MS * 28, EPOCH + MS * 32, EPOCH - MS * 3_600, EPOCH * 2] {
             let now = ClockPair { monotonic: later, wall };
             for age_ms in [1, 10, 29] {
                 assert_eq!(
-                    now.arrival_time(wall - MS * age_ms, &opened),
+                    now.arrival_time(wall - MS * age_ms, &opened_at),
                     None,
                     "{wall:?} {age_ms}"
                 );

@@ -18,18 +18,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 #[derive(Debug)]
 pub struct BodyBudget {
     capacity: usize,
-    used: AtomicUsize,
+    used_bytes: AtomicUsize,
 }
 
 impl BodyBudget {
     /// Creates a budget of `capacity` bytes.
     pub fn new(capacity: usize) -> Self {
-        Self { capacity, used: AtomicUsize::new(0) }
+        Self { capacity, used_bytes: AtomicUsize::new(0) }
     }
 
     /// Creates an empty reservation for one check.
     pub(super) fn reservation(&self) -> Reservation<'_> {
-        Reservation { budget: self, reserved: 0 }
+        Reservation { budget: self, reserved_bytes: 0 }
     }
 
     /// Claims `additional` bytes. Returns `false` and claims nothing if they aren't available.
@@ -37,7 +37,7 @@ impl BodyBudget {
         let add_within_capacity =
             |used: usize| used.checked_add(additional).filter(|sum| *sum <= self.capacity);
         // Relaxed is enough for a counter that guards no other memory.
-        self.used.try_update(Ordering::Relaxed, Ordering::Relaxed, add_within_capacity).is_ok()
+        self.used_bytes.try_update(Ordering::Relaxed, Ordering::Relaxed, add_within_capacity).is_ok()
     }
 }
 
@@ -45,7 +45,7 @@ impl BodyBudget {
 #[derive(Debug)]
 pub(super) struct Reservation<'a> {
     budget: &'a BodyBudget,
-    reserved: usize,
+    reserved_bytes: usize,
 }
 
 impl Reservation<'_> {
@@ -53,14 +53,14 @@ impl Reservation<'_> {
     /// [`limits::BODY_BUDGET_GRANULARITY`]. Small bodies, up to `MAX_SAMPLE_BYTES`, are not
     /// counted.
     pub(super) fn grow_to(&mut self, bytes: usize) -> Result<(), Failure> {
-        if bytes <= self.reserved || bytes <= MAX_SAMPLE_BYTES {
+        if bytes <= self.reserved_bytes || bytes <= MAX_SAMPLE_BYTES {
             return Ok(());
         }
         let new_size = bytes.next_multiple_of(limits::BODY_BUDGET_GRANULARITY);
-        if !self.budget.try_acquire(new_size - self.reserved) {
+        if !self.budget.try_acquire(new_size - self.reserved_bytes) {
             return Err(self.exhausted_error());
         }
-        self.reserved = new_size;
+        self.reserved_bytes = new_size;
         Ok(())
     }
 
@@ -73,7 +73,7 @@ impl Reservation<'_> {
 
 impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        self.budget.used.fetch_sub(self.reserved, Ordering::Relaxed);
+        self.budget.used_bytes.fetch_sub(self.reserved_bytes, Ordering::Relaxed);
     }
 }
 
@@ -88,7 +88,7 @@ mod tests {
         /// Reservations never exceed the budget, only fail when it is exhausted, and are released
         /// on drop.
         #[test]
-        fn reservations_stay_within_budget(
+        fn memory_reservations_stay_within_budget(
             operations in proptest::collection::vec((0usize..8, 0usize..CAPACITY + 9, any::<bool>()), 0..64),
         ) {
             let budget = BodyBudget::new(CAPACITY);
@@ -97,22 +97,22 @@ mod tests {
                 if release_first {
                     reservations[index] = budget.reservation();
                 }
-                let (used_before, reserved) = (budget.used.load(Ordering::Relaxed), reservations[index].reserved);
+                let (used_before, reserved) = (budget.used_bytes.load(Ordering::Relaxed), reservations[index].reserved_bytes);
                 let result = reservations[index].grow_to(bytes);
                 let free = CAPACITY - used_before + reserved;
                 prop_assert_eq!(result.is_ok(), bytes <= MAX_SAMPLE_BYTES || bytes <= free, "{}", bytes);
-                let total: usize = reservations.iter().map(|reservation| reservation.reserved).sum();
-                prop_assert_eq!(total, budget.used.load(Ordering::Relaxed));
+                let total: usize = reservations.iter().map(|reservation| reservation.reserved_bytes).sum();
+                prop_assert_eq!(total, budget.used_bytes.load(Ordering::Relaxed));
                 prop_assert!(total <= CAPACITY);
-                prop_assert!(result.is_err() || bytes <= MAX_SAMPLE_BYTES || reservations[index].reserved >= bytes);
+                prop_assert!(result.is_err() || bytes <= MAX_SAMPLE_BYTES || reservations[index].reserved_bytes >= bytes);
             }
             drop(reservations);
-            prop_assert_eq!(budget.used.load(Ordering::Relaxed), 0);
+            prop_assert_eq!(budget.used_bytes.load(Ordering::Relaxed), 0);
         }
     }
 
     #[test]
-    fn exhausted_budget_reports_agent_fault() {
+    fn exhausted_memory_budget_is_reported_as_agent_error() {
         let budget = BodyBudget::new(2 * limits::BODY_BUDGET_GRANULARITY);
         let failure = budget
             .reservation()

@@ -24,8 +24,8 @@ const MIN_UNPRIVILEGED_PORT: u16 = 1_024;
 
 /// An established connection.
 #[derive(Debug)]
-pub struct Connected {
-    pub wire: TimedTcpStream,
+pub struct EstablishedConnection {
+    pub stream: TimedTcpStream,
     pub address: SocketAddr,
     /// Time spent on earlier addresses, plus the SYN to SYN-ACK time of this connection.
     pub duration: Duration,
@@ -53,45 +53,45 @@ pub async fn connect(
     addresses: &[IpAddr],
     port: u16,
     deadline: &mut Deadline<'_>,
-) -> Result<Connected, ConnectFailure> {
+) -> Result<EstablishedConnection, ConnectFailure> {
     if let Err(error) = egress.check_addresses(addresses) {
         let failure = Failure::policy(Reason::PolicyAddress, &error);
         return Err(ConnectFailure { failure, address: None });
     }
 
     let start = clock::monotonic();
-    if let [only] = addresses {
-        let address = SocketAddr::new(*only, port);
+    if let [single_address] = addresses {
+        let address = SocketAddr::new(*single_address, port);
         return match deadline.run_phase(Phase::Connect, connect_to(address)).await {
-            Ok(Ok(dialled)) => dialled.check_peer(egress, start),
+            Ok(Ok(connection)) => connection.check_peer(egress, start),
             Ok(Err(failure)) | Err(failure) => {
                 Err(ConnectFailure { failure, address: Some(address) })
             }
         };
     }
 
-    let order = interleave_families(addresses).take(MAX_CONNECT_ADDRESSES);
-    let order = order.map(|address| SocketAddr::new(address, port));
+    let ordered_addresses = interleave_families(addresses).take(MAX_CONNECT_ADDRESSES);
+    let ordered_addresses = ordered_addresses.map(|address| SocketAddr::new(address, port));
     let dial = async |address| connect_to(address).await.map_err(AttemptError::Retryable);
     let mut race = AddressRace::default();
-    match deadline.run_phase(Phase::Connect, race.run(order, dial)).await {
-        Ok(dialled) => Ok(Connected {
+    match deadline.run_phase(Phase::Connect, race.run(ordered_addresses, dial)).await {
+        Ok(connection) => Ok(EstablishedConnection {
             failed_addresses: race.failed_addresses,
-            ..dialled?.check_peer(egress, start)?
+            ..connection?.check_peer(egress, start)?
         }),
         Err(timeout) => Err(race.handle_timeout(timeout)),
     }
 }
 
 /// Connects to a single address that has already passed the egress policy.
-pub(super) async fn connect_allowed(
+pub(super) async fn connect_to_allowed_address(
     address: SocketAddr,
     deadline: &mut Deadline<'_>,
-) -> Result<Connected, Failure> {
+) -> Result<EstablishedConnection, Failure> {
     let UncheckedConnection { stream, address, handshake_time, .. } =
         deadline.run_phase(Phase::Connect, connect_to(address)).await??;
-    Ok(Connected {
-        wire: TimedTcpStream::new(stream),
+    Ok(EstablishedConnection {
+        stream: TimedTcpStream::new(stream),
         address,
         duration: handshake_time,
         failed_addresses: Vec::new(),
@@ -118,14 +118,14 @@ async fn connect_to(address: SocketAddr) -> Result<UncheckedConnection, Failure>
     enable_timestamps(&socket);
 
     let start = clock::monotonic();
-    let dialled = socket.connect(address).await;
-    let observed = clock::monotonic().saturating_duration_since(start);
-    let stream = dialled.map_err(to_failure)?;
+    let connect_result = socket.connect(address).await;
+    let elapsed = clock::monotonic().saturating_duration_since(start);
+    let stream = connect_result.map_err(to_failure)?;
     if is_self_connected(&stream, address) {
         return Err(to_failure(Errno::CONNREFUSED.into()));
     }
     let handshake_time = handshake::round_trip_time(&stream)
-        .map_or(observed, |handshake_time| handshake_time.min(observed));
+        .map_or(elapsed, |handshake_time| handshake_time.min(elapsed));
     Ok(UncheckedConnection { stream, address, started_at: start, handshake_time })
 }
 
@@ -135,12 +135,12 @@ async fn connect_to(address: SocketAddr) -> Result<UncheckedConnection, Failure>
 /// When the target is this host, the kernel may pick the target port as the source port. The socket
 /// then receives its own SYN and connects (simultaneous open, RFC 9293, section 3.5). Privileged
 /// ports are never picked, so the test is skipped for them.
-fn is_self_connected(stream: &TcpStream, dialled: SocketAddr) -> bool {
-    dialled.port() >= MIN_UNPRIVILEGED_PORT
+fn is_self_connected(stream: &TcpStream, remote_addr: SocketAddr) -> bool {
+    remote_addr.port() >= MIN_UNPRIVILEGED_PORT
         && stream.local_addr().is_ok_and(|local| {
             let equals_local =
                 |peer: SocketAddr| (peer.ip(), peer.port()) == (local.ip(), local.port());
-            local.port() == dialled.port() && stream.peer_addr().is_ok_and(equals_local)
+            local.port() == remote_addr.port() && stream.peer_addr().is_ok_and(equals_local)
         })
 }
 
@@ -153,7 +153,7 @@ impl UncheckedConnection {
         self,
         egress: &EgressPolicy,
         start: Instant,
-    ) -> Result<Connected, ConnectFailure> {
+    ) -> Result<EstablishedConnection, ConnectFailure> {
         let address = self.address;
         let with_address = |failure| ConnectFailure { failure, address: Some(address) };
         let peer = if address.ip().to_canonical().is_unspecified() {
@@ -165,8 +165,8 @@ impl UncheckedConnection {
         };
         if peer == address || egress.check_address(peer.ip()).is_ok() {
             let elapsed = self.started_at.saturating_duration_since(start) + self.handshake_time;
-            return Ok(Connected {
-                wire: TimedTcpStream::new(self.stream),
+            return Ok(EstablishedConnection {
+                stream: TimedTcpStream::new(self.stream),
                 address: peer,
                 duration: elapsed,
                 failed_addresses: Vec::new(),
@@ -181,13 +181,13 @@ pub(super) fn classify_connect_error(address: SocketAddr, error: &io::Error) -> 
     let errno = Errno::from_io_error(error);
     // On IPv6, a router's "administratively prohibited" causes the same errno as a local rule. They
     // can be told apart because a local rule also fails the route lookup.
-    let prohibited = errno == Some(Errno::ACCESS) && has_route(address);
-    if !prohibited && let Some(failure) = Failure::from_local_error(error) {
+    let is_blocked_by_router = errno == Some(Errno::ACCESS) && has_route(address);
+    if !is_blocked_by_router && let Some(failure) = Failure::from_local_error(error) {
         return failure;
     }
 
     let (reason, description) = match errno {
-        _ if prohibited => (Reason::ConnectUnreachable, "may not be reached, says a router"),
+        _ if is_blocked_by_router => (Reason::ConnectUnreachable, "may not be reached, says a router"),
         Some(Errno::CONNREFUSED) => (Reason::ConnectRefused, "refused the connection"),
         Some(Errno::CONNRESET) => (Reason::ConnectReset, "reset the connection"),
         Some(Errno::NETUNREACH | Errno::HOSTUNREACH) if !has_route(address) => {
@@ -221,14 +221,14 @@ pub(super) fn most_significant_failure(
     previous: Option<ConnectFailure>,
     current: ConnectFailure,
 ) -> ConnectFailure {
-    let weight = |failed: &ConnectFailure| match (failed.failure.outcome, failed.failure.reason) {
+    let priority = |candidate: &ConnectFailure| match (candidate.failure.outcome, candidate.failure.reason) {
         (_, Reason::UnsupportedFamily) => 0,
         (Outcome::Fail, Reason::ConnectUnreachable) => 1,
         (Outcome::Fail, _) => 2,
         _ => 3,
     };
     match previous {
-        Some(previous) if weight(&previous) > weight(&current) => previous,
+        Some(previous) if priority(&previous) > priority(&current) => previous,
         _ => current,
     }
 }
@@ -238,7 +238,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn self_connection_is_detected() {
+    async fn socket_connected_to_itself_is_detected() {
         let socket = TcpSocket::new_v4().expect("a socket");
         socket.bind(([127, 0, 0, 1], 0).into()).expect("a free port");
         let local_addr = socket.local_addr().expect("bound");
@@ -259,15 +259,15 @@ mod tests {
     }
 
     #[test]
-    fn router_prohibition_is_distinguished_from_local_rule() {
-        let routed: SocketAddr = ([127, 0, 0, 1], 80).into();
+    fn connect_error_distinguishes_router_block_from_local_firewall() {
+        let routable_addr: SocketAddr = ([127, 0, 0, 1], 80).into();
         // Connecting to the broadcast address is denied locally unless `SO_BROADCAST` is set.
         let broadcast: SocketAddr = ([255, 255, 255, 255], 80).into();
         for (address, errno, outcome, reason) in [
-            (routed, Errno::ACCESS, Outcome::Fail, Reason::ConnectUnreachable),
+            (routable_addr, Errno::ACCESS, Outcome::Fail, Reason::ConnectUnreachable),
             (broadcast, Errno::ACCESS, Outcome::Unsupported, Reason::UnsupportedPermission),
             // `EPERM` always has a local cause.
-            (routed, Errno::PERM, Outcome::Unsupported, Reason::UnsupportedPermission),
+            (routable_addr, Errno::PERM, Outcome::Unsupported, Reason::UnsupportedPermission),
         ] {
             let failure = classify_connect_error(address, &errno.into());
             assert_eq!((failure.outcome, failure.reason), (outcome, reason), "{failure:?}");

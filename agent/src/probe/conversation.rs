@@ -28,8 +28,8 @@ pub struct Conversation<'a> {
     received: Vec<u8>,
     /// Offset in `received` of the response to the last message sent.
     response_start: usize,
-    processing: Option<Duration>,
-    transfer: Option<Duration>,
+    processing_time: Option<Duration>,
+    transfer_time: Option<Duration>,
     /// Whether the server requested a client certificate and has not yet been seen to accept it.
     is_client_auth_pending: bool,
 }
@@ -46,8 +46,8 @@ enum Stream {
 
 impl<'a> Conversation<'a> {
     /// Starts a conversation over an established connection.
-    pub fn new(wire: TimedTcpStream, display_name: &'a str) -> Self {
-        Self::from_stream(Stream::Plain(wire.allow_urgent_data()), display_name)
+    pub fn new(tcp_stream: TimedTcpStream, display_name: &'a str) -> Self {
+        Self::from_stream(Stream::Plain(tcp_stream.allow_urgent_data()), display_name)
     }
 
     /// Starts a conversation through a proxy.
@@ -61,8 +61,8 @@ impl<'a> Conversation<'a> {
             display_name,
             received: Vec::new(),
             response_start: 0,
-            processing: None,
-            transfer: None,
+            processing_time: None,
+            transfer_time: None,
             is_client_auth_pending: false,
         }
     }
@@ -119,18 +119,18 @@ impl<'a> Conversation<'a> {
         }
 
         let start = clock::monotonic();
-        let waited_before = self.stream.wait_time();
+        let initial_wait_time = self.stream.wait_time();
         let phase = self.phase();
-        let read = deadline.run_phase(phase, self.stream.read(&mut self.received, remaining)).await;
+        let read_result = deadline.run_phase(phase, self.stream.read(&mut self.received, remaining)).await;
         // Where possible, count only the time until the data arrived, excluding the agent's delay
         // in reading it.
-        let elapsed = match &read {
-            Ok(Ok(_)) => self.stream.wait_time().saturating_sub(waited_before),
+        let elapsed = match &read_result {
+            Ok(Ok(_)) => self.stream.wait_time().saturating_sub(initial_wait_time),
             _ => elapsed_since(start),
         };
         self.add_phase_time(phase, elapsed);
 
-        let count = read?.map_err(|error| self.connection_failure(Some(&error)))?;
+        let count = read_result?.map_err(|error| self.connection_failure(Some(&error)))?;
         self.is_client_auth_pending &= count == 0;
         Ok(count > 0)
     }
@@ -143,22 +143,22 @@ impl<'a> Conversation<'a> {
         observation: &mut Observation,
     ) -> Result<(), Failure> {
         self.response_start = self.received.len();
-        let Stream::Plain(wire) = std::mem::replace(&mut self.stream, Stream::Closed) else {
+        let Stream::Plain(tcp_stream) = std::mem::replace(&mut self.stream, Stream::Closed) else {
             let message = format!("{} speaks TLS already", self.display_name);
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         };
 
-        let secured =
-            handshake_tls(handshake, self.display_name, wire, deadline, observation).await?;
-        self.is_client_auth_pending = secured.client_cert_requested;
-        if handshake.offers_alpn() && secured.stream.get_ref().1.alpn_protocol().is_none() {
+        let verified_stream =
+            handshake_tls(handshake, self.display_name, tcp_stream, deadline, observation).await?;
+        self.is_client_auth_pending = verified_stream.client_cert_requested;
+        if handshake.offers_alpn() && verified_stream.stream.get_ref().1.alpn_protocol().is_none() {
             let message = format!(
                 "{} agreed on none of the protocols that were offered (ALPN)",
                 self.display_name
             );
             return Err(Failure::target(Reason::TlsHandshake, message));
         }
-        self.stream = Stream::Tls(Box::new(secured.stream));
+        self.stream = Stream::Tls(Box::new(verified_stream.stream));
         Ok(())
     }
 
@@ -219,8 +219,8 @@ impl<'a> Conversation<'a> {
 
     /// Writes the measured phases into the observation.
     pub fn record_timings(&self, observation: &mut Observation) {
-        add_duration(&mut observation.phases.processing, self.processing);
-        add_duration(&mut observation.phases.transfer, self.transfer);
+        add_duration(&mut observation.phases.processing, self.processing_time);
+        add_duration(&mut observation.phases.transfer, self.transfer_time);
         observation.body_bytes = u64::try_from(self.received.len()).unwrap_or(u64::MAX);
     }
 
@@ -230,8 +230,8 @@ impl<'a> Conversation<'a> {
 
     fn add_phase_time(&mut self, phase: Phase, elapsed: Duration) {
         let phase = match phase {
-            Phase::Processing => &mut self.processing,
-            _ => &mut self.transfer,
+            Phase::Processing => &mut self.processing_time,
+            _ => &mut self.transfer_time,
         };
         add_duration(phase, elapsed);
     }
@@ -246,14 +246,14 @@ impl<'a> Conversation<'a> {
             return failure;
         }
 
-        let reset = error.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionReset);
-        let verb = if reset { "reset" } else { "closed" };
-        let (reason, when) = if self.received.is_empty() {
+        let was_reset = error.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionReset);
+        let verb = if was_reset { "reset" } else { "closed" };
+        let (reason, stage) = if self.received.is_empty() {
             (Reason::ResetProcessing, "without saying anything")
         } else {
             (Reason::ResetTransfer, "in the middle of the conversation")
         };
-        Failure::target(reason, format!("{} {verb} the connection {when}", self.display_name))
+        Failure::target(reason, format!("{} {verb} the connection {stage}", self.display_name))
     }
 }
 
@@ -261,7 +261,7 @@ impl Stream {
     /// Returns the total time spent waiting for the target.
     fn wait_time(&self) -> Duration {
         match self {
-            Self::Plain(wire) => wire.total_wait(),
+            Self::Plain(stream) => stream.total_wait(),
             Self::Tls(stream) => stream.total_wait(),
             Self::Tunnel(stream) => stream.total_wait(),
             Self::Closed => Duration::ZERO,
@@ -270,7 +270,7 @@ impl Stream {
 
     async fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
         match self {
-            Self::Plain(wire) => wire.write_all(bytes).await,
+            Self::Plain(stream) => stream.write_all(bytes).await,
             Self::Tls(stream) => {
                 stream.write_all(bytes).await?;
                 stream.flush().await
@@ -290,7 +290,7 @@ impl Stream {
         buf.reserve(limit.min(limits::READ_BUFFER_BYTES));
         let mut buf = buf.limit(limit);
         match self {
-            Self::Plain(wire) => wire.read_buf(&mut buf).await,
+            Self::Plain(stream) => stream.read_buf(&mut buf).await,
             Self::Tls(stream) => stream.read_buf(&mut buf).await,
             Self::Tunnel(stream) => stream.read_buf(&mut buf).await,
             Self::Closed => Err(io::ErrorKind::NotConnected.into()),

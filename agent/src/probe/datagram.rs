@@ -34,8 +34,8 @@ impl DatagramSocket {
             SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
             SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
         };
-        let opened = StdSocket::bind((unspecified, 0)).and_then(Self::new);
-        let socket = opened.map_err(|error| {
+        let bind_result = StdSocket::bind((unspecified, 0)).and_then(Self::new);
+        let socket = bind_result.map_err(|error| {
             Failure::from_local_error(&error).unwrap_or_else(|| {
                 let message = format!("the agent's host cannot open a socket: {error}");
                 Failure::unsupported(Reason::AgentFault, message)

@@ -125,11 +125,11 @@ impl<'a> Deadline<'a> {
     ) -> Result<F::Output, Failure> {
         let mut work = pin!(work);
         let timer = &mut self.timer;
-        let done = poll_fn(|cx| match work.as_mut().poll(cx) {
+        let work_or_timeout = poll_fn(|cx| match work.as_mut().poll(cx) {
             Poll::Ready(output) => Poll::Ready(Some(output)),
             Poll::Pending => timer.as_mut().poll(cx).map(|()| None),
         });
-        if let Some(output) = done.await {
+        if let Some(output) = work_or_timeout.await {
             return Ok(output);
         }
 

@@ -29,11 +29,11 @@ pub async fn dial(
         route.resolve_endpoint(context, (destination, port), deadline, observation).await?;
     let start = clock::monotonic();
     match connect(route.policy(context), &addresses, port, deadline).await {
-        Ok(connected) => {
-            add_duration(&mut observation.phases.connect, connected.duration);
-            observation.address = Some(connected.address);
-            record_failed_addresses(observation, connected.failed_addresses);
-            Ok(connected.wire)
+        Ok(connection) => {
+            add_duration(&mut observation.phases.connect, connection.duration);
+            observation.address = Some(connection.address);
+            record_failed_addresses(observation, connection.failed_addresses);
+            Ok(connection.stream)
         }
         Err(error) => {
             if error.address.is_some() {
@@ -54,7 +54,7 @@ pub async fn handshake_tls<S: TimedStream>(
     observation: &mut Observation,
 ) -> Result<VerifiedStream<S>, Failure> {
     let start = clock::monotonic();
-    let waited_before = stream.total_wait();
+    let initial_wait_time = stream.total_wait();
     let result = deadline.run_phase(Phase::Tls, Box::pin(handshake.connect(stream))).await;
     let elapsed = elapsed_since(start);
     let result =
@@ -64,7 +64,7 @@ pub async fn handshake_tls<S: TimedStream>(
     // Where possible, count only the time spent waiting for the peer, excluding local read delays
     // and CPU time.
     let peer_time =
-        result.as_ref().map_or(elapsed, |stream| stream.total_wait().saturating_sub(waited_before));
+        result.as_ref().map_or(elapsed, |stream| stream.total_wait().saturating_sub(initial_wait_time));
     add_duration(&mut observation.phases.tls, peer_time);
     if let Some(facts) = handshake.take_facts(result.as_ref().ok()) {
         tls::record_facts(observation, facts);
@@ -73,11 +73,11 @@ pub async fn handshake_tls<S: TimedStream>(
 }
 
 /// Records the addresses that failed before a connection succeeded.
-pub(super) fn record_failed_addresses(observation: &mut Observation, failed: Vec<FailedAddress>) {
-    for address in failed {
-        let recorded = &mut observation.details_mut().failed_addresses;
-        if !recorded.contains(&address) {
-            recorded.push(address);
+pub(super) fn record_failed_addresses(observation: &mut Observation, failed_addresses: Vec<FailedAddress>) {
+    for address in failed_addresses {
+        let recorded_addresses = &mut observation.details_mut().failed_addresses;
+        if !recorded_addresses.contains(&address) {
+            recorded_addresses.push(address);
         }
     }
 }

@@ -72,6 +72,6 @@ fn destination(context: &ProbeContext, spec: &MonitorSpec) -> Result<Destination
     let invalid_spec = |error: String| Failure::unsupported(Reason::UnsupportedSpec, error);
     let host =
         parse_endpoint(&spec.connection_host()).map_err(|error| invalid_spec(error.to_string()))?;
-    let allowed = context.0.egress.check_url_host(&host.url);
-    allowed.map_err(|error| Failure::policy(Reason::PolicyAddress, &error))
+    let policy_result = context.0.egress.check_url_host(&host.url);
+    policy_result.map_err(|error| Failure::policy(Reason::PolicyAddress, &error))
 }

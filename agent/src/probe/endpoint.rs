@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn target_has_normalised_display_and_server_names() {
+    fn parsing_target_normalises_host_name() {
         let egress = EgressPolicy::default();
         for (text, display_name, name) in [
             ("Db.Example.com:5432", "db.example.com:5432", Some("db.example.com")),
@@ -81,12 +81,12 @@ mod tests {
     }
 
     #[test]
-    fn target_requires_allowed_address_and_port() {
+    fn target_with_blocked_address_or_missing_port_is_rejected() {
         let egress = EgressPolicy::default();
-        let forbidden = Target::new("127.0.0.1:1", None, &egress).expect_err("loopback");
-        assert_eq!(forbidden.reason, Reason::PolicyAddress);
-        let portless = Target::new("example.com", None, &egress).expect_err("no port");
-        assert_eq!(portless.reason, Reason::UnsupportedSpec);
+        let policy_error = Target::new("127.0.0.1:1", None, &egress).expect_err("loopback");
+        assert_eq!(policy_error.reason, Reason::PolicyAddress);
+        let missing_port_error = Target::new("example.com", None, &egress).expect_err("no port");
+        assert_eq!(missing_port_error.reason, Reason::UnsupportedSpec);
         let with_default_port =
             Target::new("example.com", Some(123), &egress).expect("a usual port");
         assert_eq!(with_default_port.display_name, "example.com:123");

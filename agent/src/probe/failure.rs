@@ -66,8 +66,8 @@ impl Failure {
 
     /// Appends `suffix` to the message.
     #[must_use]
-    pub fn followed_by(self, text: &str) -> Self {
-        self.map_message(|message| message.append(text))
+    pub fn with_suffix(self, suffix: &str) -> Self {
+        self.map_message(|message| message.append(suffix))
     }
 
     /// Records which part of the check failed.
@@ -219,16 +219,16 @@ mod tests {
     }
 
     #[test]
-    fn large_timeout_overrun_is_agent_fault() {
+    fn check_far_past_its_timeout_is_blamed_on_agent() {
         let timeout = Span::from_secs(10);
-        let refused = Failure::target(Reason::ConnectRefused, "x");
+        let connect_failure = Failure::target(Reason::ConnectRefused, "x");
         for (elapsed, outcome) in [
             (Duration::from_secs(1), Outcome::Fail),
             (timeout.0 + limits::STALL_THRESHOLD, Outcome::Fail),
             (timeout.0 + limits::STALL_THRESHOLD * 2, Outcome::Unsupported),
         ] {
             assert_eq!(
-                refused.clone().ignore_if_stalled(elapsed, timeout).outcome,
+                connect_failure.clone().ignore_if_stalled(elapsed, timeout).outcome,
                 outcome,
                 "{elapsed:?}"
             );
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn failure_during_suspend_is_agent_fault() {
+    fn failure_during_host_suspend_is_blamed_on_agent() {
         let start = ClockReading { boot_us: 5_000_000, monotonic: clock::monotonic() };
         let reading_after = |boot_s: u64, awake_s| ClockReading {
             boot_us: start.boot_us + Duration::from_secs(boot_s).as_micros() as i64,
@@ -250,9 +250,9 @@ mod tests {
             (3_600, 9, Outcome::Degraded, Outcome::Unsupported),
             (3_600, 9, Outcome::Policy, Outcome::Policy),
         ] {
-            let failed = Err(Failure::new(outcome, Reason::TimeoutProcessing, "x"));
+            let failed_result = Err(Failure::new(outcome, Reason::TimeoutProcessing, "x"));
             let result = ignore_if_suspended(
-                failed,
+                failed_result,
                 start.suspended_duration(&reading_after(boot_s, awake_s)),
             );
             let failure = result.expect_err("a failure stays one");
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn invert_only_affects_target_outcomes() {
+    fn invert_option_does_not_turn_agent_errors_into_success() {
         let invert =
             |failure: Failure| invert_result(Err(failure)).map_err(|failure| failure.reason);
         assert_eq!(invert(Failure::target(Reason::ConnectRefused, "x")), Ok(()));

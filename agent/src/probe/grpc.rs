@@ -153,7 +153,7 @@ mod tests {
     fn request_encodes_service_name() {
         assert_eq!(encode_request("").as_bytes(), [0; 5]);
         assert_eq!(encode_request("a.B").as_bytes(), b"\0\0\0\0\x05\n\x03a.B");
-        let longest = encode_request(&"x".repeat(grpc::MAX_SERVICE_BYTES));
-        assert_eq!(longest.len(), 7 + grpc::MAX_SERVICE_BYTES, "each length is one byte");
+        let longest_request = encode_request(&"x".repeat(grpc::MAX_SERVICE_BYTES));
+        assert_eq!(longest_request.len(), 7 + grpc::MAX_SERVICE_BYTES, "each length is one byte");
     }
 }

@@ -17,7 +17,7 @@ pub struct HostRules {
     pub checks_per_minute: u32,
     pub proxy: Option<Proxy>,
     pub no_proxy: Vec<String>,
-    pub forbids_traces: bool,
+    pub forbids_traceroutes: bool,
 }
 
 impl ProbeContext {

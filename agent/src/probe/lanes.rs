@@ -20,12 +20,12 @@ struct State<T> {
     /// Always contains between 1 and [`MAX_RESOLVER_POOL_SIZE`] resolvers.
     resolvers: Vec<Arc<T>>,
     /// Maps each name to a bitmask of the resolvers currently looking it up.
-    busy: HashMap<String, u64>,
+    busy_resolvers: HashMap<String, u64>,
 }
 
 impl<T> ResolverPool<T> {
-    pub(super) fn new(first: T) -> Self {
-        Self { state: Mutex::new(State { resolvers: vec![Arc::new(first)], busy: HashMap::new() }) }
+    pub(super) fn new(initial_resolver: T) -> Self {
+        Self { state: Mutex::new(State { resolvers: vec![Arc::new(initial_resolver)], busy_resolvers: HashMap::new() }) }
     }
 
     /// Returns a resolver that isn't already looking up `name`, calling `create` if a new one is
@@ -38,7 +38,7 @@ impl<T> ResolverPool<T> {
         create: impl FnOnce() -> Option<T>,
     ) -> (Arc<T>, Option<LookupGuard<'_, T>>) {
         let mut state = self.lock_state();
-        let busy_mask = state.busy.get(name).copied().unwrap_or(0);
+        let busy_mask = state.busy_resolvers.get(name).copied().unwrap_or(0);
         let index = busy_mask.trailing_ones() as usize;
         if index == state.resolvers.len() && index < MAX_RESOLVER_POOL_SIZE {
             state.resolvers.extend(create().map(Arc::new));
@@ -47,7 +47,7 @@ impl<T> ResolverPool<T> {
         let Some(resolver) = state.resolvers.get(index).map(Arc::clone) else {
             return (Arc::clone(&state.resolvers[state.resolvers.len() - 1]), None);
         };
-        *state.busy.entry(name.to_owned()).or_default() |= 1 << index;
+        *state.busy_resolvers.entry(name.to_owned()).or_default() |= 1 << index;
         (resolver, Some(LookupGuard { pool: self, name: name.to_owned(), index }))
     }
 
@@ -73,10 +73,10 @@ pub(super) struct LookupGuard<'a, T> {
 impl<T> Drop for LookupGuard<'_, T> {
     fn drop(&mut self) {
         let mut state = self.pool.lock_state();
-        let Some(busy_mask) = state.busy.get_mut(&self.name) else { return };
+        let Some(busy_mask) = state.busy_resolvers.get_mut(&self.name) else { return };
         *busy_mask &= !(1 << self.index);
         if *busy_mask == 0 {
-            state.busy.remove(&self.name);
+            state.busy_resolvers.remove(&self.name);
         }
     }
 }
@@ -88,30 +88,30 @@ mod tests {
     #[test]
     fn concurrent_lookups_of_same_name_use_different_resolvers() {
         let pool = ResolverPool::new(0);
-        let mut created = 0;
+        let mut created_count = 0;
         let mut acquire = |name: &str| {
             pool.acquire(name, || {
-                created += 1;
-                (created < MAX_RESOLVER_POOL_SIZE * 2).then_some(created)
+                created_count += 1;
+                (created_count < MAX_RESOLVER_POOL_SIZE * 2).then_some(created_count)
             })
         };
 
-        let (first, guard) = acquire("a");
-        let (other, other_guard) = acquire("b");
-        assert_eq!((*first, *other), (0, 0), "other names do not matter");
-        let (second, second_guard) = acquire("a");
-        assert_eq!(*second, 1);
+        let (first_resolver, guard) = acquire("a");
+        let (other_resolver, other_guard) = acquire("b");
+        assert_eq!((*first_resolver, *other_resolver), (0, 0), "other names do not matter");
+        let (second_resolver, second_guard) = acquire("a");
+        assert_eq!(*second_resolver, 1);
 
         drop(guard);
-        let (third, third_guard) = acquire("a");
-        assert_eq!(*third, 0, "the first is free again");
+        let (third_resolver, third_guard) = acquire("a");
+        assert_eq!(*third_resolver, 0, "the first is free again");
 
-        let acquired: Vec<_> = (2..MAX_RESOLVER_POOL_SIZE).map(|_| acquire("a")).collect();
-        assert!(acquired.iter().all(|(_, guard)| guard.is_some()));
+        let acquired_resolvers: Vec<_> = (2..MAX_RESOLVER_POOL_SIZE).map(|_| acquire("a")).collect();
+        assert!(acquired_resolvers.iter().all(|(_, guard)| guard.is_some()));
         let (_, overflow_guard) = acquire("a");
         assert!(overflow_guard.is_none(), "as many as there may be");
 
-        drop((acquired, second_guard, third_guard, other_guard));
-        assert!(pool.lock_state().busy.is_empty());
+        drop((acquired_resolvers, second_guard, third_guard, other_guard));
+        assert!(pool.lock_state().busy_resolvers.is_empty());
     }
 }

@@ -126,11 +126,11 @@ impl RuntimeProvider for TimingProvider {
     fn connect_tcp(
         &self,
         server: SocketAddr,
-        from: Option<SocketAddr>,
+        bind_addr: Option<SocketAddr>,
         timeout: Option<Duration>,
     ) -> Pin<Box<dyn Send + Future<Output = Result<Self::Tcp, io::Error>>>> {
         invalidate_timing();
-        self.0.connect_tcp(server, from, timeout)
+        self.0.connect_tcp(server, bind_addr, timeout)
     }
 
     fn bind_udp(
@@ -141,7 +141,7 @@ impl RuntimeProvider for TimingProvider {
         Box::pin(async move {
             let socket = UdpSocket::bind(local).await?;
             enable_timestamps(&socket);
-            Ok(TimingSocket { socket, arrivals: TimestampedReader::new() })
+            Ok(TimingSocket { socket, reader: TimestampedReader::new() })
         })
     }
 }
@@ -150,7 +150,7 @@ impl RuntimeProvider for TimingProvider {
 #[derive(Debug)]
 pub struct TimingSocket {
     socket: UdpSocket,
-    arrivals: TimestampedReader,
+    reader: TimestampedReader,
 }
 
 impl DnsUdpSocket for TimingSocket {
@@ -163,10 +163,10 @@ impl DnsUdpSocket for TimingSocket {
     ) -> Poll<io::Result<(usize, SocketAddr)>> {
         loop {
             ready!(self.socket.poll_recv_ready(cx))?;
-            let receive = || self.arrivals.receive(&self.socket, buffer);
+            let receive = || self.reader.receive(&self.socket, buffer);
             match self.socket.try_io(Interest::READABLE, receive) {
                 Ok(arrival) => {
-                    let Some(from) = arrival.from else { continue };
+                    let Some(from) = arrival.source_addr else { continue };
                     update_timing(|timing| {
                         timing.record_response(&buffer[..arrival.bytes], arrival.arrived_at)
                     });
@@ -182,12 +182,12 @@ impl DnsUdpSocket for TimingSocket {
         &self,
         cx: &mut Context<'_>,
         message: &[u8],
-        to: SocketAddr,
+        destination: SocketAddr,
     ) -> Poll<io::Result<usize>> {
         let now = clock::monotonic();
-        let sent = ready!(self.socket.poll_send_to(cx, message, to));
+        let send_result = ready!(self.socket.poll_send_to(cx, message, destination));
         update_timing(|timing| timing.record_query(message, now));
-        Poll::Ready(sent)
+        Poll::Ready(send_result)
     }
 }
 
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn duration_spans_first_query_to_last_response() {
+    fn lookup_duration_spans_first_query_to_last_response() {
         let start = clock::monotonic();
         let mut timing = LookupTiming::default();
         assert_eq!(timing.duration(), None, "nothing was asked");
@@ -222,14 +222,14 @@ mod tests {
     }
 
     #[test]
-    fn malformed_message_has_query_type_zero() {
+    fn malformed_dns_message_is_treated_as_query_type_zero() {
         for bytes in [&[][..], &[0; 11], &[0; 13], &[0xff; 40]] {
             assert_eq!(query_type_bit(bytes), 1, "{bytes:?}");
         }
     }
 
     #[tokio::test]
-    async fn updates_outside_timed_lookup_are_ignored() {
+    async fn timing_updates_outside_dns_lookup_are_ignored() {
         update_timing(|timing| timing.is_incomplete = true);
         let (output, duration) = timed(async {}).await;
         assert_eq!((output, duration), ((), None));

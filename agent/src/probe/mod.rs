@@ -152,7 +152,7 @@ impl ProbeContext {
         let user_agent = format!("hyperverge-agent/{}", settings.version);
         let user_agent = ::http::HeaderValue::try_from(user_agent)
             .map_err(|_| ProbeSetupError::Version(settings.version))?;
-        let last_dns_response = own_servers::NameServerHealth::default();
+        let name_server_health = own_servers::NameServerHealth::default();
         let time = ControlTime::default();
         Ok(Self(
             Arc::new(Shared {
@@ -162,10 +162,10 @@ impl ProbeContext {
                 rules: settings.rules,
                 resolver: settings
                     .resolver
-                    .unwrap_or_else(|| Arc::new(SystemResolver::new(last_dns_response.clone()))),
+                    .unwrap_or_else(|| Arc::new(SystemResolver::new(name_server_health.clone()))),
                 name_servers: settings
                     .name_servers
-                    .unwrap_or_else(|| dns::NameServers::from_system(last_dns_response)),
+                    .unwrap_or_else(|| dns::NameServers::from_system(name_server_health)),
                 tls: tls::TlsClients::new(&settings.roots, &time),
                 time,
                 icmp_sockets: icmp::PingSocketPool::default(),
@@ -339,8 +339,8 @@ impl PreparedMonitor {
             (spec.network.each_address && probe.is_ok()).then(|| spec.clone().into());
         let timeout = spec.timeout();
         let secrets = Secrets::new(spec);
-        let is_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
-        let rate_limit_key = is_limited.then(|| spec.connection_host().into());
+        let is_rate_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
+        let rate_limit_key = is_rate_limited.then(|| spec.connection_host().into());
         let preview_spec = context.is_previewing().then(|| spec.clone().into());
         Self {
             probe,
@@ -414,8 +414,8 @@ impl PreparedMonitor {
 /// These are recomputed for each session, because permissions may be granted while the agent is
 /// running.
 pub fn capabilities() -> Vec<String> {
-    let supported = Kind::ALL.into_iter().filter(|kind| (factory_for(*kind).is_supported)());
-    let kinds = supported.map(Kind::capability);
+    let supported_kinds = Kind::ALL.into_iter().filter(|kind| (factory_for(*kind).is_supported)());
+    let kinds = supported_kinds.map(Kind::capability);
     let mut names: Vec<String> = kinds.chain(FEATURES).map(ToOwned::to_owned).collect();
     names.sort_unstable();
     names
@@ -440,7 +440,7 @@ mod tests {
     const MAX_TCACHE_BYTES: usize = 1_032;
 
     #[test]
-    fn icmp_future_fits_in_tcache() {
+    fn icmp_future_fits_in_allocator_thread_cache() {
         let context = ProbeContext::new(ProbeSettings::default()).expect("builds");
         let json = br#"{ "name": "a", "kind": "icmp", "target": "9.9.9.9" }"#;
         let spec = MonitorSpec::from_json(json).expect("valid");

@@ -126,13 +126,13 @@ impl NtpProbe {
         facts.add(&ntp::STRATUM, Number(measurement.stratum.into()));
         facts.add(&ntp::REFERENCE, Text(measurement.reference.clone()));
 
-        let exceeded =
+        let find_violation =
             |limits: &NtpLimits| limits.violation(measurement.offset_us, measurement.stratum);
-        if let Some((reason, message)) = exceeded(&self.options.expect) {
+        if let Some((reason, message)) = find_violation(&self.options.expect) {
             return Err(Failure::target(reason, message));
         }
         self.evaluator.evaluate(observation, &ResponseData::default(), context.0.time.unix_ms())?;
-        match exceeded(&self.options.warn) {
+        match find_violation(&self.options.warn) {
             Some((reason, message)) => Err(Failure::degraded(reason, message)),
             None => Ok(()),
         }
@@ -291,22 +291,22 @@ mod tests {
     use super::*;
 
     /// Builds a reply with the given server receive and transmit timestamps.
-    fn reply(received: u64, sent: u64) -> Reply {
+    fn reply(received_at: u64, sent_at: u64) -> Reply {
         let mut message = [0; MESSAGE_BYTES];
         message[1] = 2;
         message[12..16].copy_from_slice(&[192, 0, 2, 1]);
-        message[32..40].copy_from_slice(&received.to_be_bytes());
-        message[40..].copy_from_slice(&sent.to_be_bytes());
+        message[32..40].copy_from_slice(&received_at.to_be_bytes());
+        message[40..].copy_from_slice(&sent_at.to_be_bytes());
         Reply(message)
     }
 
     /// The server's clock is 5 s ahead, it takes 1 s to respond, and the one-way delay is 0.25 s.
     #[test]
-    fn offset_and_round_trip_are_correct_across_era_rollover() {
+    fn ntp_offset_is_correct_across_timestamp_wraparound() {
         let second = 1_u64 << 32;
         for start in [0, ntp_timestamp(Duration::from_secs(1_700_000_000)), u64::MAX - 2 * second] {
-            let after = |quarter_seconds: u64| start.wrapping_add(quarter_seconds * (second / 4));
-            let measurement = reply(after(21), after(25)).measure(start, after(6));
+            let timestamp_after = |quarter_seconds: u64| start.wrapping_add(quarter_seconds * (second / 4));
+            let measurement = reply(timestamp_after(21), timestamp_after(25)).measure(start, timestamp_after(6));
             let expected = ClockMeasurement {
                 offset_us: 5_000_000,
                 round_trip_us: 500_000,

@@ -177,33 +177,33 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("resolv.conf");
         let hosts_file = dir.path().join("hosts");
-        let watched = WatchedFile::new(&[&file, &hosts_file], |file| fs::read_to_string(file).ok());
+        let watched_file = WatchedFile::new(&[&file, &hosts_file], |file| fs::read_to_string(file).ok());
         let now = clock::boot_ms();
         let interval_ms =
             i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).expect("a short time");
-        assert_eq!(*watched.current_at(now), None);
+        assert_eq!(*watched_file.current_at(now), None);
 
         fs::write(&file, "nameserver 192.0.2.1").expect("a file");
-        assert_eq!(*watched.current_at(now), None, "looked at too soon");
-        let first = watched.current_at(now + interval_ms);
-        assert_eq!(first.as_deref(), Some("nameserver 192.0.2.1"));
-        assert!(Arc::ptr_eq(&first, &watched.current_at(now + 2 * interval_ms)), "read in vain");
+        assert_eq!(*watched_file.current_at(now), None, "looked at too soon");
+        let first_value = watched_file.current_at(now + interval_ms);
+        assert_eq!(first_value.as_deref(), Some("nameserver 192.0.2.1"));
+        assert!(Arc::ptr_eq(&first_value, &watched_file.current_at(now + 2 * interval_ms)), "read in vain");
 
         let replacement = dir.path().join("next");
         fs::write(&replacement, "nameserver 192.0.2.2").expect("a file");
         fs::rename(&replacement, &file).expect("in its place");
-        let second = watched.current_at(now + 3 * interval_ms);
-        assert_eq!(second.as_deref(), Some("nameserver 192.0.2.2"));
+        let second_value = watched_file.current_at(now + 3 * interval_ms);
+        assert_eq!(second_value.as_deref(), Some("nameserver 192.0.2.2"));
 
         fs::write(&hosts_file, "192.0.2.3 shop").expect("a file");
         assert!(
-            !Arc::ptr_eq(&second, &watched.current_at(now + 4 * interval_ms)),
+            !Arc::ptr_eq(&second_value, &watched_file.current_at(now + 4 * interval_ms)),
             "the other file changed"
         );
     }
 
     #[test]
-    fn response_keeps_servers_healthy_until_ttl_expires() {
+    fn name_servers_count_as_healthy_briefly_after_each_response() {
         let health = NameServerHealth::default();
         let now = clock::boot_ms();
         let ttl_ms = i64::try_from(NAME_SERVER_HEALTH_TTL.as_millis()).expect("a short time");
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn health_query_is_skipped_after_recent_response() {
+    async fn dns_health_check_is_skipped_after_recent_response() {
         let health = NameServerHealth::default();
         assert!(!health.check_health(std::future::ready(false)).await);
         assert!(health.is_stale(clock::boot_ms()), "nobody was served");

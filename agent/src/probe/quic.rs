@@ -141,12 +141,12 @@ async fn connect_to_address(
     let mut config = ClientConfig::new(Arc::new(crypto.map_err(|error| setup_error(&error))?));
     config.transport_config(Arc::clone(&context.0.quic.0));
 
-    let local: SocketAddr = match address {
+    let bind_addr: SocketAddr = match address {
         SocketAddr::V4(_) => (Ipv4Addr::UNSPECIFIED, 0).into(),
         SocketAddr::V6(_) => (Ipv6Addr::UNSPECIFIED, 0).into(),
     };
     let endpoint =
-        Endpoint::client(local).map_err(|error| AttemptError::Fatal(socket_failure(&error)))?;
+        Endpoint::client(bind_addr).map_err(|error| AttemptError::Fatal(socket_failure(&error)))?;
     let name = handshake.server_name().to_str();
     let connecting = endpoint.connect_with(config, address, &name);
     let result = connecting.map_err(|error| setup_error(&error))?.await;

@@ -42,25 +42,25 @@ impl AddressRace {
     where
         F: Future<Output = Result<T, AttemptError>>,
     {
-        let mut remaining = addresses.into_iter().peekable();
-        let mut running = FuturesUnordered::new();
+        let mut remaining_addresses = addresses.into_iter().peekable();
+        let mut running_attempts = FuturesUnordered::new();
         loop {
-            if let Some(address) = remaining.next() {
+            if let Some(address) = remaining_addresses.next() {
                 self.last_address = Some(address);
                 let attempt = attempt(address);
-                running.push(async move { (address, attempt.await) });
+                running_attempts.push(async move { (address, attempt.await) });
             }
 
-            let completed = match remaining.peek() {
-                None => running.next().await,
+            let completed_attempt = match remaining_addresses.peek() {
+                None => running_attempts.next().await,
                 Some(_) => {
-                    match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, running.next()).await {
+                    match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, running_attempts.next()).await {
                         Ok(completed) => completed,
                         Err(_) => continue,
                     }
                 }
             };
-            match completed {
+            match completed_attempt {
                 Some((_, Ok(output))) => return Ok(output),
                 Some((address, Err(AttemptError::Fatal(failure)))) => {
                     return Err(ConnectFailure { failure, address: Some(address) });
@@ -120,7 +120,7 @@ mod tests {
         }
     }
 
-    async fn run(ports: &[u16]) -> (Result<u16, Option<u16>>, Duration) {
+    async fn race_ports(ports: &[u16]) -> (Result<u16, Option<u16>>, Duration) {
         let addresses = ports.iter().map(|port| SocketAddr::from(([127, 0, 0, 1], *port)));
         let start = tokio::time::sleep(Duration::ZERO).deadline();
         let mut race = AddressRace::default();
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn unresponsive_address_adds_one_attempt_delay() {
+    async fn unresponsive_address_delays_connection_only_until_next_attempt() {
         for (ports, expected, elapsed) in [
             (&[9][..], Ok(9), 30 * MS),
             (&[1, 9], Ok(9), CONNECTION_ATTEMPT_DELAY + 30 * MS),
@@ -144,7 +144,7 @@ mod tests {
             (&[1, 1], Err(Some(1)), 5_000 * MS),
             (&[], Err(None), Duration::ZERO),
         ] {
-            assert_eq!(run(ports).await, (expected, elapsed), "{ports:?}");
+            assert_eq!(race_ports(ports).await, (expected, elapsed), "{ports:?}");
         }
     }
 }

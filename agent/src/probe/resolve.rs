@@ -229,11 +229,11 @@ impl Resolve for SystemResolver {
                     Ok(ips) => addresses.extend(ips.iter()),
                     Err(NetError::Timeout) if self.is_unresponsive(started_ms) => {
                         failure =
-                            Some(most_informative(failure, own_servers::unresponsive_failure()));
+                            Some(most_informative_failure(failure, own_servers::unresponsive_failure()));
                     }
                     Err(error) => {
                         failure =
-                            Some(most_informative(failure, classify_error(name, family, &error)))
+                            Some(most_informative_failure(failure, classify_error(name, family, &error)))
                     }
                 }
             }
@@ -245,7 +245,7 @@ impl Resolve for SystemResolver {
                     Err(if is_healthy { failure } else { own_servers::unhealthy_failure() })
                 }
                 Some(failure) => Err(failure),
-                None => Err(no_address(name, family)),
+                None => Err(no_address_failure(name, family)),
             }
         })
     }
@@ -270,7 +270,7 @@ fn is_valid_response(code: ResponseCode) -> bool {
 fn response_code(error: &NetError) -> Option<ResponseCode> {
     match error {
         NetError::Dns(DnsError::ResponseCode(code)) => Some(*code),
-        NetError::Dns(DnsError::NoRecordsFound(none)) => Some(none.response_code),
+        NetError::Dns(DnsError::NoRecordsFound(no_records)) => Some(no_records.response_code),
         _ => None,
     }
 }
@@ -293,7 +293,7 @@ fn is_resolved_locally(name: &str) -> bool {
 
 /// Returns the more informative of two failures. A missing name or address is inconclusive if the
 /// lookup for the other address family failed for a different reason.
-fn most_informative(previous: Option<Failure>, current: Failure) -> Failure {
+fn most_informative_failure(previous: Option<Failure>, current: Failure) -> Failure {
     let priority = |failure: &Failure| match failure.reason {
         Reason::DnsNoAddress => 0,
         Reason::DnsNxdomain => 1,
@@ -306,7 +306,7 @@ fn most_informative(previous: Option<Failure>, current: Failure) -> Failure {
     }
 }
 
-fn no_address(name: &str, family: Family) -> Failure {
+fn no_address_failure(name: &str, family: Family) -> Failure {
     let record = match family {
         Family::Any => "A or AAAA",
         Family::Ipv4 => "A",
@@ -339,7 +339,7 @@ fn classify_error(name: &str, family: Family, error: &NetError) -> Failure {
 
 fn classify_response_code(name: &str, family: Family, code: ResponseCode) -> Failure {
     match code {
-        ResponseCode::NoError => no_address(name, family),
+        ResponseCode::NoError => no_address_failure(name, family),
         ResponseCode::NXDomain => {
             Failure::target(Reason::DnsNxdomain, format!("{name} does not exist"))
         }
@@ -374,20 +374,20 @@ mod tests {
     fn most_informative_lookup_failure_is_reported() {
         let target_failure = |reason| Failure::target(reason, "x");
         let agent_failure = Failure::unsupported(Reason::AgentFault, "x");
-        let by_priority = [
+        let failures_by_priority = [
             target_failure(Reason::DnsNoAddress),
             target_failure(Reason::DnsNxdomain),
             target_failure(Reason::DnsServfail),
             agent_failure,
         ];
-        for pair in by_priority.windows(2) {
+        for pair in failures_by_priority.windows(2) {
             let [lower, higher] = pair else { panic!("pairs") };
-            assert_eq!(most_informative(Some(lower.clone()), higher.clone()), *higher);
-            assert_eq!(most_informative(Some(higher.clone()), lower.clone()), *higher);
+            assert_eq!(most_informative_failure(Some(lower.clone()), higher.clone()), *higher);
+            assert_eq!(most_informative_failure(Some(higher.clone()), lower.clone()), *higher);
         }
         let first = target_failure(Reason::DnsServfail);
         let second = target_failure(Reason::DnsTimeout);
-        assert_eq!(most_informative(Some(first.clone()), second), first);
+        assert_eq!(most_informative_failure(Some(first.clone()), second), first);
     }
 
     #[test]
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn resolver_errors_map_to_reasons() {
+    fn resolver_errors_map_to_failure_reasons() {
         let no_records =
             |code| NetError::Dns(DnsError::NoRecordsFound(NoRecords::new(Query::new(), code)));
         let io_error = |errno: rustix::io::Errno| NetError::Io(Arc::new(errno.into()));

@@ -90,7 +90,7 @@ impl Route {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<Cow<'a, [IpAddr]>, Failure> {
-        let (display_name, resolved) = match destination {
+        let (display_name, resolved_addresses) = match destination {
             _ if !self.addresses.is_empty() => ("the target", Cow::from(&self.addresses)),
             Destination::Addresses(addresses) => ("the target", Cow::from(addresses)),
             Destination::Name(name) => {
@@ -125,11 +125,11 @@ impl Route {
             _ => None,
         };
         self.policy(context)
-            .check_addresses(&resolved)
-            .map_err(|rule| denied_failure(resolved_name, &rule))?;
+            .check_addresses(&resolved_addresses)
+            .map_err(|violation| denied_failure(resolved_name, &violation))?;
 
-        let filtered = self.filter_by_family(resolved);
-        if filtered.is_empty() {
+        let usable_addresses = self.filter_by_family(resolved_addresses);
+        if usable_addresses.is_empty() {
             let family = match self.family {
                 Family::Any => "usable",
                 Family::Ipv4 => "IPv4",
@@ -138,7 +138,7 @@ impl Route {
             let message = format!("{display_name} has no {family} address");
             return Err(Failure::target(Reason::DnsNoAddress, message));
         }
-        Ok(filtered)
+        Ok(usable_addresses)
     }
 
     fn filter_by_family<'a>(&self, addresses: Cow<'a, [IpAddr]>) -> Cow<'a, [IpAddr]> {
@@ -152,17 +152,17 @@ impl Route {
 
 /// Returns the failure for a destination denied by the egress policy. Resolved addresses are
 /// omitted, so that a monitor's author can't learn about the agent's network.
-fn denied_failure(resolved_name: Option<&str>, rule: &EgressViolation) -> Failure {
+fn denied_failure(resolved_name: Option<&str>, violation: &EgressViolation) -> Failure {
     match resolved_name {
-        Some(name) => denied_name_failure(name, rule),
-        None => Failure::policy(Reason::PolicyAddress, rule),
+        Some(name) => denied_name_failure(name, violation),
+        None => Failure::policy(Reason::PolicyAddress, violation),
     }
 }
 
 /// Returns the failure for a name that resolves to a denied address. The address appears only in
 /// the log (see [`denied_failure`]).
-pub(super) fn denied_name_failure(name: &str, rule: &EgressViolation) -> Failure {
-    tracing::debug!(name, %rule, "a check is refused by the egress policy");
+pub(super) fn denied_name_failure(name: &str, violation: &EgressViolation) -> Failure {
+    tracing::debug!(name, rule = %violation, "a check is refused by the egress policy");
     let message =
         format!("{name} resolves to an address that this agent's host does not allow ([egress])");
     let message = FailureMessage::from(message).with_blocked_destination(name);
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn all_routes_reject_metadata_address() {
+    async fn host_resolution_always_rejects_cloud_metadata_address() {
         let all_networks = ["0.0.0.0/0", "::/0"].map(|network| network.parse().expect("a network"));
         let context = ProbeContext::new(ProbeSettings {
             egress: EgressPolicy { allow: all_networks.to_vec() },

@@ -29,11 +29,11 @@ const TIME_EXCEEDED: (u8, u8) = (11, 3);
 /// Traces the route to `target`. Returns an error message if the host forbids or can't run the
 /// trace.
 pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnswer, String> {
-    if context.0.rules.forbids_traces {
+    if context.0.rules.forbids_traceroutes {
         return Err("this agent's host does not allow traces ([egress] trace)".to_owned());
     }
     let target = SocketAddr::new(target.ip().to_canonical(), target.port());
-    context.0.egress.check_address(target.ip()).map_err(|rule| rule.to_string())?;
+    context.0.egress.check_address(target.ip()).map_err(|violation| violation.to_string())?;
     context.check_port_allowed(target.port()).map_err(|failure| failure.message)?;
     if context.0.rules.checks_per_minute > 0 {
         context.check_rate_limit(&target.ip().to_string()).map_err(|failure| failure.message)?;
@@ -48,20 +48,20 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
 async fn probe_hops(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
     let start = clock::monotonic();
     let mut replies = Vec::<Option<Reply>>::new();
-    let mut pending = FuturesUnordered::new();
+    let mut pending_replies = FuturesUnordered::new();
     while !trace::is_complete(&replies) && elapsed_since(start) < TRACEROUTE_TIMEOUT {
-        let mut wait = TRACEROUTE_TIMEOUT.saturating_sub(elapsed_since(start));
+        let mut reply_timeout = TRACEROUTE_TIMEOUT.saturating_sub(elapsed_since(start));
         let reached_end = replies.iter().flatten().any(|reply| reply.end.is_some());
         let next_hop = u8::try_from(replies.len()).unwrap_or(u8::MAX);
         if !reached_end && next_hop < MAX_TRACE_HOPS {
             let sent_at = clock::monotonic();
             let socket = send_probe(target, next_hop + 1)?;
-            pending.push(async move { (next_hop, receive_reply(socket, target, sent_at).await) });
+            pending_replies.push(async move { (next_hop, receive_reply(socket, target, sent_at).await) });
             replies.push(None);
-            wait = HOP_PROBE_INTERVAL;
+            reply_timeout = HOP_PROBE_INTERVAL;
         }
 
-        match tokio::time::timeout(wait, pending.next()).await {
+        match tokio::time::timeout(reply_timeout, pending_replies.next()).await {
             Ok(Some((hop, reply))) => replies[usize::from(hop)] = reply,
             Ok(None) => break,
             Err(_) => {}

@@ -88,7 +88,7 @@ impl ReadLimitExceeded {
 #[derive(Debug)]
 pub struct TimedTcpStream {
     stream: TcpStream,
-    arrivals: TimestampedReader,
+    timestamped_reader: TimestampedReader,
     /// When the kernel last received data.
     last_received_at: Option<Instant>,
     /// When data was last passed to the kernel.
@@ -110,7 +110,7 @@ impl TimedTcpStream {
     pub fn new(stream: TcpStream) -> Self {
         Self {
             stream,
-            arrivals: TimestampedReader::new(),
+            timestamped_reader: TimestampedReader::new(),
             last_received_at: None,
             last_written_at: None,
             nodelay: false,
@@ -165,11 +165,11 @@ impl TimedTcpStream {
     /// Attempts a single non-blocking read.
     fn try_read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let stream = &self.stream;
-        let arrivals = &self.arrivals;
+        let timestamped_reader = &self.timestamped_reader;
         let allows_urgent_data = self.allows_urgent_data;
         let mut short_read = None;
         let result = stream.try_io(Interest::READABLE, || {
-            let arrival = arrivals.receive(stream, buffer)?;
+            let arrival = timestamped_reader.receive(stream, buffer)?;
             if allows_urgent_data || arrival.bytes == 0 || arrival.bytes == buffer.len() {
                 return Ok(arrival);
             }
@@ -234,9 +234,9 @@ impl AsyncWrite for TimedTcpStream {
     ) -> Poll<io::Result<usize>> {
         self.set_nodelay_if_needed(bytes.len())?;
         let now = clock::monotonic();
-        let written = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
+        let write_result = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
         self.record_write(now);
-        Poll::Ready(written)
+        Poll::Ready(write_result)
     }
 
     fn poll_write_vectored(
@@ -246,9 +246,9 @@ impl AsyncWrite for TimedTcpStream {
     ) -> Poll<io::Result<usize>> {
         self.set_nodelay_if_needed(slices.iter().map(|slice| slice.len()).sum())?;
         let now = clock::monotonic();
-        let written = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, slices));
+        let write_result = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, slices));
         self.record_write(now);
-        Poll::Ready(written)
+        Poll::Ready(write_result)
     }
 
     fn is_write_vectored(&self) -> bool {

@@ -44,7 +44,7 @@ pub struct SpoolError {
 #[derive(Debug)]
 pub struct SealRequest {
     pub drafts: VecDeque<DraftBatch>,
-    pub set_version: u64,
+    pub assignments_version: u64,
     /// Current control plane time, or `None` if the clock offset isn't known yet.
     pub now_ms: Option<i64>,
 }
@@ -62,16 +62,16 @@ pub struct SealReport {
 pub struct BatchAcknowledgement {
     pub lane: Lane,
     pub number: u64,
-    pub stored: u32,
-    pub duplicates: u32,
-    pub rejected: u32,
+    pub stored_rows: u32,
+    pub duplicate_rows: u32,
+    pub rejected_rows: u32,
 }
 
 /// The changes made to align the spool's sequence numbers with the control plane's.
 #[derive(Debug, Default)]
 pub struct Reconciliation {
     /// Each queue (live or backlog) whose sequence number jumped forward, with its new next number.
-    pub skipped_to: Vec<(Lane, u64)>,
+    pub advanced_sequences: Vec<(Lane, u64)>,
     /// Empty batches that were created to replace lost batches.
     pub replacements: Vec<(Lane, u64)>,
 }
@@ -105,9 +105,9 @@ pub struct Spool {
 /// The state recovered from disk when the spool is opened.
 #[derive(Debug)]
 pub struct SpoolContents {
-    pub resume: ResumeState,
-    pub pending_live: Vec<u64>,
-    pub pending_backlog: Vec<u64>,
+    pub resume_state: ResumeState,
+    pub pending_live_batches: Vec<u64>,
+    pub pending_backlog_batches: Vec<u64>,
     pub next_numbers: SequenceNumbers,
 }
 
@@ -139,24 +139,24 @@ impl Spool {
         let to_error = |source| SpoolError { dir: dir.clone(), source };
         durable::create_private_dir(&dir).map_err(to_error)?;
 
-        let recovered = recover::recover(&dir, spool_limits).map_err(to_error)?;
-        metrics.spool.corrupt_records_total.inc_by(recovered.corrupt_count as u64);
+        let recovered_state = recover::recover(&dir, spool_limits).map_err(to_error)?;
+        metrics.spool.corrupt_records_total.inc_by(recovered_state.corrupt_count as u64);
         info!(
-            waiting = recover::pending_count(&recovered.spool),
-            bytes = recovered.spool.bytes(),
-            numbers_known = recovered.numbers_known,
+            waiting = recover::pending_count(&recovered_state.spool),
+            bytes = recovered_state.spool.bytes(),
+            numbers_known = recovered_state.has_sequence_numbers,
             "spool opened"
         );
 
-        let next_number = |lane| recovered.spool.next_number(lane);
+        let next_number = |lane| recovered_state.spool.next_number(lane);
         let contents = SpoolContents {
             next_numbers: SequenceNumbers {
                 live: next_number(Lane::Live),
                 backlog: next_number(Lane::Backlog),
             },
-            resume: recovered.resume.clone(),
-            pending_live: recovered.spool.unacked_numbers(Lane::Live).collect(),
-            pending_backlog: recovered.spool.unacked_numbers(Lane::Backlog).collect(),
+            resume_state: recovered_state.resume.clone(),
+            pending_live_batches: recovered_state.spool.unacked_numbers(Lane::Live).collect(),
+            pending_backlog_batches: recovered_state.spool.unacked_numbers(Lane::Backlog).collect(),
         };
 
         let is_connected = Arc::new(AtomicBool::new(false));
@@ -170,7 +170,7 @@ impl Spool {
             next_numbers: numbers_tx,
             metrics,
         };
-        let writer = Writer::new(recovered, context);
+        let writer = Writer::new(recovered_state, context);
         std::thread::Builder::new()
             .name("spool".to_owned())
             .spawn(move || writer.run(receiver))
@@ -193,10 +193,10 @@ impl Spool {
     }
 
     /// Marks a batch as stored by the control plane.
-    pub async fn acknowledge(&self, acknowledged: BatchAcknowledgement) {
+    pub async fn acknowledge(&self, ack: BatchAcknowledgement) {
         // The acknowledgement can safely be lost if the writer has stopped, because the batch is
         // resent and acknowledged again after a restart.
-        let _result = self.commands.send(Command::Acknowledge(acknowledged)).await;
+        let _result = self.commands.send(Command::Acknowledge(ack)).await;
     }
 
     /// Reads the envelope of an unacknowledged batch.
@@ -207,9 +207,9 @@ impl Spool {
     }
 
     /// Aligns the spool's sequence numbers with those the control plane expects.
-    pub async fn reconcile(&self, live: Option<u64>, backlog: Option<u64>) -> Reconciliation {
+    pub async fn reconcile(&self, expected_live: Option<u64>, expected_backlog: Option<u64>) -> Reconciliation {
         let (reply, receiver) = oneshot::channel();
-        let command = Command::Reconcile { live, backlog, reply };
+        let command = Command::Reconcile { live: expected_live, backlog: expected_backlog, reply };
         if self.commands.send(command).await.is_err() {
             return Reconciliation::default();
         }
@@ -217,14 +217,14 @@ impl Spool {
     }
 
     /// Returns a receiver for the next sequence numbers, which advance as batches are written.
-    pub fn watch_numbers(&self) -> watch::Receiver<SequenceNumbers> {
+    pub fn watch_sequence_numbers(&self) -> watch::Receiver<SequenceNumbers> {
         self.next_numbers.clone()
     }
 
     /// Sets whether the agent is connected, which determines whether new batches go to the live or
     /// backlog queue.
-    pub fn set_connected(&self, established: bool) {
-        self.is_connected.store(established, Ordering::Relaxed);
+    pub fn set_connected(&self, is_connected: bool) {
+        self.is_connected.store(is_connected, Ordering::Relaxed);
     }
 
     /// Saves the metadata and stops the writer thread.

@@ -129,17 +129,17 @@ pub(super) fn parse_segment(file: &Bytes) -> Segment {
     let mut offset = if file.starts_with(FILE_HEADER) { FILE_HEADER.len() } else { 0 };
     segment.valid_len = offset as u64;
 
-    let mut skipping = false;
+    let mut in_corrupt_range = false;
     while offset < file.len() {
         match Record::decode(&file.slice(offset..)) {
             Ok((record, length)) => {
                 segment.records.push((offset as u64, length as u64, record));
                 offset += length;
                 segment.valid_len = offset as u64;
-                segment.corrupt_count += usize::from(std::mem::take(&mut skipping));
+                segment.corrupt_count += usize::from(std::mem::take(&mut in_corrupt_range));
             }
             Err(_) => {
-                skipping = true;
+                in_corrupt_range = true;
                 offset += 1 + next_marker(&file[offset + 1..]);
             }
         }
@@ -184,7 +184,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn truncation_loses_only_incomplete_record(
+        fn truncated_segment_file_loses_only_incomplete_record(
             sizes in prop::collection::vec(0usize..400, 1..8),
             truncate_at in 0usize..3_000,
         ) {
@@ -217,9 +217,9 @@ mod tests {
             bytes[offset] ^= 1 << bit;
             let corrupt_index = (offset - FILE_HEADER.len()) / records[0].encode().len();
             let segment = parse_segment(&bytes.into());
-            let recovered: Vec<_> = segment.records.iter().map(|(_, _, entry)| entry.number).collect();
+            let recovered_numbers: Vec<_> = segment.records.iter().map(|(_, _, entry)| entry.number).collect();
             let expected: Vec<_> = (0..5).filter(|n| *n != corrupt_index as u64).collect();
-            prop_assert_eq!(recovered, expected);
+            prop_assert_eq!(recovered_numbers, expected);
         }
 
         #[test]

@@ -27,7 +27,7 @@ use uuid::Uuid;
 pub(super) struct RecoveredState {
     pub(super) spool: Spool,
     pub(super) resume: ResumeState,
-    pub(super) numbers_known: bool,
+    pub(super) has_sequence_numbers: bool,
     /// Number of corrupt records that were skipped.
     pub(super) corrupt_count: usize,
     /// ID of the latest segment ever created.
@@ -41,9 +41,9 @@ pub(super) fn segment_path(dir: &Path, id: u64) -> PathBuf {
 /// Reads all segments in `dir`, truncating any partially written records.
 pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredState> {
     let meta = Meta::load(dir)?;
-    let saved = meta.clone().unwrap_or_else(Meta::initial);
-    let mut spool = Spool::new(limits, saved.live.next, saved.backlog.next);
-    spool.handle_complete_through(saved.complete_through_ms, i64::MAX);
+    let saved_meta = meta.clone().unwrap_or_else(Meta::initial);
+    let mut spool = Spool::new(limits, saved_meta.live.next, saved_meta.backlog.next);
+    spool.handle_complete_through(saved_meta.complete_through_ms, i64::MAX);
 
     let mut corrupt_count = 0;
     let mut last_found_id = 0;
@@ -54,11 +54,11 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredSt
         last_found_id = id;
         spool.add_segment_overhead(id, record::FILE_HEADER.len() as u64);
         for (offset, bytes, record) in segment.records {
-            let acknowledged = record.number < saved.lane(record.lane).acknowledged_below;
-            let sealed = index_entry(&record, id, offset, bytes);
-            spool.handle_sealed(sealed, acknowledged);
+            let is_acknowledged = record.number < saved_meta.lane(record.lane).acknowledged_below;
+            let entry = index_entry(&record, id, offset, bytes);
+            spool.insert_batch(entry, is_acknowledged);
             // Older batches are already reflected in `meta.json`.
-            if record.number >= saved.lane(record.lane).next {
+            if record.number >= saved_meta.lane(record.lane).next {
                 let complete_through_ms = record.complete_through_ms;
                 spool.handle_complete_through(complete_through_ms, record.sealed_ms);
             }
@@ -67,7 +67,7 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredSt
             // which never decreases. If the clock was set back, earlier checks are either in the
             // past or will run again.
             let complete_through_ms = spool.complete_through_ms().unwrap_or(i64::MIN);
-            recent_records.retain(|retained| retained.max_due_ms > complete_through_ms);
+            recent_records.retain(|recent_record| recent_record.max_due_ms > complete_through_ms);
             if record.max_due_ms > complete_through_ms {
                 recent_records.push(record);
             }
@@ -75,11 +75,11 @@ pub(super) fn recover(dir: &Path, limits: SpoolLimits) -> io::Result<RecoveredSt
     }
 
     let resume = resume_state(&spool, &recent_records);
-    let is_new_spool = saved.last_segment == 0 && last_found_id == 0;
-    let numbers_known =
-        meta.is_some() && (is_new_spool || last_found_id >= saved.last_segment.max(1));
-    let last_segment = saved.last_segment.max(last_found_id);
-    Ok(RecoveredState { spool, resume, numbers_known, corrupt_count, last_segment })
+    let is_new_spool = saved_meta.last_segment == 0 && last_found_id == 0;
+    let has_sequence_numbers =
+        meta.is_some() && (is_new_spool || last_found_id >= saved_meta.last_segment.max(1));
+    let last_segment = saved_meta.last_segment.max(last_found_id);
+    Ok(RecoveredState { spool, resume, has_sequence_numbers, corrupt_count, last_segment })
 }
 
 /// Builds the scheduler's resume state, which identifies the scheduled checks that already have
@@ -118,7 +118,7 @@ pub(super) fn index_entry(record: &Record, segment: u64, offset: u64, bytes: u64
         offset,
         bytes,
         rows: record.rows,
-        sealed_ms: record.sealed_ms,
+        sealed_at_ms: record.sealed_ms,
         max_due_ms: record.max_due_ms,
         complete_through_ms: record.complete_through_ms,
     }

@@ -6,7 +6,7 @@ use prost::Message;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
-const GENEROUS_LIMITS: SpoolLimits = SpoolLimits { bytes: 1 << 30, age_ms: i64::MAX };
+const GENEROUS_LIMITS: SpoolLimits = SpoolLimits { max_bytes: 1 << 30, max_age_ms: i64::MAX };
 
 fn open(dir: &Path, limits: SpoolLimits) -> (Spool, SpoolContents, Arc<Metrics>) {
     let metrics = Arc::new(Metrics::new());
@@ -38,12 +38,12 @@ async fn seal(spool: &Spool, rows: Vec<ResultRow>, complete_through_ms: Option<i
 }
 
 async fn seal_all(spool: &Spool, drafts: VecDeque<DraftBatch>) -> SealReport {
-    let request = SealRequest { drafts, set_version: 1, now_ms: Some(1) };
+    let request = SealRequest { drafts, assignments_version: 1, now_ms: Some(1) };
     spool.seal(request).expect("room").await.expect("the thread lives")
 }
 
 async fn acknowledge(spool: &Spool, lane: Lane, number: u64) {
-    let ack = BatchAcknowledgement { lane, number, stored: 1, duplicates: 0, rejected: 0 };
+    let ack = BatchAcknowledgement { lane, number, stored_rows: 1, duplicate_rows: 0, rejected_rows: 0 };
     spool.acknowledge(ack).await;
 }
 
@@ -61,7 +61,7 @@ fn disk_bytes(dir: &Path) -> u64 {
 }
 
 #[tokio::test]
-async fn sealed_batches_survive_restart_unchanged() {
+async fn persisted_batches_survive_restart_unchanged() {
     let dir = tempfile::tempdir().expect("a directory");
     create(dir.path()).expect("made");
     let (spool, contents, _) = open(dir.path(), GENEROUS_LIMITS);
@@ -75,14 +75,14 @@ async fn sealed_batches_survive_restart_unchanged() {
     drop(spool); // Simulate a crash by skipping the shutdown.
 
     let (spool, contents, _) = open(dir.path(), GENEROUS_LIMITS);
-    assert_eq!((contents.pending_live, contents.pending_backlog), (vec![1], vec![1]));
-    assert_eq!(contents.resume.complete_through_ms, Some(4_500));
-    assert_eq!(contents.resume.reported_slots, BTreeSet::from([(Uuid::from_u128(1), 1, 6)]));
+    assert_eq!((contents.pending_live_batches, contents.pending_backlog_batches), (vec![1], vec![1]));
+    assert_eq!(contents.resume_state.complete_through_ms, Some(4_500));
+    assert_eq!(contents.resume_state.reported_slots, BTreeSet::from([(Uuid::from_u128(1), 1, 6)]));
     assert_eq!(spool.read(Lane::Live, 1).await.expect("held"), envelope);
     assert_eq!(decode(envelope).number, 1);
 
     seal(&spool, vec![], Some(5_000)).await;
-    assert_eq!(*spool.watch_numbers().borrow(), SequenceNumbers { live: 2, backlog: 3 });
+    assert_eq!(*spool.watch_sequence_numbers().borrow(), SequenceNumbers { live: 2, backlog: 3 });
 }
 
 #[tokio::test]
@@ -102,36 +102,36 @@ async fn sequence_numbers_survive_segment_deletion() {
     spool.shut_down().await;
 
     let (_, contents, _) = open(dir.path(), GENEROUS_LIMITS);
-    assert_eq!((contents.next_numbers.backlog, contents.pending_backlog.len()), (13, 0));
-    assert_eq!(contents.resume.complete_through_ms, Some(12_000));
+    assert_eq!((contents.next_numbers.backlog, contents.pending_backlog_batches.len()), (13, 0));
+    assert_eq!(contents.resume_state.complete_through_ms, Some(12_000));
 }
 
 #[tokio::test]
-async fn full_spool_drops_successes_first_and_respects_size_limit() {
+async fn full_spool_drops_successful_results_before_failures() {
     let dir = tempfile::tempdir().expect("a directory");
     create(dir.path()).expect("made");
-    let limits = SpoolLimits { bytes: 400_000, age_ms: i64::MAX };
+    let limits = SpoolLimits { max_bytes: 400_000, max_age_ms: i64::MAX };
     let (spool, contents, metrics) = open(dir.path(), limits);
-    assert!(contents.pending_backlog.is_empty());
+    assert!(contents.pending_backlog_batches.is_empty());
 
-    let mut sealed_failures = 0;
-    let mut dropped = Vec::new();
+    let mut persisted_failures = 0;
+    let mut dropped_ranges = Vec::new();
     for slot in 1..=200 {
         let outcome = if slot % 4 == 0 { Outcome::Fail } else { Outcome::Ok };
         let report = seal(&spool, vec![row(slot, outcome, 5_000)], None).await;
         if report.missed.is_empty() {
-            sealed_failures += usize::from(outcome == Outcome::Fail);
+            persisted_failures += usize::from(outcome == Outcome::Fail);
         }
-        dropped.extend(report.missed);
+        dropped_ranges.extend(report.missed);
         assert!(disk_bytes(dir.path()) <= 400_000);
     }
 
-    assert!(!dropped.is_empty(), "200 rows of 5 kB do not fit");
-    let lost_failure = dropped.iter().any(|missed| missed.reason == MissedReason::Overload);
-    let lost_success = dropped.iter().any(|missed| missed.reason == MissedReason::SpoolFull);
+    assert!(!dropped_ranges.is_empty(), "200 rows of 5 kB do not fit");
+    let lost_failure = dropped_ranges.iter().any(|missed| missed.reason == MissedReason::Overload);
+    let lost_success = dropped_ranges.iter().any(|missed| missed.reason == MissedReason::SpoolFull);
     assert!(lost_failure && lost_success, "in the end both");
 
-    let next_number = spool.watch_numbers().borrow().backlog;
+    let next_number = spool.watch_sequence_numbers().borrow().backlog;
     let mut gap_count = 0;
     let mut kept_failures = 0;
     for number in 1..next_number {
@@ -141,43 +141,43 @@ async fn full_spool_drops_successes_first_and_respects_size_limit() {
             batch.rows.iter().filter(|result| result.outcome == Outcome::Fail as i32).count();
     }
     assert!(gap_count > 0, "before that, successes became gap records");
-    assert_eq!(kept_failures, sealed_failures);
+    assert_eq!(kept_failures, persisted_failures);
 
     let dropped_metric = metrics.spool.results_dropped_total.with_label_values(&["success"]).get()
         + metrics.spool.results_dropped_total.with_label_values(&["failure"]).get();
-    assert_eq!(dropped_metric as usize, gap_count + dropped.len(), "every loss is counted");
+    assert_eq!(dropped_metric as usize, gap_count + dropped_ranges.len(), "every loss is counted");
 }
 
 #[tokio::test]
-async fn dropped_draft_does_not_advance_completion_watermark() {
+async fn dropped_batch_does_not_advance_completion_watermark() {
     let dir = tempfile::tempdir().expect("a directory");
     create(dir.path()).expect("made");
-    let limits = SpoolLimits { bytes: 100_000, age_ms: i64::MAX };
+    let limits = SpoolLimits { max_bytes: 100_000, max_age_ms: i64::MAX };
     let (spool, _, _) = open(dir.path(), limits);
     seal(&spool, vec![], Some(1_000)).await;
 
-    let large = draft(vec![row(2, Outcome::Fail, 150_000)], None);
-    let small = draft(vec![row(3, Outcome::Fail, 5)], Some(4_000));
-    let report = seal_all(&spool, [large.clone(), small].into()).await;
-    assert_eq!(report.missed.iter().map(|missed| missed.first).collect::<Vec<_>>(), [2]);
-    let sealed = decode(spool.read(Lane::Backlog, 2).await.expect("held"));
-    assert_eq!((sealed.rows.len(), sealed.complete_through_ms), (1, None));
+    let large_draft = draft(vec![row(2, Outcome::Fail, 150_000)], None);
+    let small_draft = draft(vec![row(3, Outcome::Fail, 5)], Some(4_000));
+    let report = seal_all(&spool, [large_draft.clone(), small_draft].into()).await;
+    assert_eq!(report.missed.iter().map(|missed| missed.first_slot).collect::<Vec<_>>(), [2]);
+    let stored_batch = decode(spool.read(Lane::Backlog, 2).await.expect("held"));
+    assert_eq!((stored_batch.rows.len(), stored_batch.complete_through_ms), (1, None));
 
     // The second draft contains only `complete_through_ms`, which is cleared when the first is
     // dropped, so no batch is written.
-    seal_all(&spool, [large, draft(vec![], Some(5_000))].into()).await;
-    assert_eq!(spool.watch_numbers().borrow().backlog, 3);
+    seal_all(&spool, [large_draft, draft(vec![], Some(5_000))].into()).await;
+    assert_eq!(spool.watch_sequence_numbers().borrow().backlog, 3);
 
     // The next request reports the dropped checks as missed, so it can advance
     // `complete_through_ms`.
     seal(&spool, vec![], Some(6_000)).await;
     spool.shut_down().await;
     let (_, contents, _) = open(dir.path(), limits);
-    assert_eq!(contents.resume.complete_through_ms, Some(6_000));
+    assert_eq!(contents.resume_state.complete_through_ms, Some(6_000));
 }
 
 #[tokio::test]
-async fn backlog_overflow_does_not_advance_completion_watermark() {
+async fn completion_watermark_excludes_batches_deferred_to_backlog() {
     let dir = tempfile::tempdir().expect("a directory");
     create(dir.path()).expect("made");
     let (spool, _, _) = open(dir.path(), GENEROUS_LIMITS);
@@ -188,24 +188,24 @@ async fn backlog_overflow_does_not_advance_completion_watermark() {
         (1..=20).map(|slot| draft(vec![row(slot, Outcome::Ok, 3)], None)).collect();
     drafts.push_back(draft(vec![row(21, Outcome::Ok, 3)], Some(21_000)));
     assert!(seal_all(&spool, drafts).await.missed.is_empty());
-    let numbers = *spool.watch_numbers().borrow();
+    let numbers = *spool.watch_sequence_numbers().borrow();
     assert!(numbers.backlog > 10, "most of it is backlog: {numbers:?}");
 
     // The last draft goes to the live queue, but its `complete_through_ms` only covers batches
     // written before that queue overflowed into the backlog.
-    let last = decode(spool.read(Lane::Live, numbers.live - 1).await.expect("held"));
-    assert_eq!((last.rows[0].slot, last.complete_through_ms), (21, Some(500)));
+    let last_batch = decode(spool.read(Lane::Live, numbers.live - 1).await.expect("held"));
+    assert_eq!((last_batch.rows[0].slot, last_batch.complete_through_ms), (21, Some(500)));
 }
 
 #[tokio::test]
-async fn unknown_sequence_numbers_block_sealing_until_reconciled() {
+async fn batches_are_not_written_until_sequence_numbers_are_known() {
     let dir = tempfile::tempdir().expect("a directory");
     let (spool, _, _) = open(dir.path(), GENEROUS_LIMITS);
     let report = seal(&spool, vec![row(1, Outcome::Ok, 3)], Some(1)).await;
     assert_eq!(report.missed.len(), 1, "not sealed under a number that may be taken");
 
     let outcome = spool.reconcile(Some(40), Some(7)).await;
-    assert_eq!(outcome.skipped_to, [(Lane::Live, 40), (Lane::Backlog, 7)]);
+    assert_eq!(outcome.advanced_sequences, [(Lane::Live, 40), (Lane::Backlog, 7)]);
     assert!(seal(&spool, vec![row(2, Outcome::Ok, 3)], Some(2)).await.missed.is_empty());
     assert_eq!(decode(spool.read(Lane::Backlog, 7).await.expect("held")).number, 7);
     spool.shut_down().await;

@@ -30,7 +30,7 @@ fn packaged_config_equals_defaults() {
 }
 
 #[test]
-fn commented_keys_are_valid_and_match_defaults() {
+fn commented_out_config_keys_are_valid_and_match_defaults() {
     assert_eq!(
         layered::<Config>(Some(&uncomment_all_keys(PACKAGED_CONFIG)), &[]),
         Ok(Config::default())
@@ -38,7 +38,7 @@ fn commented_keys_are_valid_and_match_defaults() {
 }
 
 #[test]
-fn released_keys_are_still_valid_with_same_defaults() {
+fn config_keys_from_earlier_releases_keep_their_defaults() {
     for file in RELEASED_CONFIGS {
         assert_eq!(layered::<Config>(Some(&uncomment_all_keys(file)), &[]), Ok(Config::default()));
     }

@@ -3,8 +3,8 @@
 //! Excess checks must be skipped before they start, evenly across monitors, and every scheduled
 //! check must be accounted for. Checks that do run must still report correct outcomes and timings.
 
-use hyperverge_agent::assignments::store::SetAge;
-use hyperverge_agent::assignments::{VerifiedAssignment, VerifiedSet};
+use hyperverge_agent::assignments::store::AssignmentsAge;
+use hyperverge_agent::assignments::{VerifiedAssignment, VerifiedAssignmentSet};
 use hyperverge_agent::clock;
 use hyperverge_agent::engine::{Engine, EngineContext, Input};
 use hyperverge_agent::metrics::Metrics;
@@ -50,12 +50,12 @@ impl Prober for CpuBoundProber {
         PreparedMonitor::new(&self.context, spec)
     }
 
-    async fn run(&self, prepared: &PreparedMonitor, check: CheckId<'_>) -> Observation {
+    async fn run(&self, prepared_monitor: &PreparedMonitor, check: CheckId<'_>) -> Observation {
         let started_at = clock::monotonic();
         while started_at.elapsed() < CPU_TIME_PER_CHECK {
             std::hint::spin_loop();
         }
-        let observation = prepared.run(&self.context, &check).await;
+        let observation = prepared_monitor.run(&self.context, &check).await;
         self.observations
             .lock()
             .expect("the notes")
@@ -90,7 +90,7 @@ fn delay(time: Duration) {
 
 /// Builds the agent's assignments, with each monitor's first check due within one interval of
 /// `start_ms`.
-fn assignment_set(address: SocketAddr, start_ms: i64) -> VerifiedSet {
+fn assignment_set(address: SocketAddr, start_ms: i64) -> VerifiedAssignmentSet {
     let assignments = (0..MONITOR_COUNT).map(|index| {
         let spec = format!(r#"{{"name": "m{index}", "target": "http://{address}/"}}"#);
         VerifiedAssignment {
@@ -104,7 +104,7 @@ fn assignment_set(address: SocketAddr, start_ms: i64) -> VerifiedSet {
             first_due_ms: None,
         }
     });
-    VerifiedSet {
+    VerifiedAssignmentSet {
         version: 1,
         issued_ms: 0,
         lifetime_ms: 3_600_000,
@@ -134,7 +134,7 @@ impl OverloadRun {
         let boot_id = clock::kernel_boot_id();
         let metrics = Arc::new(Metrics::new());
         let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
-        let limits = SpoolLimits { bytes: 64 * 1024 * 1024, age_ms: 3_600_000 };
+        let limits = SpoolLimits { max_bytes: 64 * 1024 * 1024, max_age_ms: 3_600_000 };
         let (spool, contents) =
             Spool::open(state_dir.path(), limits, key.into(), boot_id, metrics.clone())
                 .expect("a spool");
@@ -149,7 +149,7 @@ impl OverloadRun {
             state_dir: state_dir.path().to_owned(),
             boot_id,
             spool: spool.clone(),
-            resume: contents.resume,
+            resume_state: contents.resume_state,
             metrics: metrics.clone(),
             status: Arc::new(Status::default()),
             concurrency: ConcurrencyLimits { in_flight: 2_000, per_target: 2_000 },
@@ -162,11 +162,11 @@ impl OverloadRun {
         let sample =
             Input::ClockSample { sent_us: boot_us, received_us: boot_us, control_ms: start_ms };
         input_tx.send(sample).await.expect("the engine");
-        let lifetime = SetAge::new(1, boot_id, clock::boot_ms());
+        let assignments_age = AssignmentsAge::new(1, boot_id, clock::boot_ms());
         input_tx
             .send(Input::AssignmentSet(
                 Arc::new(assignment_set(start_target(), start_ms)),
-                lifetime,
+                assignments_age,
             ))
             .await
             .expect("the engine");
@@ -193,7 +193,7 @@ impl OverloadRun {
         Self { observations, max_in_flight, batches, start_ms }
     }
 
-    fn assert_shed_evenly(&self) {
+    fn assert_checks_skipped_evenly(&self) {
         let mut check_counts: BTreeMap<&str, u32> = BTreeMap::new();
         for (monitor, _) in &self.observations {
             *check_counts.entry(monitor).or_default() += 1;
@@ -218,66 +218,66 @@ impl OverloadRun {
     /// Asserts that every scheduled check either ran or was reported as missed, exactly once.
     fn assert_all_slots_reported(&self) {
         let mut report_counts: BTreeMap<(u128, i64), u32> = BTreeMap::new();
-        let mut completed = 0;
-        let mut missed = 0;
+        let mut completed_count = 0;
+        let mut missed_count = 0;
         let id = |bytes: &[u8]| u128::from_be_bytes(bytes.try_into().expect("16 bytes"));
         for batch in &self.batches {
             for row in &batch.rows {
-                completed += 1;
+                completed_count += 1;
                 *report_counts.entry((id(&row.monitor_id), row.slot)).or_default() += 1;
             }
             for gap in &batch.missed {
                 for slot in gap.first_slot..=gap.last_slot {
-                    missed += 1;
+                    missed_count += 1;
                     *report_counts.entry((id(&gap.monitor_id), slot)).or_default() += 1;
                 }
             }
         }
-        assert!(missed > 0, "nothing was shed, so there was no overload");
-        assert_eq!(completed, self.observations.len(), "every check that was made has its row");
+        assert!(missed_count > 0, "nothing was shed, so there was no overload");
+        assert_eq!(completed_count, self.observations.len(), "every check that was made has its row");
 
         let complete_through_ms =
             self.batches.iter().filter_map(|batch| batch.complete_through_ms).max();
         let elapsed_ms = complete_through_ms.expect("said") - self.start_ms;
-        let due = (0..MONITOR_COUNT).flat_map(|monitor| {
+        let due_checks = (0..MONITOR_COUNT).flat_map(|monitor| {
             let last_slot = (elapsed_ms - anchor_offset_ms(monitor)).div_euclid(INTERVAL_MS);
             (0..=last_slot).map(move |slot| ((monitor, slot), 1))
         });
-        let due: BTreeMap<_, _> = due.collect();
-        let is_mismatch = |(slot, count): &(_, _)| due.get(slot) != Some(count);
+        let due_checks: BTreeMap<_, _> = due_checks.collect();
+        let is_mismatch = |(slot, count): &(_, _)| due_checks.get(slot) != Some(count);
         let mismatches: Vec<_> =
             report_counts.iter().map(|(slot, count)| (*slot, *count)).filter(is_mismatch).collect();
         assert!(mismatches.is_empty(), "made or missed more than once, or not due: {mismatches:?}");
-        assert_eq!(completed + missed, due.len(), "made and missed, and due");
+        assert_eq!(completed_count + missed_count, due_checks.len(), "made and missed, and due");
     }
 
     fn assert_results_accurate(&self) {
         for (_, observation) in &self.observations {
             assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
         }
-        let processing =
+        let processing_times =
             self.observations.iter().filter_map(|(_, observation)| observation.phases.processing);
-        let mut processing: Vec<_> = processing.collect();
-        processing.sort();
-        let median = processing[processing.len() / 2];
+        let mut processing_times: Vec<_> = processing_times.collect();
+        processing_times.sort();
+        let median = processing_times[processing_times.len() / 2];
         assert!(median >= RESPONSE_DELAY - Duration::from_millis(1), "{median:?}");
         assert!(median < RESPONSE_DELAY + Duration::from_millis(10), "{median:?}");
     }
 }
 
 #[tokio::test]
-async fn single_thread_overload_sheds_evenly_and_stays_accurate() {
+async fn overloaded_single_threaded_agent_skips_checks_fairly() {
     let run = OverloadRun::run().await;
-    run.assert_shed_evenly();
+    run.assert_checks_skipped_evenly();
     run.assert_all_slots_reported();
     run.assert_results_accurate();
 }
 
 /// Uses the same runtime as the released agent on a multi-core host.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn multi_thread_overload_sheds_evenly_and_stays_accurate() {
+async fn overloaded_multi_threaded_agent_skips_checks_fairly() {
     let run = OverloadRun::run().await;
-    run.assert_shed_evenly();
+    run.assert_checks_skipped_evenly();
     run.assert_all_slots_reported();
     run.assert_results_accurate();
 }

@@ -60,14 +60,14 @@ async fn sigv4_signature_matches_curl() {
             &amz_date[13..]
         ));
         let headers = vec![("content-type", "application/json")];
-        let signed = sigv4::sign(
+        let signed_headers = sigv4::sign(
             &keys,
             &sigv4::Request { method: "POST", url: &url, headers, body: body.as_bytes() },
             signed_at.unwrap(),
         );
         assert_eq!(
             header(request, "authorization").as_ref(),
-            signed.last().map(|(_, value)| value),
+            signed_headers.last().map(|(_, value)| value),
             "{request}"
         );
     }

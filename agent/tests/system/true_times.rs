@@ -94,11 +94,11 @@ fn serve_http(mut stream: TcpStream, delays: PhaseTimes) -> PhaseTimes {
 }
 
 fn serve_https(mut stream: TcpStream, delays: PhaseTimes, config: Arc<ServerConfig>) -> PhaseTimes {
-    let arrivals = TimestampedReader::new();
+    let reader = TimestampedReader::new();
     let mut session = ServerConnection::new(config).expect("a session");
     let mut bytes = [0; 16 * 1024];
-    let mut feed = |session: &mut ServerConnection, stream: &TcpStream| {
-        let arrival = arrivals.receive(stream, &mut bytes).expect("bytes");
+    let mut read_tls_data = |session: &mut ServerConnection, stream: &TcpStream| {
+        let arrival = reader.receive(stream, &mut bytes).expect("bytes");
         let mut rest = &bytes[..arrival.bytes];
         while !rest.is_empty() {
             session.read_tls(&mut rest).expect("room");
@@ -107,20 +107,20 @@ fn serve_https(mut stream: TcpStream, delays: PhaseTimes, config: Arc<ServerConf
         arrival.arrived_at
     };
 
-    let client_hello_at = feed(&mut session, &stream);
+    let client_hello_at = read_tls_data(&mut session, &stream);
     delay(delays.tls);
     let flush = |session: &mut ServerConnection, stream: &mut TcpStream| {
-        let mut flight = Vec::new();
+        let mut tls_bytes = Vec::new();
         while session.wants_write() {
-            session.write_tls(&mut flight).expect("memory");
+            session.write_tls(&mut tls_bytes).expect("memory");
         }
-        stream.write_all(&flight).expect("sent");
+        stream.write_all(&tls_bytes).expect("sent");
     };
     flush(&mut session, &mut stream);
     let tls = client_hello_at.elapsed();
 
     let requested_at = loop {
-        let received_at = feed(&mut session, &stream);
+        let received_at = read_tls_data(&mut session, &stream);
         if session.process_new_packets().expect("TLS").plaintext_bytes_to_read() > 0 {
             break received_at;
         }
@@ -211,9 +211,9 @@ const DELAYS: PhaseTimes = PhaseTimes {
 async fn http_timings_are_accurate_under_load() {
     let (address, actual_times) = start_target(DELAYS, None);
     let context = context_with(loopback_settings());
-    let busy = tokio::spawn(keep_runtime_busy());
+    let busy_task = tokio::spawn(keep_runtime_busy());
     let errors = measure(&context, &format!("http://{address}/"), &actual_times).await;
-    busy.abort();
+    busy_task.abort();
 
     assert!(max_error(&errors.completion_delay) > 5.0, "the agent was not busy: {errors:?}");
     assert!(is_within_tolerance(&errors.connect, Duration::ZERO), "connect: {errors:?}");
@@ -232,10 +232,10 @@ async fn https_timings_are_accurate_under_load() {
         ..loopback_settings()
     });
 
-    let busy = tokio::spawn(keep_runtime_busy());
+    let busy_task = tokio::spawn(keep_runtime_busy());
     let errors =
         measure(&context, &format!("https://slow.test:{}/", address.port()), &actual_times).await;
-    busy.abort();
+    busy_task.abort();
 
     assert!(max_error(&errors.completion_delay) > 5.0, "the agent was not busy: {errors:?}");
     assert!(is_within_tolerance(&errors.connect, Duration::ZERO), "connect: {errors:?}");
@@ -252,9 +252,9 @@ fn start_slow_name_server(latency: Duration) -> (SocketAddr, mpsc::Receiver<Dura
     let address = socket.local_addr().expect("bound");
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
-        let arrivals = TimestampedReader::new();
+        let reader = TimestampedReader::new();
         let mut query = [0; 512];
-        while let Ok(arrival) = arrivals.receive(&socket, &mut query) {
+        while let Ok(arrival) = reader.receive(&socket, &mut query) {
             let mut response = Message::from_vec(&query[..arrival.bytes]).expect("a question");
             response.metadata.message_type = MessageType::Response;
             let name = response.queries[0].name().clone();
@@ -262,7 +262,7 @@ fn start_slow_name_server(latency: Duration) -> (SocketAddr, mpsc::Receiver<Dura
             let bytes = response.to_vec().expect("an answer");
             delay(latency);
             let responded_at = monotonic();
-            socket.send_to(&bytes, arrival.from.expect("a sender")).expect("sent");
+            socket.send_to(&bytes, arrival.source_addr.expect("a sender")).expect("sent");
             if sender.send(responded_at - arrival.arrived_at).is_err() {
                 return;
             }
@@ -289,7 +289,7 @@ async fn dns_timings_are_accurate_under_load() {
     let check =
         PreparedMonitor::new(&context, &monitor(&url, json!({ "network": { "family": "ipv4" } })));
 
-    let busy = tokio::spawn(keep_runtime_busy());
+    let busy_task = tokio::spawn(keep_runtime_busy());
     let mut errors = Vec::new();
     for _ in 0..CHECK_COUNT {
         let observation = check.run(&context, &check_id()).await;
@@ -297,7 +297,7 @@ async fn dns_timings_are_accurate_under_load() {
         let actual = actual_times.recv().expect("the name server is there");
         errors.push(as_millis(observation.phases.resolve.expect("looked up")) - as_millis(actual));
     }
-    busy.abort();
+    busy_task.abort();
     assert!(is_within_tolerance(&errors, DELAY), "{errors:?}");
 }
 
@@ -358,7 +358,7 @@ async fn timely_response_succeeds_despite_stalled_runtime() {
 }
 
 #[tokio::test]
-async fn late_response_times_out_despite_stalled_runtime() {
+async fn late_response_still_times_out_when_runtime_is_stalled() {
     let (observation, _) = check_while_stalled(Duration::from_millis(1_200)).await;
     assert_failed(&observation, Reason::TimeoutProcessing);
     assert!(observation.phases.processing > Some(Duration::from_secs(1)), "{observation:?}");
@@ -366,7 +366,7 @@ async fn late_response_times_out_despite_stalled_runtime() {
 
 /// Stalls the runtime with more ready sockets than it can report in a single poll.
 #[tokio::test]
-async fn thousands_of_timely_responses_survive_stalled_runtime() {
+async fn stalled_runtime_does_not_time_out_thousands_of_ready_sockets() {
     const CHECK_COUNT: usize = 2_500;
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).expect("raised");
@@ -385,8 +385,8 @@ async fn thousands_of_timely_responses_survive_stalled_runtime() {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, timeout, timer);
             let mut buffer = [0; 16];
-            let received = deadline.run_phase(Phase::Processing, socket.receive(&mut buffer)).await;
-            received.map(|arrival| arrival.expect("a datagram"))
+            let receive_result = deadline.run_phase(Phase::Processing, socket.receive(&mut buffer)).await;
+            receive_result.map(|arrival| arrival.expect("a datagram"))
         }));
     }
 
@@ -403,6 +403,6 @@ async fn thousands_of_timely_responses_survive_stalled_runtime() {
 
     for check in checks {
         let arrival = check.await.expect("no panic").expect("an answer that came in time");
-        assert!(arrival.arrived_at <= responded_at && arrival.from == Some(address), "{arrival:?}");
+        assert!(arrival.arrived_at <= responded_at && arrival.source_addr == Some(address), "{arrival:?}");
     }
 }

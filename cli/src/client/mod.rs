@@ -139,10 +139,10 @@ impl Client {
 
     /// Creates a client that uses the tokens stored by an earlier sign-in.
     pub fn from_token_file(file: TokenFile) -> Result<Self, ClientError> {
-        let stored = read_tokens(&file)?;
-        let http = http_client(&stored.url, REQUEST_TIMEOUT)
-            .map_err(|source| ClientError::Unreachable { base: stored.url.clone(), source })?;
-        Ok(Self { http, base_url: stored.url, auth: AuthMethod::StoredSession(file) })
+        let stored_tokens = read_tokens(&file)?;
+        let http = http_client(&stored_tokens.url, REQUEST_TIMEOUT)
+            .map_err(|source| ClientError::Unreachable { base: stored_tokens.url.clone(), source })?;
+        Ok(Self { http, base_url: stored_tokens.url, auth: AuthMethod::StoredSession(file) })
     }
 
     /// Creates a client that authenticates with an API token.
@@ -298,18 +298,18 @@ impl Client {
 
     /// Returns the current access token, first obtaining a new one if there is none or if it equals
     /// `expired_token`.
-    async fn access_token(&self, expired: Option<&str>) -> Result<String, ClientError> {
-        let (login, cached) = match &self.auth {
-            AuthMethod::Password(login, cached) => (login, cached),
+    async fn access_token(&self, expired_token: Option<&str>) -> Result<String, ClientError> {
+        let (login, token_cache) = match &self.auth {
+            AuthMethod::Password(login, token_cache) => (login, token_cache),
             AuthMethod::StoredSession(file) => {
-                return self.stored_access_token(file, expired).await;
+                return self.stored_access_token(file, expired_token).await;
             }
             AuthMethod::ApiToken(token) => return Ok(token.clone()),
         };
 
-        let mut cached = cached.lock().await;
-        if let Some(token) = cached.as_ref()
-            && Some(token.as_str()) != expired
+        let mut cached_token = token_cache.lock().await;
+        if let Some(token) = cached_token.as_ref()
+            && Some(token.as_str()) != expired_token
         {
             return Ok(token.clone());
         }
@@ -317,17 +317,17 @@ impl Client {
         let path = "/auth/login";
         let response: TokenPair =
             self.send_json(Method::POST, path, Some(&credentials(login)), None).await?;
-        Ok(cached.insert(response.access_token).clone())
+        Ok(cached_token.insert(response.access_token).clone())
     }
 
     async fn stored_access_token(
         &self,
         file: &TokenFile,
-        expired: Option<&str>,
+        expired_token: Option<&str>,
     ) -> Result<String, ClientError> {
-        let stored = read_tokens(file)?;
-        if expired.is_none_or(|expired| stored.access_token != expired) {
-            return Ok(stored.access_token);
+        let stored_tokens = read_tokens(file)?;
+        if expired_token.is_none_or(|expired| stored_tokens.access_token != expired) {
+            return Ok(stored_tokens.access_token);
         }
 
         let to_error =
@@ -335,15 +335,15 @@ impl Client {
         let _lock = file.lock().map_err(to_error)?;
         // Reread the file, because another process may have refreshed the tokens while we waited
         // for the lock.
-        let stored = read_tokens(file)?;
-        if Some(stored.access_token.as_str()) != expired {
-            return Ok(stored.access_token);
+        let stored_tokens = read_tokens(file)?;
+        if Some(stored_tokens.access_token.as_str()) != expired_token {
+            return Ok(stored_tokens.access_token);
         }
 
         let path = "/auth/refresh";
-        let body = json!(RefreshRequest { refresh_token: Some(stored.refresh_token) });
+        let body = json!(RefreshRequest { refresh_token: Some(stored_tokens.refresh_token) });
         let response: TokenPair = self.send_json(Method::POST, path, Some(&body), None).await?;
-        save_tokens(file, &stored.url, &stored.email, &response)?;
+        save_tokens(file, &stored_tokens.url, &stored_tokens.email, &response)?;
         Ok(response.access_token)
     }
 

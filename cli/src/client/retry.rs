@@ -30,18 +30,18 @@ pub(super) async fn send(
     request: RequestBuilder,
     policy: RetryPolicy,
 ) -> reqwest::Result<Response> {
-    let mut waited = Duration::ZERO;
+    let mut total_delay = Duration::ZERO;
     while let Some(attempt) = request.try_clone() {
         let response = attempt.send().await?;
         let is_within_limits = |delay: &Duration| {
-            *delay <= policy.max_delay && waited + *delay <= policy.max_total_delay
+            *delay <= policy.max_delay && total_delay + *delay <= policy.max_total_delay
         };
         let Some(delay) = retry_delay(&response).filter(is_within_limits) else {
             return Ok(response);
         };
         drop(response);
         tokio::time::sleep(delay).await;
-        waited += delay;
+        total_delay += delay;
     }
     request.send().await
 }
@@ -86,14 +86,14 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn short_rate_limit_is_retried_for_one_minute() {
+    async fn rate_limited_request_is_retried_for_up_to_one_minute() {
         assert_eq!(send_to_mock_server(429, "1", 3).await, (200, 4));
         assert_eq!(send_to_mock_server(429, "10", usize::MAX).await, (429, 7));
         assert_eq!(send_to_mock_server(429, "0", usize::MAX).await, (429, 61));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn long_delays_and_other_errors_are_not_retried() {
+    async fn long_retry_after_and_non_429_responses_are_not_retried() {
         for (status, retry_after) in [(429, "900"), (429, "soon"), (503, "1")] {
             assert_eq!(send_to_mock_server(status, retry_after, 1).await, (status, 1));
         }

@@ -29,7 +29,7 @@ impl Client {
 
         let status = response.status();
         let mut buffer = Vec::new();
-        let mut last = Value::Null;
+        let mut last_message = Value::Null;
         while let Some(chunk) =
             response.chunk().await.map_err(|source| self.unreachable_error(source))?
         {
@@ -38,8 +38,8 @@ impl Client {
                 && let Some(end) = buffer.iter().position(|byte| *byte == b'\n')
             {
                 let line: Vec<u8> = buffer.drain(..=end).collect();
-                last = parse_response(Method::POST, &path, &line)?;
-                on_line(&last);
+                last_message = parse_response(Method::POST, &path, &line)?;
+                on_line(&last_message);
             }
         }
 
@@ -47,10 +47,10 @@ impl Client {
             return Err(parse_problem(Method::POST, &path, status, &buffer));
         }
         if !buffer.is_empty() {
-            last = parse_response(Method::POST, &path, &buffer)?;
-            on_line(&last);
+            last_message = parse_response(Method::POST, &path, &buffer)?;
+            on_line(&last_message);
         }
-        Ok(last)
+        Ok(last_message)
     }
 
     async fn start_stream(

@@ -37,9 +37,9 @@ impl Defaults {
             if let Some(field) = IDENTITY_FIELDS.iter().find(|field| fields.contains_key(**field)) {
                 bail!("`{name}.{field}` cannot have a default; set it in each resource");
             }
-            let existing = self.0.entry(kind).or_default();
-            merge_defaults(&mut fields, existing);
-            *existing = fields;
+            let existing_defaults = self.0.entry(kind).or_default();
+            merge_defaults(&mut fields, existing_defaults);
+            *existing_defaults = fields;
         }
         Ok(())
     }

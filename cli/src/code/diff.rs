@@ -68,18 +68,18 @@ pub(super) fn format_lines<'a>(
 fn format_details(item: &AppliedChange, resource: Option<&Resource>) -> Vec<String> {
     let mut lines = Vec::new();
     for (field, values) in &item.changes {
-        let before = format_value(&values[0]);
-        let after = format_value(&values[1]);
+        let old_value = format_value(&values[0]);
+        let new_value = format_value(&values[1]);
         if item.action.is(ApplyAction::Created) {
             // For a new resource, show only the fields that the file sets.
             let is_in_file = resource.is_some_and(|resource| sets_field(&resource.fields, field));
-            lines.extend(is_in_file.then(|| format!("{field}: {after}")));
+            lines.extend(is_in_file.then(|| format!("{field}: {new_value}")));
         } else if field != "applied_by" {
-            lines.push(format!("{field}: {before} -> {after}"));
+            lines.push(format!("{field}: {old_value} -> {new_value}"));
         } else if values[0].is_null() {
-            lines.insert(0, format!("It was made by hand. The source {after} adopts it."));
+            lines.insert(0, format!("It was made by hand. The source {new_value} adopts it."));
         } else {
-            lines.insert(0, format!("The source {after} takes it over from the source {before}."));
+            lines.insert(0, format!("The source {new_value} takes it over from the source {old_value}."));
         }
     }
     lines.extend(item.warnings.iter().map(|warning| format!("Warning: {warning}")));

@@ -130,9 +130,9 @@ pub(super) fn to_yaml_document(kind: Kind, mut item: Value) -> String {
     rename_field(&mut item, "kind", "type");
     item["kind"] = kind.name().into();
     let Value::Object(mut rest) = item else { return String::new() };
-    let leading: Vec<_> =
+    let leading_fields: Vec<_> =
         LEADING_FIELDS.iter().filter_map(|name| rest.remove_entry(*name)).collect();
-    leading.into_iter().chain(rest).map(|(name, value)| to_yaml(&json!({ name: value }))).collect()
+    leading_fields.into_iter().chain(rest).map(|(name, value)| to_yaml(&json!({ name: value }))).collect()
 }
 
 /// Returns the resource with all default values filled in.

@@ -44,8 +44,8 @@ pub(crate) fn resolve_in_dir(
     let defaults = dir.map_or(Ok(Defaults::default()), |path| load_defaults(path, path))?;
     let existing_dirs = Vec::from_iter(dir.filter(|path| path.is_dir()).map(Path::to_owned));
     let mut resources = load_with_environment(&existing_dirs, environment)?;
-    resources.retain(|(resource, unset)| {
-        Kind::from_resource(&resource.fields) == Some(Kind::Secret) && unset.is_empty()
+    resources.retain(|(resource, unset_variables)| {
+        Kind::from_resource(&resource.fields) == Some(Kind::Secret) && unset_variables.is_empty()
     });
     for resource in new_resources {
         resources.push(resolve_resource(resource, &defaults, environment)?);
@@ -63,15 +63,15 @@ pub(super) fn reject_empty_files(paths: &[PathBuf]) -> Result<()> {
     };
     match files.iter().find(is_empty) {
         Some(file) => {
-            let rule = "is empty, as after a command that failed, and --prune would delete what it had. Write it again, or delete it";
-            bail!(MalformedFileError::new(file.display().to_string(), rule))
+            let message = "is empty, as after a command that failed, and --prune would delete what it had. Write it again, or delete it";
+            bail!(MalformedFileError::new(file.display().to_string(), message))
         }
         None => Ok(()),
     }
 }
 
-fn reject_unset_variables((resource, unset): (Resource, Vec<UnsetVariable>)) -> Result<Resource> {
-    match unset.first() {
+fn reject_unset_variables((resource, unset_variables): (Resource, Vec<UnsetVariable>)) -> Result<Resource> {
+    match unset_variables.first() {
         Some(UnsetVariable { variable, .. }) => {
             bail!("{}: the environment has no variable {variable}", resource.location)
         }
@@ -85,12 +85,12 @@ fn resolve_resource(
     environment: Environment<'_>,
 ) -> Result<(Resource, Vec<UnsetVariable>)> {
     defaults.apply_to(&mut fields);
-    let unset = variables::expand(&mut fields, environment)
+    let unset_variables = variables::expand(&mut fields, environment)
         .map_err(|error| MalformedFileError::new(&location, error))?;
     if let Some(kind) = Kind::from_resource(&fields) {
         fields["kind"] = kind.name().into();
     }
-    Ok((Resource { location, fields }, unset))
+    Ok((Resource { location, fields }, unset_variables))
 }
 
 /// Reads all resources, allowing unset variables. Empty variables count as unset, because CI leaves
@@ -127,9 +127,9 @@ pub(super) fn load_with_environment(
                     if defaults::FILE_NAMES.iter().any(|name| file.ends_with(name)) {
                         continue;
                     }
-                    let rule =
+                    let message =
                         format!("defaults must be in a file named {}", defaults::FILE_NAMES[0]);
-                    bail!(MalformedFileError::new(location, rule));
+                    bail!(MalformedFileError::new(location, message));
                 }
                 resources.push(resolve_resource(
                     Resource { location, fields },
@@ -185,15 +185,15 @@ fn load_defaults(dir: &Path, input_path: &Path) -> Result<Defaults> {
     let files =
         ancestors.iter().rev().flat_map(|dir| defaults::FILE_NAMES.map(|name| dir.join(name)));
 
-    let mut merged = Defaults::default();
+    let mut merged_defaults = Defaults::default();
     for file in files.filter(|file| file.is_file()) {
         for entry in read_file(&file)?.into_iter().filter(|entry| is_defaults(&entry.fields)) {
-            merged
+            merged_defaults
                 .add(&entry.fields)
                 .map_err(|error| MalformedFileError::new(&entry.location, error))?;
         }
     }
-    Ok(merged)
+    Ok(merged_defaults)
 }
 
 /// Reads a file's resources and defaults, without expanding variables or applying defaults.
@@ -215,8 +215,8 @@ fn read_file(path: &Path) -> Result<Vec<Resource>> {
     let to_resource = |(line, fields): (u64, Value)| {
         let location = format!("{name}:{line}");
         if !fields.is_object() {
-            let rule = "a resource must have fields and values, such as `kind: Monitor`";
-            bail!(MalformedFileError::new(location, rule));
+            let message = "a resource must have fields and values, such as `kind: Monitor`";
+            bail!(MalformedFileError::new(location, message));
         }
         Ok(Resource { location, fields })
     };

@@ -31,9 +31,9 @@ use serde_json::Value;
 #[derive(Default)]
 pub(super) struct ValidationErrors {
     /// Errors for fields that are unknown, missing or can't be parsed.
-    pub(super) structural: Vec<FieldProblem>,
+    pub(super) parse_errors: Vec<FieldProblem>,
     /// The parse errors, plus errors for values that fail validation.
-    pub(super) all: Vec<FieldProblem>,
+    pub(super) all_errors: Vec<FieldProblem>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -93,7 +93,7 @@ pub(super) fn validate_resource(kind: Kind, resource: &Value) -> ValidationError
     let mut document = match to_api_document(kind, resource) {
         Ok(document) => document,
         Err(problem) => {
-            return ValidationErrors { structural: vec![problem.clone()], all: vec![problem] };
+            return ValidationErrors { parse_errors: vec![problem.clone()], all_errors: vec![problem] };
         }
     };
     match kind {
@@ -117,16 +117,16 @@ fn parse_and_validate<T: DeserializeOwned>(
     document: Document,
     validate: fn(T) -> Vec<FieldProblem>,
 ) -> ValidationErrors {
-    let (mut structural, mut violations) = match document.draft() {
+    let (mut parse_errors, mut violations) = match document.draft() {
         Ok(draft) => (draft.problems, validate(draft.value)),
         Err(problems) => (problems, Vec::new()),
     };
     for problem in
-        structural.iter_mut().chain(&mut violations).filter(|problem| problem.field == "kind")
+        parse_errors.iter_mut().chain(&mut violations).filter(|problem| problem.field == "kind")
     {
         "type".clone_into(&mut problem.field);
     }
-    ValidationErrors { all: merge_problems(structural.clone(), violations), structural }
+    ValidationErrors { all_errors: merge_problems(parse_errors.clone(), violations), parse_errors }
 }
 
 fn validate_name(name: String) -> Vec<FieldProblem> {
@@ -136,10 +136,10 @@ fn validate_name(name: String) -> Vec<FieldProblem> {
 fn validate_secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
     let mut problems = named::normalise_hosts(&secret.hosts).err().unwrap_or_default();
     if !named::is_valid_name(secret.name.trim()) {
-        problems.push(FieldProblem::new("name", named::NAME_RULE));
+        problems.push(FieldProblem::new("name", named::INVALID_NAME_MESSAGE));
     }
-    let value = secret.value.and_then(|value| named::normalise_value(&value).err());
-    problems.extend(value.map(|rule| FieldProblem::new("value", rule.to_string())));
+    let value_error = secret.value.and_then(|value_error| named::normalise_value(&value_error).err());
+    problems.extend(value_error.map(|error| FieldProblem::new("value", error.to_string())));
     problems
 }
 
@@ -147,7 +147,7 @@ fn validate_channel(channel: NewChannel) -> Vec<FieldProblem> {
     let mut problems = validate_name(channel.name);
     problems.extend(match channel.kind.parse::<ChannelKind>() {
         Ok(kind) => ChannelConfig::parse(kind, channel.config).err().unwrap_or_default(),
-        Err(rule) => vec![FieldProblem::new("kind", rule.to_string())],
+        Err(error) => vec![FieldProblem::new("kind", error.to_string())],
     });
     problems.extend(channel.templates.validate());
     problems.extend(channel.remind_every.and_then(validate_reminder_interval));

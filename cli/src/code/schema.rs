@@ -51,12 +51,12 @@ pub(super) fn build_schema() -> Option<Value> {
         collect_references(&file, api_schemas, &mut definitions);
         // Add a suffix, because names such as `Monitor` are already used by the response schemas.
         let name = format!("{}File", kind.name());
-        let mut then = reference(&name);
-        then["required"] = json!(["name"]);
+        let mut kind_schema = reference(&name);
+        kind_schema["required"] = json!(["name"]);
         if kind == Kind::Monitor {
-            then["anyOf"] = json!([{ "required": ["target"] }, { "required": ["url"] }]);
+            kind_schema["anyOf"] = json!([{ "required": ["target"] }, { "required": ["url"] }]);
         }
-        cases.push(if_kind(kind.name(), then));
+        cases.push(if_kind(kind.name(), kind_schema));
         sections["properties"][section] = reference(&name);
         sections["patternProperties"][lenient_pattern(&[section])] = reference(&name);
         definitions.insert(name, file);
@@ -94,12 +94,12 @@ fn to_file_schema(kind: Kind, mut request: Value) -> Option<Value> {
         fields["url"] = json!({ "type": "string", "description": "Another name for `target`." });
     }
 
-    let ignored = json!({ "description": "Ignored in files.", "doNotSuggest": true });
+    let ignored_field_schema = json!({ "description": "Ignored in files.", "doNotSuggest": true });
     fields.as_object_mut()?.entry("source").or_insert(Value::Null);
     for (_, field) in
         fields.as_object_mut()?.iter_mut().filter(|property| kind.is_read_only(property.0))
     {
-        *field = ignored.clone();
+        *field = ignored_field_schema.clone();
     }
     Some(request)
 }
@@ -133,11 +133,11 @@ fn collect_references(
     };
 
     let name = schema["$ref"].as_str().and_then(|path| path.strip_prefix(REF_PREFIXES.1));
-    if let Some((name, referenced)) = name.and_then(|name| api_schemas.get_key_value(name))
+    if let Some((name, referenced_schema)) = name.and_then(|name| api_schemas.get_key_value(name))
         && !definitions.contains_key(name)
     {
-        definitions.insert(name.clone(), referenced.clone());
-        collect_references(referenced, api_schemas, definitions);
+        definitions.insert(name.clone(), referenced_schema.clone());
+        collect_references(referenced_schema, api_schemas, definitions);
     }
     children.into_iter().for_each(|child| collect_references(child, api_schemas, definitions));
 }

@@ -75,9 +75,9 @@ mod tests {
             std::fs::create_dir_all(file.parent().unwrap()).unwrap();
             std::fs::write(file, text).unwrap();
         }
-        let linked = [root.path().join("linked")];
-        assert_eq!(default_name(&linked).unwrap(), "monitoring");
-        assert_eq!(remote_path(&linked).unwrap(), "shop/monitoring");
+        let worktree_paths = [root.path().join("linked")];
+        assert_eq!(default_name(&worktree_paths).unwrap(), "monitoring");
+        assert_eq!(remote_path(&worktree_paths).unwrap(), "shop/monitoring");
     }
 
     #[test]

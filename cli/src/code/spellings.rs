@@ -83,9 +83,9 @@ pub(super) fn lenient_pattern(words: &[&str]) -> String {
     const SEPARATOR: &str = "[-_ ]?";
     let word_pattern = |word: &&str| {
         let mut pattern = String::new();
-        let mut is_after_lower = false;
+        let mut follows_lowercase = false;
         for c in word.chars() {
-            if c == '_' || (is_after_lower && c.is_ascii_uppercase()) {
+            if c == '_' || (follows_lowercase && c.is_ascii_uppercase()) {
                 pattern.push_str(SEPARATOR);
             }
             if c.is_ascii_alphabetic() {
@@ -93,7 +93,7 @@ pub(super) fn lenient_pattern(words: &[&str]) -> String {
             } else if c != '_' {
                 pattern.extend(['[', c, ']']);
             }
-            is_after_lower = c.is_ascii_lowercase();
+            follows_lowercase = c.is_ascii_lowercase();
         }
         pattern
     };

@@ -102,7 +102,7 @@ fn string_fields_preserve_numeric_literals() {
 }
 
 #[test]
-fn nearest_defaults_win_for_any_input_path() {
+fn nearest_defaults_file_takes_precedence() {
     let root_defaults = "kind: Defaults\nroute: {channels: a}\nmonitor: {interval: 5m, notify: [a], \
         labels: {team: a, tier: 1}, runbook: a, http: {auth: {bearer: a}, redirects: 0}}";
     let monitor = "{kind: Monitor, notify: [b], runbook: null, http: {auth: {basic: {}}}}";
@@ -169,14 +169,14 @@ fn export_orders_fields_and_omits_defaults() {
 }
 
 #[test]
-fn diff_shows_ownership_changes_and_isolates_rejections() {
+fn diff_shows_owner_changes_and_lists_only_rejections_on_error() {
     let item = |action: &str, changes: Value| json!({ "kind": "Monitor", "name": "a", "action": action, "changes": changes, "errors": [] });
     let render = |items: Value| {
         let result = json!({ "applied": false, "unchanged": 0, "items": items });
         let lines = diff::format_lines(&serde_json::from_value(result).unwrap(), &[]);
         lines.into_iter().map(|line| line.text).collect::<Vec<_>>()
     };
-    let ownership_change = |before: Value| item("changed", json!({ "applied_by": [before, "b"] }));
+    let ownership_change = |previous_source: Value| item("changed", json!({ "applied_by": [previous_source, "b"] }));
     let lines = render(json!([ownership_change(Value::Null), ownership_change(json!("a"))]));
     assert_eq!(lines[1], "    It was made by hand. The source b adopts it.");
     assert_eq!(lines[3], "    The source b takes it over from the source a.");

@@ -17,12 +17,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Computes the diff, substituting the stored value for each field with an unset variable so that
 /// it appears unchanged.
 pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, ApplyOutcome)> {
-    let loaded = read::load_allowing_unset(&files.paths.file)?;
-    warn_about_unset("compared", &loaded);
+    let loaded_resources = read::load_allowing_unset(&files.paths.file)?;
+    warn_about_unset("compared", &loaded_resources);
 
-    let incomplete = loaded.iter().filter(|(_, unset)| !unset.is_empty());
+    let incomplete_resources = loaded_resources.iter().filter(|(_, unset)| !unset.is_empty());
     let kinds: BTreeSet<Kind> =
-        incomplete.filter_map(|(resource, _)| Kind::from_resource(&resource.fields)).collect();
+        incomplete_resources.filter_map(|(resource, _)| Kind::from_resource(&resource.fields)).collect();
     let mut existing_by_name = BTreeMap::new();
     for kind in kinds {
         for mut resource in fetch_resources(client, kind).await? {
@@ -34,15 +34,15 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
 
     let mut resources = Vec::new();
     let mut placeholder_fields = BTreeMap::new();
-    for (mut resource, unset) in loaded {
+    for (mut resource, unset_variables) in loaded_resources {
         let find_existing = |field: &str| {
             let kind = Kind::from_resource(&resource.fields)?;
             existing_by_name.get(&(kind, kind.normalise_name(resource.fields[field].as_str()?)))
         };
         let existing = find_existing("name").or_else(|| find_existing("renamed_from"));
-        if let Some(existing) = existing.filter(|_| !unset.is_empty()) {
+        if let Some(existing) = existing.filter(|_| !unset_variables.is_empty()) {
             placeholder_fields.insert(resources.len(), resource.fields.clone());
-            substitute_stored_values(&mut resource.fields, &unset, existing);
+            substitute_stored_values(&mut resource.fields, &unset_variables, existing);
         }
         resources.push(resource);
     }
@@ -52,24 +52,24 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
 
     // Retry rejected resources with placeholders. A stored secret can't be reused for a different
     // host, but the real pipeline will supply the variable.
-    let rejected = outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused));
-    let to_retry: Vec<_> =
-        rejected.filter_map(|item| placeholder_fields.remove_entry(&item.index?)).collect();
-    if to_retry.is_empty() {
+    let rejected_items = outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused));
+    let resources_to_retry: Vec<_> =
+        rejected_items.filter_map(|item| placeholder_fields.remove_entry(&item.index?)).collect();
+    if resources_to_retry.is_empty() {
         return Ok((plan, outcome));
     }
 
-    for (index, fields) in to_retry {
+    for (index, fields) in resources_to_retry {
         plan.resources[index].fields = fields;
     }
     let outcome = plan.dry_run(client).await?;
     Ok((plan, outcome))
 }
 
-fn substitute_stored_values(fields: &mut Value, unset: &[UnsetVariable], stored: &Value) {
-    for UnsetVariable { pointer, .. } in unset {
-        match (fields.pointer_mut(pointer), stored.pointer(pointer)) {
-            (Some(value), Some(stored)) if !stored.is_null() => *value = stored.clone(),
+fn substitute_stored_values(fields: &mut Value, unset_variables: &[UnsetVariable], stored_resource: &Value) {
+    for UnsetVariable { pointer, .. } in unset_variables {
+        match (fields.pointer_mut(pointer), stored_resource.pointer(pointer)) {
+            (Some(value), Some(stored_value)) if !stored_value.is_null() => *value = stored_value.clone(),
             // The API never returns a secret's value, but omitting the field leaves the value
             // unchanged.
             _ if pointer == "/value" => {

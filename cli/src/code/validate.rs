@@ -42,10 +42,10 @@ pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
         Ok(loaded) if loaded.is_empty() => {
             (0, vec![FieldProblem::new("files", "must have a resource")])
         }
-        Ok(loaded) => {
-            unset::warn_about_unset("checked", &loaded);
-            loaded.iter().for_each(|(resource, _)| rules::print_warnings(resource));
-            (loaded.len(), collect_errors(&loaded))
+        Ok(loaded_resources) => {
+            unset::warn_about_unset("checked", &loaded_resources);
+            loaded_resources.iter().for_each(|(resource, _)| rules::print_warnings(resource));
+            (loaded_resources.len(), collect_errors(&loaded_resources))
         }
         Err(error) => {
             let MalformedFileError { location, cause } = error.downcast::<MalformedFileError>()?;
@@ -70,7 +70,7 @@ pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
 pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Vec<FieldProblem> {
     let mut errors = Vec::new();
     let mut locations = BTreeMap::new();
-    for (resource, unset) in resources {
+    for (resource, unset_variables) in resources {
         let name = resource.fields["name"].as_str().unwrap_or_default();
         let Some(kind) = Kind::from_resource(&resource.fields) else {
             errors.push(with_location(
@@ -81,9 +81,9 @@ pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Ve
             continue;
         };
 
-        let mut problems = resource_errors(kind, resource, unset);
+        let mut problems = resource_errors(kind, resource, unset_variables);
         let has_known_name =
-            !name.is_empty() && unset.iter().all(|variable| variable.field != "name");
+            !name.is_empty() && unset_variables.iter().all(|variable| variable.field != "name");
         let duplicate = locations.insert((kind, kind.normalise_name(name)), &resource.location);
         if let Some(duplicate) = duplicate.filter(|_| has_known_name) {
             problems.push(FieldProblem::new("name", format!("is also used in {duplicate}")));
@@ -98,16 +98,16 @@ pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Ve
 }
 
 /// Returns a resource's errors, excluding those caused by the placeholder for an unset variable.
-fn resource_errors(kind: Kind, resource: &Resource, unset: &[UnsetVariable]) -> Vec<FieldProblem> {
+fn resource_errors(kind: Kind, resource: &Resource, unset_variables: &[UnsetVariable]) -> Vec<FieldProblem> {
     let is_unset = |problem: &FieldProblem| {
-        unset.iter().any(|variable| refers_to_field(problem, &variable.field))
+        unset_variables.iter().any(|variable| refers_to_field(problem, &variable.field))
     };
-    let rules::ValidationErrors { structural, all } =
+    let rules::ValidationErrors { parse_errors, all_errors } =
         rules::validate_resource(kind, &resource.fields);
-    let has_unset_prerequisite = all
+    let has_unset_prerequisite = all_errors
         .iter()
         .any(|problem| is_unset(problem) && PREREQUISITE_FIELDS.contains(&problem.field.as_str()));
-    let mut problems = if has_unset_prerequisite { structural } else { all };
+    let mut problems = if has_unset_prerequisite { parse_errors } else { all_errors };
     problems.retain(|problem| !is_unset(problem) || is_unknown_field(problem));
     problems
 }

@@ -117,6 +117,6 @@ async fn print_versions(output: Output) -> Result<()> {
 fn format_monitor_list(MonitorSample { count, monitors }: &MonitorSample) -> String {
     match count - monitors.len() {
         0 => monitors.join(", "),
-        omitted => format!("{} and {omitted} more", monitors.join(", ")),
+        omitted_count => format!("{} and {omitted_count} more", monitors.join(", ")),
     }
 }

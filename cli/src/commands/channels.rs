@@ -147,11 +147,11 @@ async fn channel_path(channel: &ResourceArg) -> Result<String> {
 
 /// Builds the PATCH body. The API replaces `config` and `templates` entirely, so their unchanged
 /// fields are copied from `current_channel`.
-fn build_patch(current: &Value, assignments: &[String]) -> Result<Value> {
-    let mut body = json!({ "revision": current["revision"] });
+fn build_patch(current_channel: &Value, assignments: &[String]) -> Result<Value> {
+    let mut body = json!({ "revision": current_channel["revision"] });
     for section in ["config", "templates"] {
         if assignments.iter().any(|pair| pair.trim_start().starts_with(&format!("{section}."))) {
-            body[section] = current[section].clone();
+            body[section] = current_channel[section].clone();
         }
     }
     fields::apply_assignments(body, assignments)

@@ -81,7 +81,7 @@ fn resolve_relative_time(text: String) -> String {
 fn format_row(monitor: &str, stats: &RegionStats) -> Vec<String> {
     let format_ms = |ms: Option<f64>| display_or_empty(&ms.map(|ms| format!("{ms:.1} ms")));
     // Round down, so that a region with any failure never shows 100%.
-    let available =
+    let availability =
         stats.availability.map(|ratio| format!("{:.2} %", (ratio * 1e4 + 1e-6).floor() / 1e2));
     let slowdown = stats.slowdowns.first().map(|slowdown| match slowdown.ended_at {
         Some(end) => {
@@ -99,7 +99,7 @@ fn format_row(monitor: &str, stats: &RegionStats) -> Vec<String> {
         monitor,
         stats.region,
         stats.state,
-        display_or_empty(&available),
+        display_or_empty(&availability),
         format_ms(stats.p50),
         format_ms(stats.p95),
         format_ms(stats.p99),

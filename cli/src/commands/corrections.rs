@@ -54,8 +54,8 @@ impl CorrectionsCommand {
             ends_at: parse_argument("ends_at", &options.to)?,
             reason: options.reason,
         };
-        let created: Correction = client()?.post(Correction::PATH, &request).await?;
-        print::table(Correction::COLUMNS, &[created.row()]);
+        let correction: Correction = client()?.post(Correction::PATH, &request).await?;
+        print::table(Correction::COLUMNS, &[correction.row()]);
         Ok(())
     }
 }
@@ -76,9 +76,9 @@ impl Resource for Correction {
 
     fn row(&self) -> Vec<String> {
         let labels = self.labels.iter().map(|(name, value)| format!("{name}={value}"));
-        let selected = Vec::from_iter(self.monitors.iter().cloned().chain(labels)).join(", ");
+        let selectors = Vec::from_iter(self.monitors.iter().cloned().chain(labels)).join(", ");
         let span = &self.span;
-        let monitors = format!("{}: {selected}", self.monitor_count);
+        let monitors = format!("{}: {selectors}", self.monitor_count);
         row![span.id, span.kind, span.starts_at, span.ends_at, monitors, span.reason]
     }
 }

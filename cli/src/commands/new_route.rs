@@ -51,8 +51,8 @@ impl NewRouteOptions {
 
 /// Parses an escalation step, such as `10m=sms,call`.
 fn parse_escalation_step(text: &str) -> Result<Value, &'static str> {
-    let (after, channels) =
+    let (delay, channels) =
         text.split_once('=').ok_or("write a time and channels: 10m=sms,call")?;
     let channels: Vec<_> = channels.split(',').map(str::trim).collect();
-    Ok(json!({ "after": after.trim(), "channels": channels }))
+    Ok(json!({ "after": delay.trim(), "channels": channels }))
 }

@@ -66,10 +66,10 @@ impl ObjectivesCommand {
 
 async fn print_table() -> Result<()> {
     let mut objectives: Vec<Objective> = super::resource::fetch_all(&client()?).await?;
-    let left = |objective: &Objective| {
+    let remaining_budget = |objective: &Objective| {
         objective.state.as_ref().and_then(|state| state.budget.left).unwrap_or(0.0)
     };
-    objectives.sort_by(|a, b| left(a).total_cmp(&left(b)));
+    objectives.sort_by(|a, b| remaining_budget(a).total_cmp(&remaining_budget(b)));
     print::table(Objective::COLUMNS, &Vec::from_iter(objectives.iter().map(Objective::row)));
     Ok(())
 }
@@ -89,8 +89,8 @@ async fn create(options: ObjectiveOptions) -> Result<()> {
         notify: options.notify,
     };
 
-    let created: Objective = client()?.post(Objective::PATH, &spec).await?;
-    print::line(&format!("{}: created", created.name));
+    let objective: Objective = client()?.post(Objective::PATH, &spec).await?;
+    print::line(&format!("{}: created", objective.name));
     Ok(())
 }
 
@@ -121,14 +121,14 @@ impl Resource for Objective {
         let margin = format_elapsed(TimeDelta::from_millis(
             ((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64,
         ));
-        let remaining = match budget.left {
+        let remaining_budget = match budget.left {
             Some(fraction) if fraction >= 0.0 => {
                 format!("{} ({margin})", format_percent(fraction, 0))
             }
             Some(_) => format!("none ({margin} over)"),
             None => String::new(),
         };
-        let achieved = budget.achieved.map(|ratio| format_percent(ratio, 3)).unwrap_or_default();
+        let achieved_percent = budget.achieved.map(|ratio| format_percent(ratio, 3)).unwrap_or_default();
         let monitors = match state.monitors_without_data {
             0 => state.monitors.to_string(),
             count => format!("{} ({count} without data)", state.monitors),
@@ -136,7 +136,7 @@ impl Resource for Objective {
 
         // A monthly SLO can be below target without being missed, because the rest of the month may
         // make up for it.
-        let is_behind = budget
+        let is_below_target = budget
             .achieved
             .is_some_and(|ratio| (ratio * 1e6).round() < (self.target * 1e4).round());
         let status = match budget.status.is(ObjectiveStatus::Met) {
@@ -145,11 +145,11 @@ impl Resource for Objective {
             false if budget.status.is(ObjectiveStatus::Unknown) && budget.achieved.is_some() => {
                 "no data now".to_owned()
             }
-            true if is_behind => "below target so far".to_owned(),
+            true if is_below_target => "below target so far".to_owned(),
             _ => budget.status.to_string(),
         };
 
-        row![self.name, target, self.window, status, achieved, remaining, monitors]
+        row![self.name, target, self.window, status, achieved_percent, remaining_budget, monitors]
     }
 }
 
@@ -159,7 +159,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn objective_without_data_is_not_listed_as_met() {
+    fn slo_without_data_is_not_reported_as_met() {
         let status = |(status, monitors, without_data): (&str, u32, u32)| {
             let timestamp = "2026-01-01T00:00:00Z";
             let budget = json!({ "status": status, "achieved": 1, "allowed_seconds": 1,

@@ -15,9 +15,9 @@ pub enum OrganisationCommand {
 impl OrganisationCommand {
     pub(crate) async fn run(self) -> Result<()> {
         let Self::Rename { name } = self;
-        let updated: Organisation =
+        let organisation: Organisation =
             client()?.patch("organisation", &OrganisationChange { name }).await?;
-        print::line(&format!("{}: renamed", updated.name));
+        print::line(&format!("{}: renamed", organisation.name));
         Ok(())
     }
 }

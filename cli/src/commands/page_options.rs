@@ -73,7 +73,7 @@ pub(super) struct StatusPagePatch {
 
 impl PageOptions {
     pub(super) fn into_patch(self) -> Result<StatusPagePatch> {
-        let non_empty =
+        let skip_blank =
             |values: Vec<String>| values.into_iter().filter(|text| !text.trim().is_empty());
         let parse_link = |text: String| {
             let (title, url) = text.split_once('=').unwrap_or((&text, &text));
@@ -81,7 +81,7 @@ impl PageOptions {
         };
         let parse_component = |text: String| {
             let (name, monitors) = text.split_once('=').unwrap_or((&text, ""));
-            let monitors = non_empty(monitors.split(',').map(str::to_owned).collect()).collect();
+            let monitors = skip_blank(monitors.split(',').map(str::to_owned).collect()).collect();
             StatusPageComponent {
                 name: name.trim().to_owned(),
                 monitors,
@@ -97,17 +97,17 @@ impl PageOptions {
 
         Ok(StatusPagePatch {
             name: self.rename,
-            parts: self.component.map(|values| non_empty(values).map(parse_component).collect()),
+            parts: self.component.map(|values| skip_blank(values).map(parse_component).collect()),
             response_times: self
                 .response_times
-                .map(|values| non_empty(values).map(parse_region).collect()),
+                .map(|values| skip_blank(values).map(parse_region).collect()),
             maintenance: parse_optional_argument("maintenance", self.maintenance.as_deref())?,
             password: self.password_file.as_deref().map(read_password).transpose()?,
             remove_password: self.remove_password.then_some(true),
             logo: self.logo.as_deref().map(read_logo).transpose()?,
             colour: self.colour,
-            links: self.link.map(|values| non_empty(values).map(parse_link).collect()),
-            embed_in: self.embed_in.map(|values| non_empty(values).collect()),
+            links: self.link.map(|values| skip_blank(values).map(parse_link).collect()),
+            embed_in: self.embed_in.map(|values| skip_blank(values).collect()),
         })
     }
 }
@@ -137,8 +137,8 @@ fn read_logo(path: &str) -> Result<String> {
         .and_then(|file| file.take(logo::MAX_BYTES as u64 + 1).read_to_end(&mut image))
         .with_context(|| format!("reading {path}"))?;
 
-    let to_error = |rule| {
-        validation_error("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)])
+    let to_error = |message| {
+        validation_error("Invalid", "choose another file", vec![FieldProblem::new("logo", message)])
     };
     Ok(logo::to_data_url(&image).map_err(|error| to_error(error.to_string()))?)
 }

@@ -135,8 +135,8 @@ impl PeopleCommand {
             Self::List(output) => list::<Member>(output).await,
             Self::Invite { email, role } => {
                 let body = NewPerson { email, role: parse_argument("role", &role)? };
-                let created: Invitation = client()?.post("people", &body).await?;
-                print::line(&created.invitation);
+                let response: Invitation = client()?.post("people", &body).await?;
+                print::line(&response.invitation);
                 Ok(())
             }
             Self::Role { named, role } => {
@@ -190,8 +190,8 @@ impl TokensCommand {
                     role: parse_argument("role", &role)?,
                     expires_at: parse_optional_argument("expires_at", expires_at.as_deref())?,
                 };
-                let created: CreatedApiToken = client()?.post("api-tokens", &body).await?;
-                print::line(&created.token);
+                let created_token: CreatedApiToken = client()?.post("api-tokens", &body).await?;
+                print::line(&created_token.token);
                 Ok(())
             }
             Self::Revoke(selector) => run_action::<ApiToken>(&selector, None, "revoked").await,

@@ -108,9 +108,9 @@ impl RegionsCommand {
                     ephemeral: ephemeral.then_some(true),
                     private: private.then_some(true),
                 };
-                let created: CreatedEnrollmentToken =
+                let created_token: CreatedEnrollmentToken =
                     client()?.post("enrollment-tokens", &body).await?;
-                print_token(&created, line)
+                print_token(&created_token, line)
             }
             Self::Tokens(output) => list::<EnrollmentToken>(output).await,
             Self::DeleteToken(selector) => {
@@ -132,15 +132,15 @@ impl RegionsCommand {
 
 /// Prints an enrolment token. The install command also contains the token, so it is only printed on
 /// request or to a terminal, which keeps it out of script logs.
-fn print_token(created: &CreatedEnrollmentToken, command_only: bool) -> Result<()> {
-    let install_command = created.install_line.as_deref();
-    let note = created.install_note.as_deref();
+fn print_token(created_token: &CreatedEnrollmentToken, command_only: bool) -> Result<()> {
+    let install_command = created_token.install_line.as_deref();
+    let note = created_token.install_note.as_deref();
     let is_terminal = std::io::stdout().is_terminal();
     if command_only {
         let reason = note.unwrap_or("this control plane is too old to give a line");
         print::line(install_command.with_context(|| reason.to_owned())?);
     } else {
-        print::line(&created.token);
+        print::line(&created_token.token);
         if is_terminal && let Some(install_command) = install_command {
             let instructions = "To install an agent with this token, paste this line on its host:";
             let allow_hint = "To let it check a private network, add: --allow 10.0.0.0/8";

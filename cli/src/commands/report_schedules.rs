@@ -51,10 +51,10 @@ impl ReportSchedulesCommand {
                     group_by,
                     public,
                 };
-                let created: ReportSchedule = client()?.post(ReportSchedule::PATH, &spec).await?;
+                let schedule: ReportSchedule = client()?.post(ReportSchedule::PATH, &spec).await?;
                 print::line(&format!(
                     "{}: the first report is mailed at {}",
-                    created.name, created.state.next_at
+                    schedule.name, schedule.state.next_at
                 ));
                 Ok(())
             }

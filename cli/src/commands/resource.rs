@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn name_lookup_prefers_active_silences_windows_and_posts() {
+    fn name_lookup_prefers_active_resource_over_expired_one() {
         const ACTIVE_ID: &str = "0198c0de-0000-7000-8000-000000000002";
         fn pair<R: Resource>(to_json: impl Fn(&str, &str) -> Value, states: [&str; 2]) -> [R; 2] {
             [(ID, states[0]), (ACTIVE_ID, states[1])]
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn row_shows_unknown_enum_values() {
+    fn table_row_shows_unknown_enum_values_verbatim() {
         let response = json!({
             "id": ID, "name": "shop", "kind": "gopher", "target": "shop.example",
             "gopher": { "selector": "/" }, "revision": 1, "created_at": TIMESTAMP, "updated_at": TIMESTAMP,
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn row_tolerates_missing_fields_from_older_server() {
+    fn table_row_tolerates_fields_missing_from_older_server() {
         let member = json!({
             "id": ID, "email": "a@example.com", "role": "owner", "second_factor": false,
             "created_at": TIMESTAMP, "seen_at": null,

@@ -36,8 +36,8 @@ impl Resource for Route {
 fn format_fields(object: &Value) -> String {
     let fields =
         object.as_object().into_iter().flatten().map(|(name, value)| (name, format_value(value)));
-    let non_empty = fields.filter(|(_, value)| !value.is_empty());
-    non_empty.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join(", ")
+    let non_empty_fields = fields.filter(|(_, value)| !value.is_empty());
+    non_empty_fields.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join(", ")
 }
 
 /// Formats a value without JSON punctuation, for example as `critical warning` or `team=payments`.
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn formatted_match_omits_empty_fields() {
+    fn formatting_route_matcher_omits_empty_fields() {
         let matches =
             json!({ "labels": { "team": "pay" }, "scope": [], "severity": ["critical", "info"] });
         assert_eq!(format_fields(&matches), "labels: team=pay, severity: critical info");

@@ -167,8 +167,8 @@ impl StatusPagesCommand {
                     ends_at: parse_optional_argument("ends_at", until.as_deref())?,
                     updates: vec![NewStatusUpdate { at: None, state, cancelled: false, text }],
                 };
-                let created: StatusPost = client()?.post(StatusPost::PATH, &body).await?;
-                print::line(&created.id.to_string());
+                let created_post: StatusPost = client()?.post(StatusPost::PATH, &body).await?;
+                print::line(&created_post.id.to_string());
                 Ok(())
             }
             Self::Update { named, text, state } => {

@@ -101,7 +101,7 @@ pub enum SuppressionsCommand<O: clap::Args> {
 /// Runs `hyperverge silences …`.
 pub(crate) async fn run_silences(command: SuppressionsCommand<NoRepeatOptions>) -> Result<()> {
     let to_request = |silence, _| Ok(silence);
-    run(command, to_request, |created: Silence| created.shared).await
+    run(command, to_request, |silence: Silence| silence.shared).await
 }
 
 /// Runs `hyperverge maintenance …`.
@@ -116,7 +116,7 @@ pub(crate) async fn run_maintenance(command: SuppressionsCommand<RepeatOptions>)
             repeats: repeats.into_repeats()?,
         })
     };
-    run(command, to_request, |created: MaintenanceWindow| created.shared).await
+    run(command, to_request, |window: MaintenanceWindow| window.shared).await
 }
 
 fn add_span(start: Timestamp, span: Span) -> Timestamp {
@@ -148,9 +148,9 @@ async fn run<R: Resource, N: Serialize, O: clap::Args>(
             };
             let body = to_request(silence, repeats)?;
 
-            let created = common_fields(client()?.post(R::PATH, &body).await?);
-            print::line(&format!("{} until {}", created.id, created.ends_at));
-            for name in created.unknown_monitors {
+            let suppression = common_fields(client()?.post(R::PATH, &body).await?);
+            print::line(&format!("{} until {}", suppression.id, suppression.ends_at));
+            for name in suppression.unknown_monitors {
                 print::line(&format!("No monitor is called {name}"));
             }
             Ok(())

@@ -18,7 +18,7 @@ use std::path::Path;
 const MINUTES_PER_HOUR: u64 = 60;
 const MINUTES_PER_DAY: u64 = 24 * MINUTES_PER_HOUR;
 const HISTORY_LENGTH: Span = minutes(90 * MINUTES_PER_DAY);
-const RECENT_LENGTH: Span = minutes(MINUTES_PER_HOUR);
+const RECENT_HISTORY_LENGTH: Span = minutes(MINUTES_PER_HOUR);
 
 /// A check interval and the point in the history at which it takes effect.
 struct IntervalStage {
@@ -32,23 +32,23 @@ struct IntervalStage {
 const INTERVAL_STAGES: [IntervalStage; 3] = [
     IntervalStage { starts_ago: HISTORY_LENGTH, interval: minutes(20) },
     IntervalStage { starts_ago: minutes(26 * MINUTES_PER_HOUR), interval: minutes(2) },
-    IntervalStage { starts_ago: RECENT_LENGTH, interval: Span::from_secs(2) },
+    IntervalStage { starts_ago: RECENT_HISTORY_LENGTH, interval: Span::from_secs(2) },
 ];
 
 /// Generated outages, spaced less than 28 days apart so that last month's report always contains
 /// one.
 const OUTAGES: [(&str, RelativeRange); 6] = [
-    ("payments-api", episode(17 * MINUTES_PER_HOUR, 38)),
-    (CHECKOUT, episode(12 * MINUTES_PER_DAY + 5 * MINUTES_PER_HOUR, 65)),
-    ("login", episode(33 * MINUTES_PER_DAY + 9 * MINUTES_PER_HOUR, 85)),
-    ("search", episode(41 * MINUTES_PER_DAY + 2 * MINUTES_PER_HOUR, 65)),
-    ("image-cache", episode(58 * MINUTES_PER_DAY + 14 * MINUTES_PER_HOUR, 130)),
-    ("invoices", episode(76 * MINUTES_PER_DAY + 7 * MINUTES_PER_HOUR, 70)),
+    ("payments-api", past_range(17 * MINUTES_PER_HOUR, 38)),
+    (CHECKOUT, past_range(12 * MINUTES_PER_DAY + 5 * MINUTES_PER_HOUR, 65)),
+    ("login", past_range(33 * MINUTES_PER_DAY + 9 * MINUTES_PER_HOUR, 85)),
+    ("search", past_range(41 * MINUTES_PER_DAY + 2 * MINUTES_PER_HOUR, 65)),
+    ("image-cache", past_range(58 * MINUTES_PER_DAY + 14 * MINUTES_PER_HOUR, 130)),
+    ("invoices", past_range(76 * MINUTES_PER_DAY + 7 * MINUTES_PER_HOUR, 70)),
 ];
 /// Generated slowdowns, each affecting one team's services in one region.
 const SLOWDOWNS: [(&str, &str, RelativeRange); 2] = [
-    ("shop", REGIONS[2], episode(9 * MINUTES_PER_HOUR, 150)),
-    ("payments", REGIONS[1], episode(24 * MINUTES_PER_DAY, 7 * MINUTES_PER_HOUR)),
+    ("shop", REGIONS[2], past_range(9 * MINUTES_PER_HOUR, 150)),
+    ("payments", REGIONS[1], past_range(24 * MINUTES_PER_DAY, 7 * MINUTES_PER_HOUR)),
 ];
 /// Typical connect time and transfer time over loopback, in milliseconds.
 const LOOPBACK_LATENCY_MS: f64 = 0.2;
@@ -59,7 +59,7 @@ const fn minutes(count: u64) -> Span {
     Span::from_secs(60 * count)
 }
 
-const fn episode(minutes_ago: u64, duration_minutes: u64) -> RelativeRange {
+const fn past_range(minutes_ago: u64, duration_minutes: u64) -> RelativeRange {
     RelativeRange { ago: minutes(minutes_ago), duration: minutes(duration_minutes) }
 }
 
@@ -115,7 +115,7 @@ pub(super) async fn generate(control_plane: &ControlPlane, dir: &Path) -> Result
         OUTAGES.len()
     ));
     let monitors = SERVICES.map(monitor_plan).into();
-    let plan = HistoryPlan { length: HISTORY_LENGTH, recent: RECENT_LENGTH, monitors };
+    let plan = HistoryPlan { length: HISTORY_LENGTH, recent: RECENT_HISTORY_LENGTH, monitors };
     let file = dir.join("past.json");
     std::fs::write(&file, serde_json::to_vec_pretty(&plan)?).context("writing the past's plan")?;
     control_plane.run_command(&["generate-past", &file.display().to_string()], &[]).await.map(drop)

@@ -100,7 +100,7 @@ async fn read_message(
         }
         match line.strip_prefix(b".") {
             Some(b"\r\n" | b"\n") => return Ok(Some(message)),
-            Some(stuffed) => message.extend_from_slice(stuffed),
+            Some(unescaped_line) => message.extend_from_slice(unescaped_line),
             None => message.extend_from_slice(&line),
         }
     }
@@ -125,9 +125,9 @@ impl Mailbox {
 fn parse_subject(message: &[u8]) -> String {
     let text = String::from_utf8_lossy(message);
     let mut lines = text.lines().take_while(|line| !line.is_empty());
-    let first = lines.find_map(|line| line.strip_prefix("Subject:")).unwrap_or_default();
-    let folded = lines.take_while(|line| line.starts_with([' ', '\t'])).map(str::trim);
-    std::iter::once(first.trim()).chain(folded).collect::<Vec<_>>().join(" ")
+    let first_line = lines.find_map(|line| line.strip_prefix("Subject:")).unwrap_or_default();
+    let continuation_lines = lines.take_while(|line| line.starts_with([' ', '\t'])).map(str::trim);
+    std::iter::once(first_line.trim()).chain(continuation_lines).collect::<Vec<_>>().join(" ")
 }
 
 /// Infers the notification kind from keywords in the subject.
@@ -155,9 +155,9 @@ mod tests {
         stream.read_to_string(&mut replies).await.expect("answered");
 
         assert!(replies.ends_with("354 go ahead\r\n250 kept\r\n221 bye\r\n"), "{replies}");
-        let saved = std::fs::read_to_string(dir.path().join("1.eml")).expect("kept");
-        assert!(saved.ends_with("\r\n\r\nhello\r\n.dot\r\n"), "{saved}");
-        assert_eq!(parse_subject(saved.as_bytes()), "shop is down");
+        let saved_message = std::fs::read_to_string(dir.path().join("1.eml")).expect("kept");
+        assert!(saved_message.ends_with("\r\n\r\nhello\r\n.dot\r\n"), "{saved_message}");
+        assert_eq!(parse_subject(saved_message.as_bytes()), "shop is down");
         assert_eq!(inbox.kinds(DemoChannel::Email), ["opened"]);
     }
 }

@@ -106,12 +106,12 @@ async fn run_script_or_menu(demo: &context::DemoContext, scripted: bool) -> Resu
 
 /// Waits for SIGINT, SIGTERM or SIGHUP.
 fn shutdown_signal() -> Result<impl Future<Output = ()>> {
-    let mut int = signal(SignalKind::interrupt())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
     let mut term = signal(SignalKind::terminate())?;
     let mut hangup = signal(SignalKind::hangup())?;
     Ok(async move {
         tokio::select! {
-            _ = int.recv() => {}
+            _ = interrupt.recv() => {}
             _ = term.recv() => {}
             _ = hangup.recv() => {}
         }

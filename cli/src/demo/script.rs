@@ -86,7 +86,7 @@ async fn break_one_region(demo: &DemoContext) -> Result<Incident> {
     Ok(incident)
 }
 
-async fn break_all_regions(demo: &DemoContext, original: &Incident) -> Result<()> {
+async fn break_all_regions(demo: &DemoContext, original_incident: &Incident) -> Result<()> {
     print_heading("3  The target fails for all regions");
     print_line(
         "The same incident becomes `global` and `down`, and each channel gets one notification.",
@@ -97,12 +97,12 @@ async fn break_all_regions(demo: &DemoContext, original: &Incident) -> Result<()
         incident.scope.is(Scope::Global) && incident.verdict.is(Verdict::Down)
     })
     .await?;
-    ensure!(incident.id == original.id, "a second incident was opened: {incident:?}");
+    ensure!(incident.id == original_incident.id, "a second incident was opened: {incident:?}");
     wait_for_notifications(demo, "each channel was notified once", &["opened"]).await?;
     Ok(demo.print_status().await?)
 }
 
-async fn repair_target(demo: &DemoContext, original: &Incident) -> Result<()> {
+async fn repair_target(demo: &DemoContext, original_incident: &Incident) -> Result<()> {
     print_heading("4  The target is repaired");
     print_line("The incident resolves, and each channel gets one notification of the end.");
 
@@ -111,7 +111,7 @@ async fn repair_target(demo: &DemoContext, original: &Incident) -> Result<()> {
         incident.state.is(IncidentState::Resolved)
     })
     .await?;
-    ensure!(incident.id == original.id, "another incident was resolved: {incident:?}");
+    ensure!(incident.id == original_incident.id, "another incident was resolved: {incident:?}");
     wait_for_notifications(
         demo,
         "each channel was notified once of the end",
@@ -173,21 +173,21 @@ async fn wait_for_notifications(
     kinds: &[&str],
 ) -> Result<()> {
     poll_until(description, NOTIFICATION_TIMEOUT, async || {
-        let received: Vec<_> =
+        let received_kinds: Vec<_> =
             ON_CALL_CHANNELS.iter().map(|channel| demo.inbox.kinds(*channel)).collect();
         let is_expected_prefix = |channel: &Vec<String>| {
             channel.len() <= kinds.len()
                 && channel.iter().zip(kinds).all(|(actual, kind)| actual == kind)
         };
         ensure!(
-            received.iter().all(is_expected_prefix),
-            "expected {kinds:?} on each channel, but got {received:?}"
+            received_kinds.iter().all(is_expected_prefix),
+            "expected {kinds:?} on each channel, but got {received_kinds:?}"
         );
-        let is_complete = received.iter().all(|channel| channel.len() == kinds.len());
+        let is_complete = received_kinds.iter().all(|channel| channel.len() == kinds.len());
         Ok(if is_complete {
             PollStatus::Ready(())
         } else {
-            PollStatus::Pending(format!("so far: {received:?}"))
+            PollStatus::Pending(format!("so far: {received_kinds:?}"))
         })
     })
     .await

@@ -60,13 +60,13 @@ impl DemoProcesses {
 /// Starts the demo's processes and seeds its data.
 #[derive(Debug)]
 pub(super) struct DemoSetup {
-    workspace: FleetConfig,
+    fleet_config: FleetConfig,
 }
 
 impl DemoSetup {
     /// Prepares a demo that stores its files in `dir`.
     pub(super) fn new(binaries: Binaries, dir: PathBuf) -> Self {
-        Self { workspace: FleetConfig::new(binaries, dir) }
+        Self { fleet_config: FleetConfig::new(binaries, dir) }
     }
 
     /// Starts the demo, registering each process in `processes` as it starts.
@@ -75,16 +75,16 @@ impl DemoSetup {
         let inbox = Inbox::default();
         let target = Target::start().await?;
         let webhook_url = webhook::start(inbox.clone()).await?;
-        let mail_dir = self.workspace.dir.join("mail");
+        let mail_dir = self.fleet_config.dir.join("mail");
         let smtp_address = mail::start(inbox.clone(), &mail_dir).await?;
 
         let control_plane =
-            processes.control_plane.insert(ControlPlane::prepare(&self.workspace, &smtp_address)?);
+            processes.control_plane.insert(ControlPlane::prepare(&self.fleet_config, &smtp_address)?);
         control_plane.start().await?;
         let url = control_plane.url();
         print_line(&format!(
             "A control plane runs with a temporary database in {}",
-            self.workspace.dir.display()
+            self.fleet_config.dir.display()
         ));
 
         let password = clock::generate_password();
@@ -99,7 +99,7 @@ impl DemoSetup {
 
         history::create_monitors(&client, &target).await?;
         let started_at = clock::now();
-        history::generate(control_plane, &self.workspace.dir).await?;
+        history::generate(control_plane, &self.fleet_config.dir).await?;
 
         for agent in &mut processes.agents {
             agent.start()?;
@@ -136,7 +136,7 @@ impl DemoSetup {
     async fn enrol_agent(&self, client: &Client, region: &str) -> Result<Agent> {
         let token =
             client.create_enrollment_token(region).await.context("creating an enrolment token")?;
-        Agent::enrol(&self.workspace, region, &token).await
+        Agent::enrol(&self.fleet_config, region, &token).await
     }
 }
 

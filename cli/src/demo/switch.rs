@@ -26,13 +26,13 @@ impl TargetMode {
     pub(super) fn is_broken_for(&self, region: Option<&str>) -> bool {
         match self {
             Self::Healthy | Self::SlowFor(_) => false,
-            Self::BrokenFor(broken) => region == Some(broken),
+            Self::BrokenFor(broken_region) => region == Some(broken_region),
             Self::BrokenForAll => true,
         }
     }
 
     pub(super) fn is_slow_for(&self, region: Option<&str>) -> bool {
-        matches!(self, Self::SlowFor(slow) if region == Some(slow))
+        matches!(self, Self::SlowFor(slow_region) if region == Some(slow_region))
     }
 }
 

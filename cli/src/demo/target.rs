@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn mode_can_be_set_over_http() {
+    async fn demo_target_failure_mode_can_be_set_over_http() {
         rustls::crypto::ring::default_provider().install_default().ok();
         let target = Target::start().await.expect("started");
         let http = reqwest::Client::builder().no_proxy().build().expect("a client");

@@ -34,15 +34,15 @@ async fn print_new_decisions(
     demo: &DemoContext,
     cursor: &mut TimelineCursor,
 ) -> Result<(), ClientError> {
-    let Some(latest) = demo.incidents().await?.into_iter().next() else { return Ok(()) };
-    let incident_id = latest.id.to_string();
+    let Some(latest_incident) = demo.incidents().await?.into_iter().next() else { return Ok(()) };
+    let incident_id = latest_incident.id.to_string();
     if cursor.incident_id != incident_id {
         *cursor = TimelineCursor { incident_id, ..TimelineCursor::default() };
     } else if cursor.is_resolved {
         return Ok(());
     }
 
-    let path = format!("incidents/{}/explain", latest.id);
+    let path = format!("incidents/{}/explain", latest_incident.id);
     let explanation: IncidentExplanation = demo.client.get(&path).await?;
     cursor.is_resolved = explanation.incident.state.is(IncidentState::Resolved);
     for decision in &explanation.decisions {

@@ -72,9 +72,9 @@ pub(super) fn expand(text: &str, context: FieldContext, target: &Target) -> Resu
 
 /// Returns `true` if inserting `value` could form a secret reference or break out of a quoted
 /// string.
-fn could_inject_syntax(before: &str, value: &str, context: FieldContext) -> bool {
+fn could_inject_syntax(preceding_text: &str, value: &str, context: FieldContext) -> bool {
     let could_form_delimiter =
-        value.ends_with('{') || (before.ends_with('{') && value.starts_with('{'));
+        value.ends_with('{') || (preceding_text.ends_with('{') && value.starts_with('{'));
     let breaks_quoting = |c: char| matches!(c, '"' | '\'' | '\\') || c.is_control();
     could_form_delimiter
         || value.contains(OPEN_DELIMITER)
@@ -84,13 +84,13 @@ fn could_inject_syntax(before: &str, value: &str, context: FieldContext) -> bool
 /// Splits `text` around its first target placeholder. Flow and secret placeholders are treated as
 /// literal text.
 fn next_placeholder(text: &str) -> Result<Option<(&str, Placeholder<'_>, &str)>, String> {
-    let opening = text.match_indices('{').find_map(|(index, _)| {
+    let placeholder_start = text.match_indices('{').find_map(|(index, _)| {
         Some((
             index,
             text[index..].strip_prefix(OPEN_DELIMITER)?.trim_start().strip_prefix("target.")?,
         ))
     });
-    let Some((start, rest)) = opening else { return Ok(None) };
+    let Some((start, rest)) = placeholder_start else { return Ok(None) };
 
     let (inner, after) =
         rest.split_once(CLOSE_DELIMITER).ok_or("`{{target.` has no `}}` after it")?;

@@ -15,7 +15,7 @@ pub(super) struct Plan {
     /// Whether any target's monitor name couldn't be computed, in which case any existing monitor
     /// might belong to that target.
     pub(super) has_unnamed_target: bool,
-    pub(super) skipped: Vec<String>,
+    pub(super) skipped_targets: Vec<String>,
     pub(super) notes: Vec<String>,
     pub(super) failures: Vec<String>,
 }
@@ -35,19 +35,19 @@ impl Plan {
             for monitor in &template.monitors {
                 let name = monitor.render_name(target);
                 plan.has_unnamed_target |= name.is_err();
-                let planned = name.and_then(|name| {
+                let render_result = name.and_then(|name| {
                     plan.names.insert(name.clone());
                     let resource = monitor.render(&name, target)?;
                     Ok(PlannedMonitor { name, origin: target.origin.clone(), resource })
                 });
-                match planned {
-                    Ok(planned) => plan.monitors.push(planned),
-                    Err(error) => plan.skipped.push(format!("{}: {error}", target.origin)),
+                match render_result {
+                    Ok(planned_monitor) => plan.monitors.push(planned_monitor),
+                    Err(error) => plan.skipped_targets.push(format!("{}: {error}", target.origin)),
                 }
             }
         }
 
-        plan.skipped.dedup();
+        plan.skipped_targets.dedup();
         plan.remove_collisions();
         plan
     }
@@ -56,29 +56,29 @@ impl Plan {
     fn remove_collisions(&mut self) {
         let mut positions = BTreeMap::new();
         let mut conflicting_names = BTreeSet::new();
-        let mut unique: Vec<PlannedMonitor> = Vec::new();
+        let mut unique_monitors: Vec<PlannedMonitor> = Vec::new();
         for monitor in std::mem::take(&mut self.monitors) {
-            let first = match positions.entry(monitor.name.clone()) {
-                Entry::Occupied(position) => &unique[*position.get()],
+            let first_monitor = match positions.entry(monitor.name.clone()) {
+                Entry::Occupied(position) => &unique_monitors[*position.get()],
                 Entry::Vacant(position) => {
-                    position.insert(unique.len());
-                    unique.push(monitor);
+                    position.insert(unique_monitors.len());
+                    unique_monitors.push(monitor);
                     continue;
                 }
             };
 
             let PlannedMonitor { name, origin, resource } = monitor;
-            let first_origin = &first.origin;
-            if resource["target"] != first.resource["target"] {
-                self.skipped
+            let first_origin = &first_monitor.origin;
+            if resource["target"] != first_monitor.resource["target"] {
+                self.skipped_targets
                     .push(format!("{origin} and {first_origin}: both have the name {name}"));
                 conflicting_names.insert(name);
-            } else if resource != first.resource {
+            } else if resource != first_monitor.resource {
                 self.notes.push(format!("{origin}: {name} has the settings of its first entry"));
             }
         }
 
-        unique.retain(|monitor| !conflicting_names.contains(&monitor.name));
-        self.monitors = unique;
+        unique_monitors.retain(|monitor| !conflicting_names.contains(&monitor.name));
+        self.monitors = unique_monitors;
     }
 }

@@ -137,10 +137,10 @@ fn add_targets<L: Into<String>>(groups: Vec<TargetGroup<L>>, listing: &mut Listi
         let monitor_labels = SharedStringMap::new(public_labels);
 
         for address in targets.iter().flatten().map(|address| address.trim()) {
-            let redacted = without_secrets(address);
+            let redacted_address = without_secrets(address);
             listing.add(Target {
-                origin: format!("target {redacted}"),
-                name: name::with_hash_suffix(&name::slugify(redacted), address),
+                origin: format!("target {redacted_address}"),
+                name: name::with_hash_suffix(&name::slugify(redacted_address), address),
                 endpoint: parse_endpoint(address, labels.get("__scheme__")),
                 monitor_labels: monitor_labels.clone(),
                 labels: labels.clone(),

@@ -24,15 +24,15 @@ const AMBIGUOUS_OWNER_MESSAGE: &str = "it stays, because it may belong to a skip
 pub(super) struct Synchroniser<'a> {
     client: Client,
     options: &'a Options,
-    pub(super) vanished: VanishedTargets,
+    pub(super) vanished_targets: VanishedTargets,
 }
 
 impl<'a> Synchroniser<'a> {
     pub(super) fn new(client: Client, options: &'a Options) -> Self {
         // The grace period only applies with `--watch`, because a single run can't wait for it to
         // expire.
-        let grace = if options.watch { options.grace.0 } else { Duration::ZERO };
-        Self { client, options, vanished: VanishedTargets::new(grace) }
+        let grace_period = if options.watch { options.grace.0 } else { Duration::ZERO };
+        Self { client, options, vanished_targets: VanishedTargets::new(grace_period) }
     }
 
     pub(super) async fn run(&mut self, plan: &Plan, now: Duration) -> Result<Report, ClientError> {
@@ -40,49 +40,49 @@ impl<'a> Synchroniser<'a> {
         let mut report = Report {
             dry_run: *dry_run,
             notes: plan.notes.clone(),
-            skipped: plan.skipped.clone(),
+            skipped: plan.skipped_targets.clone(),
             failures: plan.failures.clone(),
             ..Report::default()
         };
 
-        let stored =
+        let stored_monitors =
             Paginator::new(&self.client, "monitors").fetch_all::<Page<Monitor>, Monitor>().await?;
-        let (mut orphaned, unowned): (Vec<_>, Vec<_>) =
-            stored.iter().partition(|monitor| monitor.source.as_ref() == Some(source));
-        let desired = exclude_name_conflicts(plan, &unowned, &mut report);
-        for batch in desired.chunks(APPLY_BATCH_SIZE) {
+        let (mut orphaned_monitors, unowned_monitors): (Vec<_>, Vec<_>) =
+            stored_monitors.iter().partition(|monitor| monitor.source.as_ref() == Some(source));
+        let desired_monitors = exclude_name_conflicts(plan, &unowned_monitors, &mut report);
+        for batch in desired_monitors.chunks(APPLY_BATCH_SIZE) {
             self.apply_batch(batch.to_vec(), &mut report).await?;
         }
 
         // Don't pause or delete any monitor if a new one was rejected, because the rejected monitor
         // may be an existing one under a new name.
-        let existing: BTreeSet<_> =
-            stored.iter().map(|monitor| &monitor.spec.name).chain(&report.created).collect();
+        let existing_names: BTreeSet<_> =
+            stored_monitors.iter().map(|monitor| &monitor.spec.name).chain(&report.created).collect();
         let is_ambiguous = plan.has_unnamed_target
-            || desired.iter().any(|monitor| !existing.contains(&monitor.name));
-        orphaned.retain(|monitor| {
+            || desired_monitors.iter().any(|monitor| !existing_names.contains(&monitor.name));
+        orphaned_monitors.retain(|monitor| {
             !plan.names.contains(&monitor.spec.name) && (monitor.spec.enabled || *prune)
         });
-        if plan.names.is_empty() && plan.failures.is_empty() && !orphaned.is_empty() && !allow_empty
+        if plan.names.is_empty() && plan.failures.is_empty() && !orphaned_monitors.is_empty() && !allow_empty
         {
             report.failures.push(EMPTY_SOURCE_MESSAGE.to_owned());
         }
         if !report.failures.is_empty() {
-            orphaned.clear();
+            orphaned_monitors.clear();
         }
         if is_ambiguous {
             report.notes.extend(
-                orphaned
+                orphaned_monitors
                     .drain(..)
                     .map(|monitor| format!("{}: {AMBIGUOUS_OWNER_MESSAGE}", monitor.spec.name)),
             );
         }
 
-        self.vanished.update(orphaned.iter().map(|monitor| &monitor.spec.name), now);
-        for monitor in orphaned {
+        self.vanished_targets.update(orphaned_monitors.iter().map(|monitor| &monitor.spec.name), now);
+        for monitor in orphaned_monitors {
             let name = &monitor.spec.name;
-            if self.vanished.is_due(name, now) {
-                self.retire(monitor, &mut report).await?
+            if self.vanished_targets.is_grace_period_over(name, now) {
+                self.pause_or_delete(monitor, &mut report).await?
             } else {
                 report.notes.push(format!("{name}: its target has vanished"))
             }
@@ -110,16 +110,16 @@ impl<'a> Synchroniser<'a> {
             };
             let result: ApplyResult = self.client.post("apply", &request).await?;
 
-            let mut rejected = BTreeSet::new();
+            let mut rejected_names = BTreeSet::new();
             for item in result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
                 let monitor = item.index.and_then(|index| batch.get(index));
                 let origin = monitor.map_or(&item.name, |monitor| &monitor.origin);
                 let errors: Vec<_> = item.errors.iter().map(ToString::to_string).collect();
                 report.skipped.push(format!("{origin}: {}", errors.join("; ")));
-                rejected.extend(monitor.map(|monitor| monitor.name.clone()));
+                rejected_names.extend(monitor.map(|monitor| monitor.name.clone()));
             }
 
-            if result.applied || (self.options.dry_run && rejected.is_empty()) {
+            if result.applied || (self.options.dry_run && rejected_names.is_empty()) {
                 report.unchanged += result.unchanged;
                 for item in result.items {
                     let is_new = item.action.is(ApplyAction::Created);
@@ -129,27 +129,27 @@ impl<'a> Synchroniser<'a> {
                 return Ok(());
             }
 
-            batch.retain(|monitor| !rejected.contains(&monitor.name));
+            batch.retain(|monitor| !rejected_names.contains(&monitor.name));
             if batch.is_empty() {
                 return Ok(());
             }
         }
 
-        let unsent =
+        let skip_messages =
             batch.iter().map(|monitor| format!("{}: too many others were refused", monitor.origin));
-        report.skipped.extend(unsent);
+        report.skipped.extend(skip_messages);
         Ok(())
     }
 
     /// Pauses or deletes the monitor of a target that has disappeared.
-    async fn retire(&self, monitor: &Monitor, report: &mut Report) -> Result<(), ClientError> {
+    async fn pause_or_delete(&self, monitor: &Monitor, report: &mut Report) -> Result<(), ClientError> {
         let path = format!("monitors/{}", monitor.id);
         let name = monitor.spec.name.clone();
-        let pause = json!({ "enabled": false });
+        let pause_patch = json!({ "enabled": false });
         let result = match (self.options.dry_run, self.options.prune) {
             (true, _) => Ok(()),
             (false, true) => self.client.delete(&path).await,
-            (false, false) => self.client.patch::<IgnoredAny>(&path, &pause).await.map(drop),
+            (false, false) => self.client.patch::<IgnoredAny>(&path, &pause_patch).await.map(drop),
         };
 
         match result {
@@ -171,11 +171,11 @@ impl<'a> Synchroniser<'a> {
 /// `take_over: false` isn't enough, because `POST /apply` still adopts manually created monitors.
 fn exclude_name_conflicts<'a>(
     plan: &'a Plan,
-    unowned: &[&Monitor],
+    unowned_monitors: &[&Monitor],
     report: &mut Report,
 ) -> Vec<&'a PlannedMonitor> {
     let owners: BTreeMap<_, _> =
-        unowned.iter().map(|monitor| (&monitor.spec.name, &monitor.source)).collect();
+        unowned_monitors.iter().map(|monitor| (&monitor.spec.name, &monitor.source)).collect();
     let is_name_available = |PlannedMonitor { name, origin, .. }: &&PlannedMonitor| {
         let reason = match owners.get(name) {
             None => return true,

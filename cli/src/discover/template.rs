@@ -173,7 +173,7 @@ fn expand_value(
             Some(Value::Array(items.collect::<Result<_, _>>()?))
         }
         Value::Object(fields) => {
-            let mut expanded = Map::new();
+            let mut expanded_fields = Map::new();
             for (name, value) in fields {
                 let is_url = matches!(name.as_str(), "url" | "path" | "token_url");
                 let context = if is_url && context == FieldContext::Other {
@@ -181,11 +181,11 @@ fn expand_value(
                 } else {
                     context
                 };
-                expanded.extend(
+                expanded_fields.extend(
                     expand_value(value, context, target)?.map(|value| (name.clone(), value)),
                 );
             }
-            Some(expanded.into())
+            Some(expanded_fields.into())
         }
         other => Some(other.clone()),
     })

@@ -76,12 +76,12 @@ fn names_are_unique_and_independent_of_other_targets() {
 }
 
 #[test]
-fn colliding_targets_are_skipped_and_keep_existing_monitor() {
+fn targets_with_same_name_are_skipped_without_removing_monitor() {
     let plan = build_plan(
         "- targets: ['a.test:1', 'a.test:2', b.test, b.test]",
         "name: '{{target.host}}'",
     );
-    assert_eq!(plan.skipped, ["target a.test:2 and target a.test:1: both have the name a-test"]);
+    assert_eq!(plan.skipped_targets, ["target a.test:2 and target a.test:1: both have the name a-test"]);
     assert!(plan.monitors.len() == 1 && plan.names.contains("a-test"));
 }
 
@@ -91,7 +91,7 @@ fn invalid_target_is_skipped_without_leaking_password() {
         "- targets: ['https://me:hush@a.test', 'ftp://b.test', c.test]",
         "kind: Monitor",
     );
-    assert_eq!((plan.monitors.len(), plan.skipped.len(), plan.names.len()), (1, 2, 3));
+    assert_eq!((plan.monitors.len(), plan.skipped_targets.len(), plan.names.len()), (1, 2, 3));
     assert!(!format!("{plan:?}").contains("hush"));
 }
 
@@ -118,13 +118,13 @@ fn discovered_values_are_inserted_literally() {
 }
 
 #[test]
-fn syntax_injection_skips_target() {
+fn target_is_skipped_if_label_would_inject_template_syntax() {
     let monitors = "http: { body: '{\"a\": \"{{target.label.__x}}{{target.label.__x}}\"}' }";
     for value in ["{{secret.TOKEN}}", "{secret.TOKEN}}{", "\", \"b\": \"", "a\nb"] {
-        assert_eq!(plan_with_label(value, monitors).skipped.len(), 1, "{value}");
+        assert_eq!(plan_with_label(value, monitors).skipped_targets.len(), 1, "{value}");
     }
     assert_eq!(
-        build_plan("- targets: ['a.test/?{{secret.TOKEN}}']", "kind: Monitor").skipped.len(),
+        build_plan("- targets: ['a.test/?{{secret.TOKEN}}']", "kind: Monitor").skipped_targets.len(),
         1
     );
 }

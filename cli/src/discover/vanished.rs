@@ -7,23 +7,23 @@ use std::time::Duration;
 /// the command.
 #[derive(Debug)]
 pub(super) struct VanishedTargets {
-    grace: Duration,
+    grace_period: Duration,
     deadlines: BTreeMap<String, Duration>,
 }
 
 impl VanishedTargets {
-    pub(super) fn new(grace: Duration) -> Self {
-        Self { grace, deadlines: BTreeMap::new() }
+    pub(super) fn new(grace_period: Duration) -> Self {
+        Self { grace_period, deadlines: BTreeMap::new() }
     }
 
     /// Replaces the set of missing monitors. A monitor that isn't in `names` gets a full grace
     /// period if it goes missing again.
     pub(super) fn update<'a>(&mut self, names: impl Iterator<Item = &'a String>, now: Duration) {
-        let deadline = |name| *self.deadlines.get(name).unwrap_or(&now.saturating_add(self.grace));
+        let deadline = |name| *self.deadlines.get(name).unwrap_or(&now.saturating_add(self.grace_period));
         self.deadlines = names.map(|name| (name.clone(), deadline(name))).collect();
     }
 
-    pub(super) fn is_due(&self, name: &str, now: Duration) -> bool {
+    pub(super) fn is_grace_period_over(&self, name: &str, now: Duration) -> bool {
         self.deadlines.get(name).is_some_and(|deadline| *deadline <= now)
     }
 
@@ -40,14 +40,14 @@ mod tests {
     fn grace_period_resets_when_target_returns() {
         let secs = Duration::from_secs;
         let names = ["shop".to_owned()];
-        let mut vanished = VanishedTargets::new(secs(60));
-        vanished.update(names.iter(), secs(10));
-        vanished.update(names.iter(), secs(20));
-        assert_eq!(vanished.next_deadline(secs(20)), Some(secs(70)));
-        assert!(!vanished.is_due("shop", secs(69)) && vanished.is_due("shop", secs(70)));
+        let mut vanished_targets = VanishedTargets::new(secs(60));
+        vanished_targets.update(names.iter(), secs(10));
+        vanished_targets.update(names.iter(), secs(20));
+        assert_eq!(vanished_targets.next_deadline(secs(20)), Some(secs(70)));
+        assert!(!vanished_targets.is_grace_period_over("shop", secs(69)) && vanished_targets.is_grace_period_over("shop", secs(70)));
 
-        vanished.update([].iter(), secs(30));
-        vanished.update(names.iter(), secs(40));
-        assert!(!vanished.is_due("shop", secs(99)) && vanished.is_due("shop", secs(100)));
+        vanished_targets.update([].iter(), secs(30));
+        vanished_targets.update(names.iter(), secs(40));
+        assert!(!vanished_targets.is_grace_period_over("shop", secs(99)) && vanished_targets.is_grace_period_over("shop", secs(100)));
     }
 }

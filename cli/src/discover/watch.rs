@@ -61,7 +61,7 @@ async fn sync_loop(
                     if report.has_changes() || messages != printed_messages {
                         report.print_new(options.output, &printed_messages.unwrap_or_default());
                     }
-                    let deadline = synchroniser.vanished.next_deadline(now);
+                    let deadline = synchroniser.vanished_targets.next_deadline(now);
                     next_resync = deadline.unwrap_or(Duration::MAX).min(now + RESYNC_INTERVAL);
                     (applied_plan, printed_messages) = (Some(plan), messages);
                 }
@@ -79,8 +79,8 @@ async fn sync_loop(
 /// Returns `true` if the error is worth retrying. Other errors, such as a revoked token, stop the
 /// command so that they get noticed.
 fn is_temporary(error: &ClientError) -> bool {
-    let retryable =
+    let retryable_statuses =
         [StatusCode::TOO_MANY_REQUESTS, StatusCode::CONFLICT, StatusCode::REQUEST_TIMEOUT];
     error.is_transient()
-        || matches!(error, ClientError::Problem { status, .. } if retryable.contains(status))
+        || matches!(error, ClientError::Problem { status, .. } if retryable_statuses.contains(status))
 }

@@ -23,14 +23,14 @@ impl Binaries {
 
     /// Finds the binaries in `dir`. The error lists all that are missing.
     pub fn in_dir(dir: &Path) -> Result<Self> {
-        let missing: Vec<_> = [CONTROL_PLANE_BINARY, AGENT_BINARY]
+        let missing_binaries: Vec<_> = [CONTROL_PLANE_BINARY, AGENT_BINARY]
             .into_iter()
             .filter(|name| !dir.join(name).is_file())
             .collect();
-        if !missing.is_empty() {
+        if !missing_binaries.is_empty() {
             bail!(
                 "{} not found in {}; install the packages, or run `cargo build --workspace`",
-                missing.join(" and "),
+                missing_binaries.join(" and "),
                 dir.display()
             );
         }

@@ -36,7 +36,7 @@ pub(super) async fn fetch_stored(client: &Client, labels: &LabelFilter) -> Resul
 pub(super) fn from_resources(
     resources: Vec<Resource>,
 ) -> Result<(Vec<Candidate>, Vec<NewNamedSecret>)> {
-    let (secrets, others): (Vec<_>, Vec<_>) = resources
+    let (secrets, other_resources): (Vec<_>, Vec<_>) = resources
         .into_iter()
         .partition(|resource| Kind::from_resource(&resource.fields) == Some(Kind::Secret));
     let parse_secret = |Resource { location, mut fields }: Resource| {
@@ -54,7 +54,7 @@ pub(super) fn from_resources(
             .ok_or_else(invalid_secret)
     };
 
-    let monitors = others.into_iter().filter_map(|resource| to_candidate(resource).transpose());
+    let monitors = other_resources.into_iter().filter_map(|resource| to_candidate(resource).transpose());
     Ok((
         monitors.collect::<Result<_>>()?,
         secrets.into_iter().map(parse_secret).collect::<Result<_>>()?,
@@ -73,10 +73,10 @@ pub(super) fn select(
         id.into_iter().chain([Kind::Monitor.normalise_name(&candidate.name)])
     };
 
-    let available: BTreeSet<_> = candidates.iter().flat_map(keys).collect();
-    let requested: BTreeSet<_> =
+    let available_names: BTreeSet<_> = candidates.iter().flat_map(keys).collect();
+    let requested_names: BTreeSet<_> =
         names.iter().map(|name| Kind::Monitor.normalise_name(name)).collect();
-    if let Some(name) = requested.difference(&available).next() {
+    if let Some(name) = requested_names.difference(&available_names).next() {
         return Err(not_found(&format!("there is no monitor called {name}")).into());
     }
     if !labels.is_empty() && !candidates.iter().any(|candidate| labels.matches(&candidate.spec)) {
@@ -89,7 +89,7 @@ pub(super) fn select(
     let uses_labels = names.is_empty() || !labels.is_empty();
     candidates.retain(|candidate| {
         (uses_labels && labels.matches(&candidate.spec))
-            || keys(candidate).any(|key| requested.contains(&key))
+            || keys(candidate).any(|key| requested_names.contains(&key))
     });
     Ok(candidates)
 }
@@ -144,11 +144,11 @@ mod tests {
     #[test]
     fn monitors_are_selected_by_name_or_label() {
         let db = json!({ "name": "db", "kind": "tcp", "labels": { "tier": "1" } });
-        let both = [db, json!({ "name": "shop" })];
-        assert_eq!(select_specs(RESOURCES_YAML, &[], &[]).unwrap(), both);
-        assert_eq!(select_specs(RESOURCES_YAML, &["shop"], &["tier=1"]).unwrap(), both);
-        assert_eq!(select_specs(RESOURCES_YAML, &[], &["tier=1"]).unwrap(), both[..1]);
-        assert_eq!(select_specs(RESOURCES_YAML, &["shop"], &[]).unwrap(), both[1..]);
+        let both_monitors = [db, json!({ "name": "shop" })];
+        assert_eq!(select_specs(RESOURCES_YAML, &[], &[]).unwrap(), both_monitors);
+        assert_eq!(select_specs(RESOURCES_YAML, &["shop"], &["tier=1"]).unwrap(), both_monitors);
+        assert_eq!(select_specs(RESOURCES_YAML, &[], &["tier=1"]).unwrap(), both_monitors[..1]);
+        assert_eq!(select_specs(RESOURCES_YAML, &["shop"], &[]).unwrap(), both_monitors[1..]);
     }
 
     #[test]

@@ -47,8 +47,8 @@ fn monitor_test_case(item: &TestedMonitor) -> String {
         TestStatus::Skipped => element("skipped", &reasons, ""),
     };
     let duration_ms = |result: &CheckResult| result.ended_at.0.saturating_sub(result.started_at.0);
-    let slowest = item.check.iter().flat_map(|check| &check.items).map(duration_ms).max();
-    test_case(&item.name, slowest.unwrap_or(0).max(0), &content)
+    let max_duration_ms = item.check.iter().flat_map(|check| &check.items).map(duration_ms).max();
+    test_case(&item.name, max_duration_ms.unwrap_or(0).max(0), &content)
 }
 
 fn test_case(name: &str, millis: i64, content: &str) -> String {
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn xml_counts_cases_and_escapes_text() {
+    fn junit_report_counts_test_cases_and_escapes_text() {
         let items = vec![tested_monitor("shop", Some("down")), tested_monitor("api", Some("up"))];
         let text = render(&Report { items, ..Report::default() }, Some("\"<\u{1b}\u{ffff}>"));
         for expected in [

@@ -96,10 +96,10 @@ pub(crate) async fn find_failing_monitors(
     let is_unknown = |item: &&TestedMonitor| {
         item.check.as_ref().is_some_and(|check| check.verdict.is(Verdict::Unknown))
     };
-    if let Some(first) = items.first()
+    if let Some(first_result) = items.first()
         && items.iter().all(|item| is_unknown(&item))
     {
-        bail!("no agent could check the monitors: {}", first_reason(first));
+        bail!("no agent could check the monitors: {}", first_reason(first_result));
     }
 
     items.retain(|item| TestStatus::from_result(item) == TestStatus::Failed);
@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn rounds_repeat_until_deadline_or_failure() {
+    async fn checks_repeat_until_deadline_or_first_failure() {
         for (seconds, failing_round, expected) in [(None, 0, 1), (Some(25), 0, 4), (Some(25), 2, 2)]
         {
             let mut rounds = 0;

@@ -94,7 +94,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn only_up_verdict_passes() {
+    fn monitor_passes_only_when_up() {
         let verdicts = ["up", "degraded", "down", "unknown", "word_of_newer_version"];
         let mut items = Vec::from(verdicts.map(|verdict| tested_monitor("shop", Some(verdict))));
         let errors = vec![FieldProblem::new("target", "must be a URL")];

@@ -12,13 +12,13 @@ pub(super) async fn send(
     request: &NewTest,
     mut on_result: impl FnMut(TestedMonitor),
 ) -> Result<()> {
-    let mut received = 0;
-    let mut expected = None;
+    let mut received_count = 0;
+    let mut expected_count = None;
     let mut parse_error = None;
     let on_line = |line: &_| match decode_response(line) {
         Ok(TestResult { total, items }) => {
-            received += items.len();
-            expected = Some(total);
+            received_count += items.len();
+            expected_count = Some(total);
             items.into_iter().for_each(&mut on_result);
         }
         Err(error) => parse_error = Some(error),
@@ -36,7 +36,7 @@ pub(super) async fn send(
 
     match parse_error {
         Some(error) => Err(error),
-        None if received == 0 || Some(received) != expected => {
+        None if received_count == 0 || Some(received_count) != expected_count => {
             Err(ClientError::IncompleteResponse.into())
         }
         None => Ok(()),

@@ -49,12 +49,12 @@ impl Selection {
         let Options { names, file, .. } = options;
         let mut selection = if file.is_empty() {
             let filter = if names.is_empty() { &labels } else { &LabelFilter::default() };
-            let chosen = candidates::select(
+            let selected_monitors = candidates::select(
                 candidates::fetch_stored(client, filter).await?,
                 names,
                 &labels,
             )?;
-            Self::from_names(chosen.into_iter().map(|candidate| candidate.name).collect())
+            Self::from_names(selected_monitors.into_iter().map(|candidate| candidate.name).collect())
         } else {
             let (monitors, secrets) = candidates::from_resources(read::load_resources(file)?)?;
             Self::from_specs(candidates::select(monitors, names, &labels)?, &secrets)
@@ -82,11 +82,11 @@ impl Selection {
             let size = spec.to_string().len();
             request_bytes += size;
             match selection.requests.last_mut() {
-                Some(last)
-                    if last.specs.len() < MAX_TESTED_MONITORS
+                Some(last_request)
+                    if last_request.specs.len() < MAX_TESTED_MONITORS
                         && request_bytes <= MAX_REQUEST_BYTES =>
                 {
-                    last.specs.push(spec);
+                    last_request.specs.push(spec);
                 }
                 _ => {
                     request_bytes = size;
@@ -96,11 +96,11 @@ impl Selection {
         }
 
         for request in &mut selection.requests {
-            let serialised: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
-            let used: BTreeSet<String> =
-                serialised.iter().flat_map(|text| named::referenced_names(text)).collect();
+            let serialised_specs: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
+            let used_secret_names: BTreeSet<String> =
+                serialised_specs.iter().flat_map(|text| named::referenced_names(text)).collect();
             let is_used =
-                |secret: &&NewNamedSecret| used.contains(&secret.name.trim().to_ascii_lowercase());
+                |secret: &&NewNamedSecret| used_secret_names.contains(&secret.name.trim().to_ascii_lowercase());
             request.secrets = secrets.iter().filter(is_used).cloned().collect();
         }
         selection

@@ -26,12 +26,12 @@ impl ApiIdentity {
     /// Normalises `source` so that it is the same in every clone of a repository. Paths become
     /// relative to `dir`.
     pub(super) fn relative_to(self, dir: &Path) -> Self {
-        let relative = || {
+        let relative_path = || {
             let dir_url = Url::from_directory_path(absolute(dir).ok()?).ok()?;
             dir_url.make_relative(&Url::from_file_path(absolute(&self.source).ok()?).ok()?)
         };
         let url = Url::parse(&self.source).ok().filter(Url::has_host);
-        let source = url.as_ref().map(without_secrets).or_else(relative).unwrap_or_default();
+        let source = url.as_ref().map(without_secrets).or_else(relative_path).unwrap_or_default();
         Self { source, ..self }
     }
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct MergeResult {
     pub(super) fields: Value,
     /// Fields that were updated to match the source.
-    pub(super) changed: Vec<String>,
+    pub(super) changed_fields: Vec<String>,
     /// Fields that changed both locally and in the source. The local edit is kept.
     pub(super) conflicts: Vec<String>,
 }
@@ -28,35 +28,35 @@ pub(super) fn fingerprints(resource: &Value) -> String {
 ///
 /// Without fingerprints, the imported values take precedence, and only fields added outside `http`
 /// are treated as edits.
-pub(super) fn merge(base_fingerprints: Option<&str>, current: &Value, new: &Value) -> MergeResult {
+pub(super) fn merge(base_fingerprints: Option<&str>, local_resource: &Value, imported_resource: &Value) -> MergeResult {
     let base: BTreeMap<&str, &str> = base_fingerprints
         .unwrap_or_default()
         .split_whitespace()
         .filter_map(|entry| entry.rsplit_once('='))
         .collect();
-    let current = leaf_values(current);
-    let new = leaf_values(new);
+    let local_fields = leaf_values(local_resource);
+    let imported_fields = leaf_values(imported_resource);
 
     let mut merged = MergeResult { fields: Map::new().into(), ..MergeResult::default() };
-    for path in current.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
-        let local = current.get(path).copied();
-        let incoming = new.get(path).copied();
+    for path in local_fields.keys().chain(imported_fields.keys()).collect::<BTreeSet<_>>() {
+        let local_value = local_fields.get(path).copied();
+        let imported_value = imported_fields.get(path).copied();
         let name = dotted_name(path);
         let matches_base = |value: Option<&Value>| {
             value.map(fingerprint).as_deref() == base.get(name.as_str()).copied()
         };
         let is_edited = if base_fingerprints.is_some() {
-            !matches_base(local)
+            !matches_base(local_value)
         } else {
-            incoming.is_none() && path[0] != "http"
+            imported_value.is_none() && path[0] != "http"
         };
         match is_edited {
-            _ if local == incoming => {}
-            true if matches_base(incoming) => {}
+            _ if local_value == imported_value => {}
+            true if matches_base(imported_value) => {}
             true => merged.conflicts.push(name),
-            false => merged.changed.push(name),
+            false => merged.changed_fields.push(name),
         }
-        if let Some(value) = if is_edited { local } else { incoming } {
+        if let Some(value) = if is_edited { local_value } else { imported_value } {
             set_path(&mut merged.fields, path, value);
         }
     }
@@ -113,11 +113,11 @@ mod tests {
         let new =
             json!({ "target": "b", "expect": { "status": 204 }, "warn": { "schema": { "a": 1 } } });
         let fields = json!({ "target": "mine", "interval": "5s", "expect": { "status": 204 }, "labels": { "c": "d" } });
-        let changed = vec!["expect.status".into(), "labels.a".into()];
+        let changed_fields = vec!["expect.status".into(), "labels.a".into()];
         let conflicts = vec!["target".into()];
         assert_eq!(
             merge(Some(&fingerprints(&old)), &edited, &new),
-            MergeResult { fields, changed, conflicts }
+            MergeResult { fields, changed_fields, conflicts }
         );
     }
 }

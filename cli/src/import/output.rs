@@ -21,7 +21,7 @@ pub(super) struct OutputFile {
     pub(super) name: String,
     pub(super) fields: Value,
     /// Name and contents of the existing file that this one replaces.
-    pub(super) previous: Option<(String, String)>,
+    pub(super) previous_file: Option<(String, String)>,
     pub(super) status: FileStatus,
     /// The reason that this import pauses the monitor, if it does.
     pub(super) pause_reason: Option<String>,
@@ -37,7 +37,7 @@ pub(super) enum FileStatus {
 
 impl OutputFile {
     pub(super) fn new(name: String, fields: Value, status: FileStatus) -> Self {
-        Self { name, fields, previous: None, status, pause_reason: None }
+        Self { name, fields, previous_file: None, status, pause_reason: None }
     }
 
     pub(super) fn path(dir: &Path, name: &str) -> PathBuf {
@@ -51,7 +51,7 @@ impl OutputFile {
 
     fn render(&self) -> String {
         let text = self
-            .previous
+            .previous_file
             .as_ref()
             .map_or_else(|| to_yaml(&self.fields), |(_, old)| text::rewrite(old, &self.fields));
         if self.pause_reason.is_none() && self.fields["enabled"] == false {
@@ -127,17 +127,17 @@ fn save(dir: &Path, file: &OutputFile) -> Result<()> {
     let text = file.render();
     match std::fs::read(&path) {
         Ok(existing) if existing == text.as_bytes() => return Ok(()),
-        Ok(_) if file.previous.is_none() => {
+        Ok(_) if file.previous_file.is_none() => {
             stderr_line(&format!("overwritten: {}", path.display()))
         }
         _ => {}
     }
 
-    let renamed = file.previous.as_ref().filter(|(name, _)| *name != file.name);
+    let renamed_file = file.previous_file.as_ref().filter(|(name, _)| *name != file.name);
     std::fs::create_dir_all(dir)
         .and_then(|()| std::fs::write(&path, text))
         .and_then(|()| {
-            renamed.map_or(Ok(()), |(name, _)| std::fs::remove_file(OutputFile::path(dir, name)))
+            renamed_file.map_or(Ok(()), |(name, _)| std::fs::remove_file(OutputFile::path(dir, name)))
         })
         .with_context(|| format!("writing {}", path.display()))
 }

@@ -56,7 +56,7 @@ impl ImportState {
     /// and source.
     pub(super) fn load(dir: &Path, api: &ApiIdentity) -> Result<Self> {
         let prefix = name::prefix_from_title(api.prefix.as_ref().unwrap_or(&api.title));
-        let mut same_source = Vec::new();
+        let mut states_with_same_source = Vec::new();
         for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
             let path = entry.path();
             let file = entry.file_name().to_string_lossy().into_owned();
@@ -72,18 +72,18 @@ impl ImportState {
                 return Ok(state);
             }
             if api.prefix.is_none() && state.source == api.source {
-                same_source.push(state);
+                states_with_same_source.push(state);
             }
         }
 
-        let (same_title, retitled): (Vec<_>, Vec<_>) =
-            same_source.into_iter().partition(|state| state.title == api.title);
+        let (same_title, different_title): (Vec<_>, Vec<_>) =
+            states_with_same_source.into_iter().partition(|state| state.title == api.title);
         ensure!(
             same_title.len() < 2,
             "{} has several imports of this document. Choose one with --prefix",
             dir.display()
         );
-        for Self { title, prefix, .. } in retitled.iter().filter(|_| same_title.is_empty()) {
+        for Self { title, prefix, .. } in different_title.iter().filter(|_| same_title.is_empty()) {
             print::stderr_line(&format!(
                 "warning: the title: if this API was called \"{title}\", add --prefix {prefix} to keep its monitors"
             ));
@@ -124,7 +124,7 @@ impl ImportState {
         &mut self,
         api: ApiIdentity,
         imported: &ImportOutput,
-        confirmed: &[String],
+        confirmed_urls: &[String],
     ) -> Result<()> {
         let servers = imported.credential_destinations();
         let path = self.path.display();
@@ -161,11 +161,11 @@ impl ImportState {
                     || Url::parse(text)
                         .is_ok_and(|url| url.origin().ascii_serialization() == server)
             };
-            let unconfirmed = servers
+            let unconfirmed_servers = servers
                 .difference(&self.servers)
-                .filter(|server| !confirmed.iter().any(|url| matches_server(url, server)));
+                .filter(|server| !confirmed_urls.iter().any(|url| matches_server(url, server)));
             let flags: Vec<String> =
-                unconfirmed.map(|server| format!("--confirm {server}")).collect();
+                unconfirmed_servers.map(|server| format!("--confirm {server}")).collect();
             ensure!(
                 flags.is_empty(),
                 "nothing was written, because the monitors would send their credentials to a new server or token URL. If that is right, add {}",

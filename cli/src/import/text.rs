@@ -13,10 +13,10 @@ pub(super) fn parse_resource(text: &str) -> Option<Value> {
 
 /// Updates `old_yaml` to match `fields`. Only changed sections are rewritten, and any comments
 /// inside a rewritten section are moved above it.
-pub(super) fn rewrite(old: &str, fields: &Value) -> String {
-    let old_fields = parse_resource(old).unwrap_or_default();
+pub(super) fn rewrite(old_yaml: &str, fields: &Value) -> String {
+    let old_fields = parse_resource(old_yaml).unwrap_or_default();
     if old_fields == *fields {
-        return old.to_owned();
+        return old_yaml.to_owned();
     }
 
     let render_section = |name: &str| {
@@ -24,7 +24,7 @@ pub(super) fn rewrite(old: &str, fields: &Value) -> String {
     };
     let mut text = String::new();
     let mut replacement = None;
-    for line in old.lines() {
+    for line in old_yaml.lines() {
         if let Some((name, _)) =
             line.split_once(':').filter(|(name, _)| old_fields.get(name).is_some())
         {
@@ -52,7 +52,7 @@ pub(super) fn rewrite(old: &str, fields: &Value) -> String {
 
     match parse_resource(&text) {
         Some(parsed) if parsed == *fields => text,
-        _ => old.lines().filter_map(extract_comment).chain([to_yaml(fields)]).collect(),
+        _ => old_yaml.lines().filter_map(extract_comment).chain([to_yaml(fields)]).collect(),
     }
 }
 

@@ -20,24 +20,24 @@ pub(super) async fn run(
     }
 
     let client = client()?;
-    let stored = LabelFilter::default().fetch_matching(&client).await?;
-    let active = stored
+    let stored_monitors = LabelFilter::default().fetch_matching(&client).await?;
+    let enabled_names = stored_monitors
         .iter()
         .filter(|monitor| monitor["enabled"] != false)
         .filter_map(|monitor| monitor["name"].as_str());
-    let active: BTreeSet<&str> = active.collect();
+    let enabled_names: BTreeSet<&str> = enabled_names.collect();
 
     let needs_test = |file: &OutputFile| match file.status {
-        FileStatus::New => file.fields["enabled"] != false && !active.contains(file.monitor_name()),
+        FileStatus::New => file.fields["enabled"] != false && !enabled_names.contains(file.monitor_name()),
         FileStatus::FailedTestRun => true,
         FileStatus::Existing => false,
     };
-    let mut to_test: Vec<&mut OutputFile> = files
+    let mut files_to_test: Vec<&mut OutputFile> = files
         .iter_mut()
         .filter(|file| file.fields["kind"] == "Monitor" && needs_test(file))
         .collect();
 
-    let resources = to_test.iter().map(|file| {
+    let resources = files_to_test.iter().map(|file| {
         let mut fields = file.fields.clone();
         fields["enabled"] = json!(true);
         Resource { location: file.name.clone(), fields }
@@ -48,7 +48,7 @@ pub(super) async fn run(
     )
     .await?;
 
-    for file in &mut to_test {
+    for file in &mut files_to_test {
         match failures.get(file.monitor_name()) {
             Some(reason) => {
                 stderr_line(&format!("paused: {}: {reason}", file.name));
@@ -63,6 +63,6 @@ pub(super) async fn run(
             None => {}
         }
     }
-    stderr_line(&format!("tried {}: {} paused", to_test.len(), failures.len()));
+    stderr_line(&format!("tried {}: {} paused", files_to_test.len(), failures.len()));
     Ok(())
 }

@@ -17,16 +17,16 @@ pub(super) fn plan_files(
     state: &mut ImportState,
     imported: &ImportOutput,
 ) -> Vec<OutputFile> {
-    let mut previous = std::mem::take(&mut state.monitors);
+    let mut previous_monitors = std::mem::take(&mut state.monitors);
     // If the user deleted all the files, start again from scratch.
-    if !previous.keys().any(|name| OutputFile::path(dir, name).exists()) {
-        previous.clear();
+    if !previous_monitors.keys().any(|name| OutputFile::path(dir, name).exists()) {
+        previous_monitors.clear();
     }
 
     let monitors = imported.monitors().collect::<Vec<_>>();
-    let is_reimport = !previous.is_empty();
+    let is_reimport = !previous_monitors.is_empty();
     let names: BTreeSet<String> = monitors.iter().map(|monitor| monitor.name.clone()).collect();
-    let unmatched = previous.iter().filter(|(name, _)| !names.contains(*name));
+    let unmatched_monitors = previous_monitors.iter().filter(|(name, _)| !names.contains(*name));
     let origins: BTreeSet<String> = monitors.iter().map(|monitor| monitor.origin.clone()).collect();
     // Detect a renamed monitor by the source operation it was generated from or, failing that, by
     // the request it sends.
@@ -38,16 +38,16 @@ pub(super) fn plan_files(
         }
     };
     let mut old_names: BTreeMap<String, String> =
-        unmatched.map(|(name, monitor)| (rename_key(monitor), name.clone())).collect();
+        unmatched_monitors.map(|(name, monitor)| (rename_key(monitor), name.clone())).collect();
 
     let mut files = Vec::new();
     for monitor in monitors {
         let field_hashes = fingerprints(&monitor.resource);
-        let previous_entry = previous.remove_entry(&monitor.name).or_else(|| {
+        let previous_entry = previous_monitors.remove_entry(&monitor.name).or_else(|| {
             let name = old_names
                 .remove(&monitor.origin)
                 .or_else(|| old_names.remove(&request_fingerprint(&field_hashes)))?;
-            previous.remove_entry(&name)
+            previous_monitors.remove_entry(&name)
         });
         let failed_test_run =
             previous_entry.as_ref().is_some_and(|(_, entry)| entry.failed_test_run);
@@ -63,7 +63,7 @@ pub(super) fn plan_files(
         }
     }
 
-    for (name, mut generated) in previous {
+    for (name, mut generated) in previous_monitors {
         files.extend(pause_removed(dir, &name, &mut generated));
         if OutputFile::path(dir, &name).exists() {
             state.monitors.insert(name, generated);
@@ -97,7 +97,7 @@ fn update_file(
     let ImportedMonitor { name, origin, resource } = monitor;
     let old_name = previous.map_or(&name, |(name, _)| name).clone();
     let path = OutputFile::path(dir, &old_name);
-    let old = match (std::fs::read(&path), previous) {
+    let old_yaml = match (std::fs::read(&path), previous) {
         (Ok(old), _) => String::from_utf8_lossy(&old).into_owned(),
         (Err(_), Some(_)) => {
             stderr_line(&format!(
@@ -113,14 +113,14 @@ fn update_file(
         }
     };
 
-    let Some(current) = text::parse_resource(&old) else {
+    let Some(current_fields) = text::parse_resource(&old_yaml) else {
         stderr_line(&format!(
             "not written: {}: it must be valid YAML with one resource",
             path.display()
         ));
         return None;
     };
-    if previous.is_none() && current["labels"]["api"] != resource["labels"]["api"] {
+    if previous.is_none() && current_fields["labels"]["api"] != resource["labels"]["api"] {
         stderr_line(&format!(
             "not written: {name}: {} belongs to something else. Choose another --prefix, or rename that file and its monitor",
             path.display()
@@ -129,21 +129,21 @@ fn update_file(
     }
 
     let mut merged =
-        merge(previous.map(|(_, entry)| entry.field_hashes.as_str()), &current, &resource);
-    if merged.fields["name"] != current["name"] {
-        merged.fields["renamed_from"] = current["name"].clone();
-        merged.changed.retain(|field| field != "name");
+        merge(previous.map(|(_, entry)| entry.field_hashes.as_str()), &current_fields, &resource);
+    if merged.fields["name"] != current_fields["name"] {
+        merged.fields["renamed_from"] = current_fields["name"].clone();
+        merged.changed_fields.retain(|field| field != "name");
         stderr_line(&format!("renamed: {old_name} to {name}"));
-        if let Some(original_name) = current["renamed_from"].as_str() {
+        if let Some(original_name) = current_fields["renamed_from"].as_str() {
             stderr_line(&format!(
                 "warning: {name}: if the stored monitor is still called {original_name}, write `renamed_from: {original_name}` to keep its history"
             ));
         }
     }
 
-    if !merged.changed.is_empty() {
+    if !merged.changed_fields.is_empty() {
         let action = if previous.is_some() { "changed" } else { "overwritten" };
-        stderr_line(&format!("{action}: {name}: {}", merged.changed.join(", ")));
+        stderr_line(&format!("{action}: {name}: {}", merged.changed_fields.join(", ")));
     }
     if !merged.conflicts.is_empty() {
         stderr_line(&format!(
@@ -166,7 +166,7 @@ fn update_file(
         FileStatus::Existing
     };
     Some(OutputFile {
-        previous: Some((old_name, old)),
+        previous_file: Some((old_name, old_yaml)),
         ..OutputFile::new(name, merged.fields, status)
     })
 }
@@ -174,8 +174,8 @@ fn update_file(
 /// Pauses a monitor that the import no longer generates. This preserves its history, and doesn't
 /// require `apply --prune`.
 fn pause_removed(dir: &Path, name: &str, generated: &mut GeneratedMonitor) -> Option<OutputFile> {
-    let old = std::fs::read_to_string(OutputFile::path(dir, name)).ok()?;
-    let mut fields = text::parse_resource(&old).filter(|fields| fields["enabled"] != false)?;
+    let old_yaml = std::fs::read_to_string(OutputFile::path(dir, name)).ok()?;
+    let mut fields = text::parse_resource(&old_yaml).filter(|fields| fields["enabled"] != false)?;
     fields["enabled"] = json!(false);
     // Record `enabled: false` as set by the import rather than by the user, so that the monitor
     // resumes if its operation reappears in the source document.
@@ -186,7 +186,7 @@ fn pause_removed(dir: &Path, name: &str, generated: &mut GeneratedMonitor) -> Op
     ));
     let pause_reason = Some(format!("{} is not imported any more", generated.origin));
     Some(OutputFile {
-        previous: Some((name.to_owned(), old)),
+        previous_file: Some((name.to_owned(), old_yaml)),
         pause_reason,
         ..OutputFile::new(name.to_owned(), fields, FileStatus::Existing)
     })

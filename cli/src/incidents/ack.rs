@@ -10,7 +10,7 @@ pub(super) async fn run(args: IncidentArgs) -> Result<()> {
     args.output.print(&client.post(&path, &json!({})).await?, show::print_incident)
 }
 
-pub(super) async fn undo(args: IncidentArgs) -> Result<()> {
+pub(super) async fn unacknowledge(args: IncidentArgs) -> Result<()> {
     let (client, incident_path) = args.incident.resolve().await?;
     client.delete(&format!("{incident_path}/acknowledge")).await?;
     args.output.print(&client.get(&incident_path).await?, show::print_incident)

@@ -2,7 +2,7 @@
 
 use super::IncidentArgs;
 use crate::explained::{
-    print_checks, print_confirmations, print_group, print_notifications, print_votes,
+    print_checks, print_confirmations, print_group, print_notifications, print_region_states,
 };
 use crate::print;
 use anyhow::Result;
@@ -34,8 +34,8 @@ fn print_decision(decision: &ExplainedDecision) {
     for reason in reasons {
         print::line(&format!("       because {reason}"));
     }
-    if let Some(count) = &decision.vote {
-        print_votes(count, "       ");
+    if let Some(vote_count) = &decision.vote {
+        print_region_states(vote_count, "       ");
     }
     print::line(&format!("       decided again: {}", replay.result));
     for detail in &replay.with {

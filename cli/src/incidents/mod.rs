@@ -65,7 +65,7 @@ pub async fn run(command: Command) -> Result<()> {
         Command::Show(args) => show::run(args).await,
         Command::Timeline(args) => timeline::run(args).await,
         Command::Ack(args) => ack::run(args).await,
-        Command::Unack(args) => ack::undo(args).await,
+        Command::Unack(args) => ack::unacknowledge(args).await,
         Command::Silence(options) => silence::run(options).await,
         Command::Unsilence(args) => silence::unsilence(args).await,
         Command::Next(args) => follow_ups::run(args).await,

@@ -42,8 +42,8 @@ async fn find_open_incident(client: &Client, name: &str) -> Result<String> {
     }
 
     let list_path = format!("incidents?monitor={monitor}");
-    let open: Page<Incident> = client.get(&format!("{list_path}&state=unresolved")).await?;
-    match &open.items[..] {
+    let open_incidents: Page<Incident> = client.get(&format!("{list_path}&state=unresolved")).await?;
+    match &open_incidents.items[..] {
         [incident] => Ok(incident.id.to_string()),
         [] => {
             let history: Page<Incident> = client.get(&format!("{list_path}&limit=1")).await?;

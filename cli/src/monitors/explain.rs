@@ -1,7 +1,7 @@
 //! The `hyperverge monitors explain` command.
 
 use crate::explained::{
-    print_checks, print_confirmations, print_group, print_notifications, print_votes,
+    print_checks, print_confirmations, print_group, print_notifications, print_region_states,
 };
 use crate::print;
 use crate::session::{Output, client, encode_query_value, resolve_monitor_id};
@@ -47,9 +47,9 @@ fn print_explanation(explanation: &MomentExplanation) {
     for input in &explanation.rebuilt_from {
         print::line(&format!("  {input}"));
     }
-    if let Some(count) = &explanation.vote {
-        print::line(&count.arithmetic);
-        print_votes(count, "  ");
+    if let Some(vote_count) = &explanation.vote {
+        print::line(&vote_count.arithmetic);
+        print_region_states(vote_count, "  ");
     }
     if let Some(MomentSuppression { kind, name, until, .. }) = &explanation.hold {
         print::line(&format!("Notifications were suppressed by the {kind} {name} until {until}"));

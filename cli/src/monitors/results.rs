@@ -75,7 +75,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn duration_sums_phases_and_is_never_negative() {
+    fn total_time_sums_request_phases_and_is_never_negative() {
         assert_eq!(
             format_total_time(&decode_response(&json!({ "connect": 1.5, "tls": 2.0 })).unwrap()),
             "3.5 ms"

@@ -87,7 +87,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn heartbeat_reports_show_exit_codes() {
+    fn heartbeat_ping_rows_show_exit_codes() {
         let timestamp = "2026-01-31T12:00:00.000Z";
         let response = json!({ "url": null, "due_at": timestamp, "reports": [
             { "at": timestamp, "kind": "failure", "exit_code": 3, "log": "disk full" },

@@ -75,13 +75,13 @@ impl LocalAgent {
 
     fn command(&self) -> Command {
         let mut command = Command::new(&self.binary);
-        let inherited =
+        let inherited_vars =
             INHERITED_ENV_VARS.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
         let settings = agent_env_vars()
             .map(|(name, value)| (name.replacen(AGENT_ENV_PREFIX, ENV_PREFIX, 1), value));
         command
             .env_clear()
-            .envs(inherited)
+            .envs(inherited_vars)
             .envs(settings)
             .env("HYPERVERGE_STATE_DIR", &self.state_dir);
         command.process_group(0).kill_on_drop(true);

@@ -45,8 +45,8 @@ pub async fn run(options: Options) -> Result<()> {
     let binaries = Binaries::next_to_current_exe()?;
     let data_dir = std::path::absolute(&options.data)?;
     let setup_dir = data_dir.join("one-host");
-    let created = DirBuilder::new().recursive(true).mode(0o700).create(&setup_dir);
-    created.with_context(|| format!("making {}", setup_dir.display()))?;
+    let create_result = DirBuilder::new().recursive(true).mode(0o700).create(&setup_dir);
+    create_result.with_context(|| format!("making {}", setup_dir.display()))?;
 
     // Remove the stale registration URL. The control plane rewrites it once it is listening,
     // possibly on a different port.

@@ -52,8 +52,8 @@ pub fn filter(level: &str) -> Result<EnvFilter, LevelError> {
         return Err(LevelError);
     }
 
-    let normalised = directives().collect::<Vec<_>>().join(",");
-    let filter = EnvFilter::try_new(normalised).map_err(|_| LevelError)?;
+    let normalised_directives = directives().collect::<Vec<_>>().join(",");
+    let filter = EnvFilter::try_new(normalised_directives).map_err(|_| LevelError)?;
     let default_level =
         directives().filter_map(|directive| directive.parse::<LevelFilter>().ok()).max();
     if default_level.is_none_or(|default| default <= LevelFilter::INFO) {
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn verbose_crates_are_capped_at_info_by_default() {
-        let enabled = |level: &str| {
+        let enabled_targets = |level: &str| {
             let subscriber = tracing_subscriber::registry().with(filter(level).expect(level));
             tracing::subscriber::with_default(subscriber, || {
                 [
@@ -112,18 +112,18 @@ mod tests {
             })
         };
 
-        assert_eq!(enabled("info"), [false, false, false, false, true]);
-        assert_eq!(enabled("trace"), [true, false, false, false, true]);
-        assert_eq!(enabled("debug,hyperverge_agent=trace"), [true, false, false, false, true]);
-        assert_eq!(enabled("debug,hyper=trace"), [true, true, false, false, true]);
-        assert_eq!(enabled(" trace, quinn_proto=debug "), [true, false, true, false, true]);
-        assert_eq!(enabled("error"), [false; 5]);
-        assert_eq!(enabled("Warning"), enabled("warn"));
-        assert_eq!(enabled("verbose"), enabled("debug"));
+        assert_eq!(enabled_targets("info"), [false, false, false, false, true]);
+        assert_eq!(enabled_targets("trace"), [true, false, false, false, true]);
+        assert_eq!(enabled_targets("debug,hyperverge_agent=trace"), [true, false, false, false, true]);
+        assert_eq!(enabled_targets("debug,hyper=trace"), [true, true, false, false, true]);
+        assert_eq!(enabled_targets(" trace, quinn_proto=debug "), [true, false, true, false, true]);
+        assert_eq!(enabled_targets("error"), [false; 5]);
+        assert_eq!(enabled_targets("Warning"), enabled_targets("warn"));
+        assert_eq!(enabled_targets("verbose"), enabled_targets("debug"));
     }
 
     #[test]
-    fn misspelt_level_is_rejected() {
+    fn misspelt_log_level_is_rejected() {
         for level in ["inof", "loud", "a=b=c"] {
             assert_eq!(filter(level).err(), Some(LevelError), "{level}");
         }

@@ -57,14 +57,14 @@ impl<W: Write> LossyWriter<W> {
     /// Returns the number of lines lost since the last report, or `None` if there are none or
     /// writes are still failing.
     fn take_unreported_losses(&mut self) -> Option<usize> {
-        let dropped = self.queue_drops.get().map_or(0, ErrorCounter::dropped_lines);
-        let lost = self.failed_lines.saturating_add(dropped);
-        let unreported = lost - self.reported_losses;
-        if !self.last_write_ok || unreported == 0 {
+        let dropped_lines = self.queue_drops.get().map_or(0, ErrorCounter::dropped_lines);
+        let lost_lines = self.failed_lines.saturating_add(dropped_lines);
+        let unreported_lines = lost_lines - self.reported_losses;
+        if !self.last_write_ok || unreported_lines == 0 {
             return None;
         }
-        self.reported_losses = lost;
-        Some(unreported)
+        self.reported_losses = lost_lines;
+        Some(unreported_lines)
     }
 }
 

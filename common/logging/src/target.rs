@@ -35,16 +35,16 @@ pub struct Target {
 impl Target {
     /// Returns the log target for a `module_path!()`. Modules not in the table use their own path.
     pub const fn for_module(module: &str) -> Self {
-        let empty = Self { bytes: [0; MAX_TARGET_BYTES], length: 0 };
+        let empty_target = Self { bytes: [0; MAX_TARGET_BYTES], length: 0 };
         let mut index = 0;
         while index < TARGET_PREFIXES.len() {
             let (path, target) = TARGET_PREFIXES[index];
             if let Some(rest) = strip_prefix(module.as_bytes(), path.as_bytes()) {
-                return empty.append(target.as_bytes()).append(rest);
+                return empty_target.append(target.as_bytes()).append(rest);
             }
             index += 1;
         }
-        empty.append(module.as_bytes())
+        empty_target.append(module.as_bytes())
     }
 
     pub const fn as_str(&self) -> &str {
@@ -55,8 +55,8 @@ impl Target {
     }
 
     const fn append(mut self, text: &[u8]) -> Self {
-        let unused = self.bytes.split_at_mut(self.length).1;
-        unused.split_at_mut(text.len()).0.copy_from_slice(text);
+        let free_space = self.bytes.split_at_mut(self.length).1;
+        free_space.split_at_mut(text.len()).0.copy_from_slice(text);
         self.length += text.len();
         self
     }
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moved_modules_keep_their_targets() {
+    fn moved_modules_keep_their_log_targets() {
         for (module, target) in [
             ("hyperverge_agent::spool::writer::seal", "hyperverge_agent::spool::writer"),
             ("hyperverge_control_api::page", "hyperverge_control_plane::api::page"),

@@ -31,9 +31,9 @@ pub enum PemError {
 /// Parses all certificates in `pem`. Returns `None` if any is malformed, or if there are none or
 /// too many.
 pub fn parse_certificates(pem: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
-    let parsed: Result<Vec<_>, _> =
+    let certificates: Result<Vec<_>, _> =
         CertificateDer::pem_slice_iter(pem).take(MAX_CERTIFICATES + 1).collect();
-    parsed.ok().filter(|certs| (1..=MAX_CERTIFICATES).contains(&certs.len()))
+    certificates.ok().filter(|certs| (1..=MAX_CERTIFICATES).contains(&certs.len()))
 }
 
 pub(crate) fn read(path: &str) -> Result<Vec<u8>, CaFileError> {

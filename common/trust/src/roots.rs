@@ -57,10 +57,10 @@ impl Roots {
         self.with_native_certs(rustls_native_certs::load_native_certs())
     }
 
-    fn with_native_certs(mut self, loaded: CertificateResult) -> Self {
+    fn with_native_certs(mut self, native_certs: CertificateResult) -> Self {
         let initial_count = self.custom_roots.len();
-        let mut errors: Vec<String> = loaded.errors.iter().map(ToString::to_string).collect();
-        for certificate in loaded.certs {
+        let mut errors: Vec<String> = native_certs.errors.iter().map(ToString::to_string).collect();
+        for certificate in native_certs.certs {
             errors.extend(self.add(certificate).err().map(|error| error.to_string()));
         }
 
@@ -92,11 +92,11 @@ impl Roots {
     fn add(&mut self, certificate: CertificateDer<'static>) -> Result<(), rustls::Error> {
         self.store.add(certificate.clone())?;
         let roots = &mut self.store.roots;
-        let is_duplicate = roots.split_last().is_some_and(|(new_root, existing)| {
+        let is_duplicate = roots.split_last().is_some_and(|(new_root, existing_roots)| {
             let identity = |root: &TrustAnchor<'static>| {
                 (root.subject.clone(), root.subject_public_key_info.clone())
             };
-            existing.iter().any(|root| identity(root) == identity(new_root))
+            existing_roots.iter().any(|root| identity(root) == identity(new_root))
         });
         if is_duplicate {
             roots.pop();
@@ -132,9 +132,9 @@ mod tests {
         let second = generate_ca_pem();
         let built_in_count = Roots::default().store().len();
         let roots = Roots::default().with_pem((first.clone() + &second).as_bytes()).expect("two");
-        let with_duplicate = roots.with_pem(first.as_bytes()).expect("one of them");
+        let roots_after_duplicate = roots.with_pem(first.as_bytes()).expect("one of them");
         assert_eq!(
-            (with_duplicate.custom_roots().len(), with_duplicate.store().len()),
+            (roots_after_duplicate.custom_roots().len(), roots_after_duplicate.store().len()),
             (2, built_in_count + 2)
         );
     }
@@ -143,12 +143,12 @@ mod tests {
     fn invalid_ca_file_error_includes_path_and_cause() {
         let dir = tempfile::tempdir().expect("a folder");
         let invalid_pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
-        let partly_valid = generate_ca_pem() + invalid_pem;
+        let partly_valid_pem = generate_ca_pem() + invalid_pem;
         for (name, content, expected) in [
             ("missing.pem", None, "No such file"),
             ("empty.pem", Some(""), "must hold 1 to 1024 certificates"),
             ("text.pem", Some("no certificate"), "must hold 1 to 1024 certificates"),
-            ("half.pem", Some(partly_valid.as_str()), "certificate 2 cannot be an authority"),
+            ("half.pem", Some(partly_valid_pem.as_str()), "certificate 2 cannot be an authority"),
         ] {
             let path = dir.path().join(name).display().to_string();
             if let Some(content) = content {
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_or_partly_invalid_host_store_is_tolerated() {
+    fn missing_or_partly_invalid_system_trust_store_is_tolerated() {
         let dir = tempfile::tempdir().expect("a folder");
         let write_file = |name: &str, content: String| {
             let path = dir.path().join(name);
@@ -183,8 +183,8 @@ mod tests {
         assert_eq!(count_added(None, None), 0);
         assert_eq!(count_added(Some(&dir.path().join("missing.pem")), None), 0);
         let invalid_pem = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
-        let partly_valid = write_file("half.pem", invalid_pem.to_owned() + &generate_ca_pem());
-        assert_eq!(count_added(Some(&partly_valid), None), 1);
+        let partly_valid_file = write_file("half.pem", invalid_pem.to_owned() + &generate_ca_pem());
+        assert_eq!(count_added(Some(&partly_valid_file), None), 1);
         write_file("another.pem", generate_ca_pem());
         write_file("README", "no certificate".to_owned());
         assert_eq!(count_added(None, Some(dir.path())), 2);

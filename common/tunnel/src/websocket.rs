@@ -104,7 +104,7 @@ async fn relay(
     let (mut sink, mut messages) = socket.split();
     let (mut reader, mut writer) = tokio::io::split(stream);
 
-    let incoming = async {
+    let receive_loop = async {
         while let Some(Ok(message)) = messages.next().await {
             received_count.fetch_add(1, Relaxed);
             if let Message::Binary(bytes) = message {
@@ -115,7 +115,7 @@ async fn relay(
         }
     };
 
-    let outgoing = async {
+    let send_loop = async {
         let mut pings = tokio::time::interval(PING_INTERVAL);
         pings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
@@ -136,8 +136,8 @@ async fn relay(
     };
 
     tokio::select! {
-        () = incoming => {}
-        () = outgoing => {}
+        () = receive_loop => {}
+        () = send_loop => {}
     }
 }
 

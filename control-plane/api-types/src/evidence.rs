@@ -71,7 +71,7 @@ fn parse_details(check: &CheckResult) -> EvidenceDetails {
 
 fn comparison_rows(check: &CheckResult) -> [(&'static str, Option<String>); 15] {
     let Phases { resolve, connect, tls, processing, transfer } = check.phases;
-    let millis = |phase: Option<f64>| phase.map(|ms| format!("{ms:.1} ms"));
+    let format_millis = |phase: Option<f64>| phase.map(|ms| format!("{ms:.1} ms"));
     let certificate = parse_details(check).tls;
     [
         ("Region", Some(check.region.clone())),
@@ -79,11 +79,11 @@ fn comparison_rows(check: &CheckResult) -> [(&'static str, Option<String>); 15] 
         ("Outcome", Some(check.outcome.to_string())),
         ("Message", check.message.clone()),
         ("Status", check.status.map(|status| status.to_string())),
-        ("Lookup", millis(resolve)),
-        ("Connect", millis(connect)),
-        ("TLS", millis(tls)),
-        ("Waiting", millis(processing)),
-        ("Transfer", millis(transfer)),
+        ("Lookup", format_millis(resolve)),
+        ("Connect", format_millis(connect)),
+        ("TLS", format_millis(tls)),
+        ("Waiting", format_millis(processing)),
+        ("Transfer", format_millis(transfer)),
         ("Address", check.address.clone()),
         (
             "Certificate",

@@ -4,7 +4,7 @@ use crate::{Flapping, OpenEnum, RegionPath, Timestamp};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
-use hyperverge_control_core::recovery::{ClosureReason, EndKind, StoredResolution};
+use hyperverge_control_core::recovery::{IncidentCloseReason, EndKind, StoredResolution};
 use hyperverge_control_core::severity::Severity;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -75,12 +75,12 @@ pub struct IncidentEnd {
     pub kind: OpenEnum<EndKind>,
     /// The reason that the incident was closed, if the subject did not recover.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<ClosureReason>))]
-    pub reason: Option<OpenEnum<ClosureReason>>,
+    pub reason: Option<OpenEnum<IncidentCloseReason>>,
 }
 
 impl From<StoredResolution> for IncidentEnd {
-    fn from(end: StoredResolution) -> Self {
-        Self { kind: end.kind.into(), reason: end.reason.map(Into::into) }
+    fn from(resolution: StoredResolution) -> Self {
+        Self { kind: resolution.kind.into(), reason: resolution.reason.map(Into::into) }
     }
 }
 

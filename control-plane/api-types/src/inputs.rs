@@ -98,8 +98,8 @@ fn line_schema(max_length: usize) -> ObjectBuilder {
     string_schema(1, max_length).pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*$"))
 }
 
-fn enum_schema(words: impl IntoIterator<Item = &'static str>) -> ObjectBuilder {
-    ObjectBuilder::new().schema_type(Type::String).enum_values(Some(words))
+fn enum_schema(values: impl IntoIterator<Item = &'static str>) -> ObjectBuilder {
+    ObjectBuilder::new().schema_type(Type::String).enum_values(Some(values))
 }
 
 /// Returns the schema of `config` for a channel kind.
@@ -108,14 +108,14 @@ fn channel_config_schema(kind: Kind) -> ObjectBuilder {
         .schema_type(Type::Object)
         .title(Some(kind.as_str()))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)));
-    kind.info().fields.iter().fold(object, |object, (name, form)| match form {
-        ConfigFieldType::Optional(form) => add_property(object, name, **form),
-        form => add_property(object.required(*name), name, *form),
+    kind.info().fields.iter().fold(object, |object, (name, field_type)| match field_type {
+        ConfigFieldType::Optional(inner_type) => add_property(object, name, **inner_type),
+        field_type => add_property(object.required(*name), name, *field_type),
     })
 }
 
-fn add_property(object: ObjectBuilder, name: &str, form: ConfigFieldType) -> ObjectBuilder {
-    match form {
+fn add_property(object: ObjectBuilder, name: &str, field_type: ConfigFieldType) -> ObjectBuilder {
+    match field_type {
         ConfigFieldType::Url => object.property(name, url_schema()),
         ConfigFieldType::EmailAddresses => object.property(name, email_list_schema()),
         ConfigFieldType::Key => object.property(name, key_schema()),
@@ -130,7 +130,7 @@ fn add_property(object: ObjectBuilder, name: &str, form: ConfigFieldType) -> Obj
         // Reference the shared schema, because client generators would create a separate class for
         // each inline copy.
         ConfigFieldType::StringMap => object.property(name, Ref::from_schema_name("Labels")),
-        ConfigFieldType::Optional(form) => add_property(object, name, *form),
+        ConfigFieldType::Optional(inner_type) => add_property(object, name, *inner_type),
     }
 }
 

@@ -145,7 +145,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn outline_ignores_unknown_fields() {
+    fn monitor_deserialisation_for_clients_ignores_unknown_fields() {
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://shop.example"}"#);
         let mut response = json!(spec.unwrap());
         response["http"]["later"] = json!(true);

@@ -83,12 +83,12 @@ pub struct ErrorBudget {
 }
 
 impl ErrorBudget {
-    pub fn new(budget: &Budget, measured: Option<f64>) -> Self {
+    pub fn new(budget: &Budget, uncorrected_uptime: Option<f64>) -> Self {
         let time = budget.time;
         Self {
             status: budget.status().into(),
             achieved: time.uptime(),
-            measured,
+            measured: uncorrected_uptime,
             left: budget.remaining_fraction(),
             allowed_seconds: budget.allowed_ms.floor() / 1e3,
             bad_seconds: time.down.as_secs_f64(),

@@ -81,9 +81,9 @@ mod tests {
 
     #[test]
     fn known_and_unknown_variants_round_trip() {
-        for (text, known) in [("admin", Some(Role::Admin)), ("auditor", None)] {
+        for (text, expected_role) in [("admin", Some(Role::Admin)), ("auditor", None)] {
             let role = OpenEnum::<Role>::deserialize(json!(text)).unwrap();
-            assert_eq!(role.known(), known);
+            assert_eq!(role.known(), expected_role);
             assert_eq!(json!(role), text);
             assert_eq!(format!("{role:9}"), format!("{text:9}"));
         }

@@ -90,7 +90,7 @@ pub fn parse(text: &str) -> Option<i64> {
         _ => text,
     };
     let text = match text.split_at_checked(text.len().saturating_sub("+0200".len())) {
-        Some((time, offset)) if time.contains(':') && is_short_offset(offset) => {
+        Some((time, offset)) if time.contains(':') && is_offset_without_colon(offset) => {
             format!("{time}{}:{}", &offset[..3], &offset[3..])
         }
         _ => text,
@@ -108,18 +108,18 @@ pub fn parse(text: &str) -> Option<i64> {
 /// Like [`parse`], but interprets a time without an offset in the calendar's time zone.
 pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
     let normalised = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
-    let local = FORMATS_WITHOUT_OFFSET
+    let local_time = FORMATS_WITHOUT_OFFSET
         .into_iter()
         .find_map(|format| DateTime::strptime(format, &normalised).ok());
-    local
-        .map(|local| calendar.to_timestamp(local).as_millis())
+    local_time
+        .map(|local_time| calendar.to_timestamp(local_time).as_millis())
         .or_else(|| parse(text))
         .filter(|ms| *ms >= 0)
 }
 
 /// Returns `true` if `text` is an offset without a colon, such as the `+0200` printed by
 /// `date +%z`.
-fn is_short_offset(text: &str) -> bool {
+fn is_offset_without_colon(text: &str) -> bool {
     text.strip_prefix(['+', '-']).is_some_and(|rest| rest.bytes().all(|b| b.is_ascii_digit()))
 }
 

@@ -34,10 +34,10 @@ pub(super) async fn handle_base_path(
     // Reverse proxies are expected to block `/metrics`, so reject alternative paths that would
     // bypass that rule.
     let path = request.uri().path();
-    let is_hidden = !shared.settings().server.proxied_metrics
+    let hide_metrics = !shared.settings().server.proxied_metrics
         && super::client::has_forwarding_headers(request.headers());
     if stripped_uri.as_ref().is_some_and(|uri| is_metrics(uri.path()))
-        || (is_metrics(path) && (is_hidden || path.starts_with("//")))
+        || (is_metrics(path) && (hide_metrics || path.starts_with("//")))
     {
         return StatusCode::NOT_FOUND.into_response();
     }
@@ -73,14 +73,14 @@ fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
 fn prefix_header_paths(headers: &mut HeaderMap, base: &str) {
     for (name, value) in headers.iter_mut() {
         let Ok(text) = value.to_str() else { continue };
-        let prefixed = match *name {
+        let prefixed_text = match *name {
             LOCATION if text.starts_with('/') => format!("{base}{text}"),
             LINK => text.replace("</", &format!("<{base}/")),
             SET_COOKIE => text.replacen("; Path=/", &format!("; Path={base}/"), 1),
             _ => continue,
         };
-        if let Ok(prefixed) = HeaderValue::try_from(prefixed) {
-            *value = prefixed;
+        if let Ok(prefixed_value) = HeaderValue::try_from(prefixed_text) {
+            *value = prefixed_value;
         }
     }
 }

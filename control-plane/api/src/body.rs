@@ -26,9 +26,9 @@ pub(super) async fn read(
     let gzip = is_gzip(request.headers())?;
     let new_buffer =
         || LimitedBuffer { bytes: Vec::new(), limit: limit as usize, reserve: &reserve };
-    let received =
+    let receive_future =
         tokio::time::timeout(REQUEST_BODY_TIMEOUT, receive(request.into_body(), new_buffer()));
-    let bytes = received.await.map_err(|_| {
+    let bytes = receive_future.await.map_err(|_| {
         let seconds = REQUEST_BODY_TIMEOUT.as_secs();
         Problem::timed_out(format!("the body must arrive within {seconds} seconds"))
     })??;
@@ -64,13 +64,13 @@ struct LimitedBuffer<R> {
 impl<R: Fn(usize) -> Result<(), Problem>> LimitedBuffer<R> {
     fn ensure_capacity(&mut self, additional: usize) -> Result<(), Problem> {
         let Self { bytes, limit, reserve } = self;
-        let needed = bytes.len().saturating_add(additional);
-        if needed > *limit {
+        let required_capacity = bytes.len().saturating_add(additional);
+        if required_capacity > *limit {
             return Err(Problem::too_large(format!("the body must be at most {limit} bytes")));
         }
 
-        if needed > bytes.capacity() {
-            let capacity = (2 * bytes.capacity()).clamp(needed, *limit);
+        if required_capacity > bytes.capacity() {
+            let capacity = (2 * bytes.capacity()).clamp(required_capacity, *limit);
             reserve(capacity - bytes.capacity())?;
             bytes.reserve_exact(capacity - bytes.len());
         }
@@ -138,10 +138,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn stalled_body_returns_408_and_aborted_body_400() {
         let first_chunk = || stream::iter([Ok::<_, std::io::Error>("{")]);
-        let stalled = Body::from_stream(first_chunk().chain(stream::pending()));
+        let stalled_body = Body::from_stream(first_chunk().chain(stream::pending()));
         let reset = std::io::Error::from(std::io::ErrorKind::ConnectionReset);
-        let aborted = Body::from_stream(first_chunk().chain(stream::iter([Err(reset)])));
-        for (body, status) in [(stalled, 408), (aborted, 400)] {
+        let aborted_body = Body::from_stream(first_chunk().chain(stream::iter([Err(reset)])));
+        for (body, status) in [(stalled_body, 408), (aborted_body, 400)] {
             let problem =
                 read(Request::new(body), 100, |_| Ok(())).await.expect_err("no whole body");
             assert_eq!(problem.into_response().status(), status);

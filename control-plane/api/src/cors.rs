@@ -67,14 +67,14 @@ impl AllowedOrigins {
 
 /// Middleware that handles preflight requests and adds CORS headers to responses.
 pub(super) async fn cors(State(api): State<Api>, request: Request, next: Next) -> Response {
-    let allowed = match AllowedOrigins::from_settings(&api.shared.settings().server) {
+    let allow_origin = match AllowedOrigins::from_settings(&api.shared.settings().server) {
         AllowedOrigins::Any => AllowOrigin::any(),
         AllowedOrigins::List(origins) if origins.is_empty() => return next.run(request).await,
         AllowedOrigins::List(origins) => AllowOrigin::list(origins),
     };
 
     let layer = CorsLayer::new()
-        .allow_origin(allowed)
+        .allow_origin(allow_origin)
         .allow_methods(ALLOWED_METHODS)
         .allow_headers(ALLOWED_HEADERS)
         .expose_headers(EXPOSED_HEADERS)

@@ -163,15 +163,15 @@ async fn replay_response(
     hash: &[u8],
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let stored = idempotency::find(&mut tx, caller.organisation, key)
+    let stored_response = idempotency::find(&mut tx, caller.organisation, key)
         .await?
         .ok_or_else(|| Problem::unavailable("the first request with this key failed; try again"))?;
-    if stored.request_hash != hash {
+    if stored_response.request_hash != hash {
         let message = "was used for another request; use a new key for each request";
         return Err(Problem::invalid_field("Idempotency-Key", message));
     }
 
-    let ciphertext = STANDARD.decode(&stored.body).map_err(Problem::internal)?;
+    let ciphertext = STANDARD.decode(&stored_response.body).map_err(Problem::internal)?;
     let context = response_encryption_context(caller.organisation, key);
     let json =
         api.shared.keys.decrypt(context.as_bytes(), &ciphertext).map_err(Problem::internal)?;

@@ -44,7 +44,7 @@ pub(super) async fn handle_request(
     request: Request,
     next: Next,
 ) -> Response {
-    let started = hyperverge_control_base::clock::monotonic();
+    let started_at = hyperverge_control_base::clock::monotonic();
     let id = request_id(request.headers());
     let method = request.method().clone();
     let uri = request.uri().clone();
@@ -54,7 +54,7 @@ pub(super) async fn handle_request(
         .map_or("unmatched", MatchedPath::as_str)
         .to_owned();
 
-    let request_span = RequestSpan::start(api.shared.spans.get(), request.headers());
+    let request_span = RequestSpan::start(api.shared.span_exporter.get(), request.headers());
     let trace_id = request_span.as_ref().map(|span| span.context.trace_id_hex());
     let span =
         info_span!("request", request_id = %id, method = method_label(&method), route, trace_id);
@@ -63,7 +63,7 @@ pub(super) async fn handle_request(
     client::warn_if_forwarding_headers_ignored(&settings.server, request.headers());
     let is_origin_allowed =
         AllowedOrigins::from_settings(&settings.server).allows(request.headers());
-    let conditional = ConditionalRequest::new(&method, request.headers());
+    let conditional_request = ConditionalRequest::new(&method, request.headers());
 
     async {
         let mut response = if is_cross_site_write(&request) && !is_origin_allowed {
@@ -72,7 +72,7 @@ pub(super) async fn handle_request(
             next.run(request).await
         };
         response = render_problem(response, &id);
-        response = conditional.apply(response).await;
+        response = conditional_request.apply(response).await;
 
         add_common_headers(response.headers_mut(), &id, api.is_https());
         if let Some(policy) = response.extensions_mut().remove::<PagePolicy>() {
@@ -91,7 +91,7 @@ pub(super) async fn handle_request(
             response.headers_mut().insert(LINK, link);
         }
 
-        let elapsed = started.elapsed();
+        let elapsed = started_at.elapsed();
         let metrics = &api.shared.metrics;
         metrics.http_requests_total.with_label_values(&[response.status().as_str()]).inc();
         metrics.http_request_duration_seconds.observe(elapsed.as_secs_f64());
@@ -127,8 +127,8 @@ fn request_id(headers: &HeaderMap) -> String {
         (1..=MAX_REQUEST_ID_BYTES).contains(&id.len())
             && id.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b))
     };
-    let client_id = headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(is_valid);
-    client_id
+    let client_request_id = headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(is_valid);
+    client_request_id
         .map_or_else(|| hyperverge_control_base::clock::new_id::<Uuid>().to_string(), str::to_owned)
 }
 

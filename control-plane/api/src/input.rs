@@ -63,7 +63,7 @@ impl JsonBody {
 
         let memory = RequestMemory::for_request(&request, api);
         let json = body::read(request, limit, |bytes| memory.reserve(bytes)).await?;
-        let too_large = |rule| Problem::too_large(format!("the body {rule}"));
+        let too_large = |message| Problem::too_large(format!("the body {message}"));
         let memory_estimate =
             body::process(json.clone(), |json| weight::estimate_memory(json)).await?;
         memory.reserve(memory_estimate.map_err(too_large)?)?;

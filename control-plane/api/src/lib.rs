@@ -98,19 +98,19 @@ pub struct Api {
     pub(crate) recent_passwords: Arc<RecentPasswords>,
     page_guard: Arc<PageGuard>,
     agent_packages: Arc<install::PackageCache>,
-    boards: Arc<v1::BoardCache>,
+    dashboard_cache: Arc<v1::BoardCache>,
     converters: Arc<v1::ConverterPool>,
-    differences: Arc<v1::DifferenceCache>,
+    region_difference_cache: Arc<v1::DifferenceCache>,
     admission: Arc<admission::Admission>,
     bulk_writes: Arc<BulkWrites>,
 }
 
 impl Api {
     fn new(shared: Arc<Shared>) -> Self {
-        let access = AccessTokens::new(shared.keys.clone());
+        let token_service = AccessTokens::new(shared.keys.clone());
         Self {
             shared,
-            access_tokens: Arc::new(access),
+            access_tokens: Arc::new(token_service),
             passwords: Arc::default(),
             sign_in_throttle: Arc::default(),
             scrape_throttle: Arc::default(),
@@ -118,9 +118,9 @@ impl Api {
             recent_passwords: Arc::default(),
             page_guard: Arc::default(),
             agent_packages: Arc::default(),
-            boards: Arc::default(),
+            dashboard_cache: Arc::default(),
             converters: Arc::default(),
-            differences: Arc::default(),
+            region_difference_cache: Arc::default(),
             admission: Arc::default(),
             bulk_writes: Arc::default(),
         }

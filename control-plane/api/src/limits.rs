@@ -96,7 +96,7 @@ pub const MAX_LISTED_DEPENDENTS: usize = 100;
 /// Maximum number of results per region shown with an incident.
 pub const MAX_INCIDENT_RESULTS_PER_REGION: usize = 20_000;
 /// Maximum number of test runs that a user can request per minute.
-pub const MAX_TRIALS_PER_MINUTE: i64 = 20;
+pub const MAX_TEST_RUNS_PER_MINUTE: i64 = 20;
 /// Maximum number of entries in an audit log export.
 pub const MAX_AUDIT_EXPORT_ENTRIES: i64 = 100_000;
 /// Maximum number of on-demand checks of saved monitors per organisation per minute.
@@ -105,9 +105,9 @@ pub const MAX_MANUAL_CHECKS_PER_MINUTE: i64 = 300;
 pub const MANUAL_CHECK_SEARCH_LIMIT: i64 = 500;
 /// Time to wait for test run results beyond the monitor's timeout. This allows for processes on
 /// other machines, which poll for requests only once per second.
-pub const TRIAL_GRACE_PERIOD: Duration = Duration::from_secs(3);
+pub const TEST_RUN_GRACE_PERIOD: Duration = Duration::from_secs(3);
 /// How often a handler polls for test run results.
-pub const TRIAL_POLL_INTERVAL: Duration = Duration::from_millis(40);
+pub const TEST_RUN_POLL_INTERVAL: Duration = Duration::from_millis(40);
 /// Maximum number of results loaded to explain a monitor's state at a point in time.
 pub const MAX_EXPLAIN_RESULTS: usize = 50_000;
 /// Maximum number of ranges of missed checks loaded to explain a monitor's state at a point in

@@ -97,8 +97,8 @@ impl<T> Paged<T> {
         let limit = usize::try_from(query.limit()?).unwrap_or(usize::MAX);
         let has_more = rows.len() > limit;
         rows.truncate(limit);
-        let next = if has_more { rows.last().map(key) } else { None };
-        Ok(Self::with_next_key(rows, next))
+        let next_key = if has_more { rows.last().map(key) } else { None };
+        Ok(Self::with_next_key(rows, next_key))
     }
 
     /// Creates a page of any length, with a cursor that continues from `next_key`.
@@ -116,12 +116,12 @@ impl<T> Paged<T> {
 
     /// Builds a response whose JSON body is `to_body(page)`.
     pub fn into_response_with<B: Serialize>(self, to_body: impl FnOnce(Page<T>) -> B) -> Response {
-        let next = self.0.next_cursor.clone().map(NextCursor);
+        let next_cursor = self.0.next_cursor.clone().map(NextCursor);
         let mut response = Json(to_body(self.0)).into_response();
-        if let Some(next) = next {
+        if let Some(cursor) = next_cursor {
             // The `exchange` middleware combines this with the request URI to build the `Link`
             // header.
-            response.extensions_mut().insert(next);
+            response.extensions_mut().insert(cursor);
         }
         response
     }
@@ -162,10 +162,10 @@ mod tests {
         let page = Paged::new(vec!["a", "b", "c"], &query(2, None), |s| (*s).to_owned());
         let page = page.expect("a page").0;
         assert_eq!(page.items, ["a", "b"]);
-        let next = query(2, page.next_cursor);
-        assert_eq!(next.decode_cursor().expect("a key"), Some("b".to_owned()));
-        let last = Paged::new(vec!["c"], &next, |s| (*s).to_owned()).expect("a page").0;
-        assert_eq!(last.next_cursor, None);
+        let next_query = query(2, page.next_cursor);
+        assert_eq!(next_query.decode_cursor().expect("a key"), Some("b".to_owned()));
+        let last_page = Paged::new(vec!["c"], &next_query, |s| (*s).to_owned()).expect("a page").0;
+        assert_eq!(last_page.next_cursor, None);
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub(super) fn router() -> Router<Api> {
 }
 
 async fn ping_success(api: State<Api>, Path(key): Path<String>, body: Body) -> PingResult {
-    take(api, &key, (PingKind::Success, None), body).await
+    handle_ping(api, &key, (PingKind::Success, None), body).await
 }
 
 async fn ping_with_status(
@@ -42,13 +42,13 @@ async fn ping_with_status(
             return Err(Problem::malformed(format!("the end of the path {INVALID_SUFFIX_MESSAGE}")));
         }
     };
-    take(api, &key, report, body).await
+    handle_ping(api, &key, report, body).await
 }
 
 type PingResult = Result<&'static str, Problem>;
 
 /// Stores a ping and evaluates the monitor immediately, unless the ping has to be spooled to disk.
-async fn take(
+async fn handle_ping(
     State(api): State<Api>,
     key: &str,
     (kind, exit_code): (PingKind, Option<i64>),
@@ -58,21 +58,21 @@ async fn take(
 
     // Look up the key in a read transaction, so that unknown keys never block writers.
     let mut read_tx = api.shared.store.read().await?;
-    let found = heartbeats::find_by_key(&mut read_tx, key).await?;
-    let job @ (organisation_id, monitor_id) = found.ok_or_else(|| Problem::not_found("job"))?;
+    let heartbeat_ids = heartbeats::find_by_key(&mut read_tx, key).await?;
+    let job @ (organisation_id, monitor_id) = heartbeat_ids.ok_or_else(|| Problem::not_found("job"))?;
     let received_at = read_tx.now().await?;
     let log = redact_log(&log, key);
     drop(read_tx);
 
     let report = JobReport { id: clock::new_id(), at: received_at, kind, exit_code, log };
-    let spooled = |report| SpooledReport { organisation_id, monitor_id, report };
+    let to_spooled_report = |report| SpooledReport { organisation_id, monitor_id, report };
     let mut tx = match api.shared.store.job_spool() {
         None => api.shared.store.begin().await?,
         Some(spool) if spool.has_reports_for(monitor_id).await? => {
-            return spool_ping(&api, &spool, spooled(report)).await;
+            return spool_ping(&api, &spool, to_spooled_report(report)).await;
         }
         Some(spool) => tokio::select! {
-            () = api.bulk_writes.wait_for_bulk_writer() => return spool_ping(&api, &spool, spooled(report)).await,
+            () = api.bulk_writes.wait_for_bulk_writer() => return spool_ping(&api, &spool, to_spooled_report(report)).await,
             tx = api.shared.store.begin() => tx?,
         },
     };
@@ -83,8 +83,8 @@ async fn take(
     tx.commit().await?;
 
     summary.record_metrics(&api.shared.metrics);
-    if summary.intents > 0 {
-        api.shared.wake.correlator.notify_one();
+    if summary.queued_notifications > 0 {
+        api.shared.wake_signals.correlator.notify_one();
     }
     Ok(OK_BODY)
 }
@@ -94,7 +94,7 @@ async fn spool_ping(api: &Api, spool: &JobSpool, report: SpooledReport) -> PingR
     if !spool.add(report).await? {
         return Err(Problem::unavailable("too many reports wait for the database; try again"));
     }
-    api.shared.wake.job_reports.notify_one();
+    api.shared.wake_signals.heartbeat_pings.notify_one();
     Ok(OK_BODY)
 }
 

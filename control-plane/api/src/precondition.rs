@@ -46,10 +46,10 @@ fn split_etags(list: &str) -> impl Iterator<Item = &str> {
 
 /// Returns `true` if any of the `If-None-Match` values matches `tag`.
 pub(super) fn matches_any_etag(values: &[HeaderValue], tag: &HeaderValue) -> bool {
-    let current = tag.to_str().ok().and_then(|tag| split_etags(tag).next());
+    let current_etag = tag.to_str().ok().and_then(|tag| split_etags(tag).next());
     let mut client_tags =
         values.iter().filter_map(|value| value.to_str().ok()).flat_map(split_etags);
-    client_tags.any(|tag| tag == "*" || Some(tag) == current)
+    client_tags.any(|tag| tag == "*" || Some(tag) == current_etag)
 }
 
 /// Extracts the revision from a tag created by [`etag`] or [`etag_with_state`].
@@ -72,11 +72,11 @@ pub fn etag_with_state(revision: i64, state: &str) -> HeaderValue {
 /// Appends a hash of the resource's source to `tag`, because the source can change without a new
 /// revision.
 pub fn etag_with_source(tag: HeaderValue, source: Option<&String>) -> HeaderValue {
-    let extended = source.zip(tag.to_str().ok()).and_then(|(source, tag)| {
+    let extended_etag = source.zip(tag.to_str().ok()).and_then(|(source, tag)| {
         let source = short_hash(std::slice::from_ref(source));
         HeaderValue::from_str(&format!("{}-{source}\"", tag.trim_end_matches('"'))).ok()
     });
-    extended.unwrap_or(tag)
+    extended_etag.unwrap_or(tag)
 }
 
 /// Returns a short hash of `names` for use in an `ETag`.
@@ -93,11 +93,11 @@ mod tests {
         let if_match = |text: &str| IfMatch(Some(split_etags(text).map(str::to_owned).collect()));
         assert!(IfMatch(None).require(3).is_ok());
         assert!(if_match("\"3\"").require(3).is_ok() && if_match("*").require(3).is_ok());
-        for matching in ["3", "W/\"3\"", "\"2\", \"3\"", "\"3-down\""] {
-            assert!(if_match(matching).require(3).is_ok(), "{matching}");
+        for matching_header in ["3", "W/\"3\"", "\"2\", \"3\"", "\"3-down\""] {
+            assert!(if_match(matching_header).require(3).is_ok(), "{matching_header}");
         }
-        for mismatching in ["\"2\"", "33", "abc", "\"\"", "-3"] {
-            assert!(if_match(mismatching).require(3).is_err(), "{mismatching}");
+        for mismatching_header in ["\"2\"", "33", "abc", "\"\"", "-3"] {
+            assert!(if_match(mismatching_header).require(3).is_err(), "{mismatching_header}");
         }
     }
 }

@@ -62,9 +62,9 @@ impl Problem {
         let errors: Vec<_> =
             problems.iter().take(MAX_ERRORS_PER_RESOURCE).map(truncate_field).collect();
         let detail = match errors.first() {
-            Some(first) if errors.len() == 1 => first.to_string().trim().to_owned(),
-            Some(first) => {
-                format!("{} (and {} more)", first.to_string().trim(), problems.len() - 1)
+            Some(first_error) if errors.len() == 1 => first_error.to_string().trim().to_owned(),
+            Some(first_error) => {
+                format!("{} (and {} more)", first_error.to_string().trim(), problems.len() - 1)
             }
             None => "the request is not valid".to_owned(),
         };
@@ -72,8 +72,8 @@ impl Problem {
     }
 
     /// Creates a 422 error for a single invalid field.
-    pub fn invalid_field(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
-        Self::invalid(vec![FieldProblem::new(field, rule)])
+    pub fn invalid_field(field: impl AsRef<str>, message: impl Into<String>) -> Self {
+        Self::invalid(vec![FieldProblem::new(field, message)])
     }
 
     /// Creates a 401 Unauthorized error.
@@ -82,8 +82,8 @@ impl Problem {
     }
 
     /// Creates a 401 error that identifies a missing or incorrect field.
-    pub fn unauthenticated_field(field: &str, rule: &str) -> Self {
-        Self { status: StatusCode::UNAUTHORIZED, ..Self::invalid_field(field, rule) }
+    pub fn unauthenticated_field(field: &str, message: &str) -> Self {
+        Self { status: StatusCode::UNAUTHORIZED, ..Self::invalid_field(field, message) }
     }
 
     /// Creates a 403 Forbidden error.
@@ -112,8 +112,8 @@ impl Problem {
     }
 
     /// Creates a 409 error for a field whose value is already in use.
-    pub fn field_conflict(field: &str, rule: impl Into<String>) -> Self {
-        Self { status: StatusCode::CONFLICT, ..Self::invalid_field(field, rule) }
+    pub fn field_conflict(field: &str, message: impl Into<String>) -> Self {
+        Self { status: StatusCode::CONFLICT, ..Self::invalid_field(field, message) }
     }
 
     /// Creates a 410 Gone error.
@@ -137,17 +137,17 @@ impl Problem {
     }
 
     /// Creates a 429 error for a client that has made too many attempts.
-    pub fn too_many_requests(wait: Duration) -> Self {
-        Self::rate_limited("too many attempts", wait)
+    pub fn too_many_requests(retry_after: Duration) -> Self {
+        Self::rate_limited("too many attempts", retry_after)
     }
 
     /// Creates a 429 error with a custom cause.
-    pub(super) fn rate_limited(cause: &str, wait: Duration) -> Self {
-        let detail = match retry_after_secs(wait) {
+    pub(super) fn rate_limited(cause: &str, retry_after: Duration) -> Self {
+        let detail = match retry_after_secs(retry_after) {
             1 => format!("{cause}; try again in 1 second"),
             seconds => format!("{cause}; try again in {seconds} seconds"),
         };
-        Self { retry_after: Some(wait), ..Self::new(StatusCode::TOO_MANY_REQUESTS, detail) }
+        Self { retry_after: Some(retry_after), ..Self::new(StatusCode::TOO_MANY_REQUESTS, detail) }
     }
 
     /// Creates a 503 error for a temporary failure that the client can retry.
@@ -191,11 +191,11 @@ impl Problem {
 
     /// Formats the internal error and its sources for logging.
     pub(super) fn error_chain(&self) -> Option<String> {
-        let mut next: Option<&dyn std::error::Error> = Some(self.source.as_deref()?);
+        let mut next_cause: Option<&dyn std::error::Error> = Some(self.source.as_deref()?);
         let mut causes = Vec::new();
-        while let Some(error) = next {
+        while let Some(error) = next_cause {
             causes.push(error.to_string());
-            next = error.source();
+            next_cause = error.source();
         }
         Some(causes.join(": "))
     }

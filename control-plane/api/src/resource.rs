@@ -67,7 +67,7 @@ pub(super) trait CrudResource: Auditable + Serialize + Send + Sync + Sized {
     /// Builds a new row from a create request.
     fn build_row(
         ctx: &mut Context<'_>,
-        new: Self::New,
+        request: Self::New,
     ) -> impl Future<Output = Result<Self::Row, Problem>> + Send;
 
     /// Applies an update to `row`. Returns errors for any attempts to modify immutable fields.
@@ -92,7 +92,7 @@ pub(super) trait CrudResource: Auditable + Serialize + Send + Sync + Sized {
     /// Updates anything that depends on a new or updated row, in the same transaction.
     fn after_write(
         _ctx: &mut Context<'_>,
-        _before: Option<&Self::Row>,
+        _old_row: Option<&Self::Row>,
         _row: &Self::Row,
     ) -> impl Future<Output = Result<(), StoreError>> + Send {
         async { Ok(()) }
@@ -100,7 +100,7 @@ pub(super) trait CrudResource: Auditable + Serialize + Send + Sync + Sized {
 
     /// Wakes the background tasks affected by a committed change.
     fn after_commit(api: &Api) {
-        api.shared.wake.correlator.notify_one();
+        api.shared.wake_signals.correlator.notify_one();
     }
 
     /// Returns the filter passed to [`Table::count`] when enforcing the per-organisation limit.
@@ -133,11 +133,11 @@ pub(super) async fn list<V: CrudResource>(
     query: &PageQuery,
     filter: impl FnOnce(Timestamp) -> Vec<Value>,
 ) -> Result<Paged<V>, Problem> {
-    let after = query.cursor_id()?;
+    let after_id = query.cursor_id()?;
     let limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let rows = V::TABLE.list(&mut tx, caller.organisation, after, limit, filter(now)).await?;
+    let rows = V::TABLE.list(&mut tx, caller.organisation, after_id, limit, filter(now)).await?;
     let Page { items, next_cursor } = Paged::new(rows, query, |row| row.id().to_string())?.0;
     let items = V::from_rows(&mut Context { tx: &mut tx, caller, now }, items).await?;
     Ok(Paged(Page { items, next_cursor }))
@@ -148,7 +148,7 @@ pub(super) async fn create<V: CrudResource>(
     caller: Caller,
     request: CreateRequest,
     body: &[u8],
-    new: Draft<V::New>,
+    draft: Draft<V::New>,
 ) -> Result<Response, Problem> {
     let mut operation = match CreateOperation::begin(api, caller, request, body).await? {
         BeginOutcome::Started(operation) => operation,
@@ -156,7 +156,7 @@ pub(super) async fn create<V: CrudResource>(
     };
 
     let now = operation.now;
-    let view: V = insert(&mut Context { tx: &mut operation.tx, caller, now }, new).await?;
+    let view: V = insert(&mut Context { tx: &mut operation.tx, caller, now }, draft).await?;
     let response = operation.finish(api, &view).await?;
     V::after_commit(api);
     Ok(response)
@@ -166,7 +166,7 @@ pub(super) async fn create<V: CrudResource>(
 pub(super) async fn upsert<V: CrudResource>(
     tx: &mut Tx, caller: Caller,
     name: String,
-    existing: Option<V::Row>,
+    existing_row: Option<V::Row>,
     parsers: (
         impl FnOnce() -> Result<Draft<V::New>, Problem>,
         impl FnOnce(<V::Row as Record>::Id) -> Result<Draft<V::Update>, Problem>,
@@ -174,7 +174,7 @@ pub(super) async fn upsert<V: CrudResource>(
 ) -> Result<UpsertOutcome, Problem> {
     let now = tx.now().await?;
     let mut ctx = Context { tx, caller, now };
-    let Some(existing) = existing else {
+    let Some(existing_row) = existing_row else {
         let view = insert::<V>(&mut ctx, parsers.0()?).await?;
         let changes = Diff::added(&view);
         audit_change(ctx.tx, &caller, "created", V::NAME, &view, changes.clone()).await?;
@@ -182,19 +182,19 @@ pub(super) async fn upsert<V: CrudResource>(
         return Ok(UpsertOutcome { id, name, is_new: true, changes: changes.into() });
     };
 
-    let id = existing.id();
-    let (_, changes) = update_locked::<V>(&mut ctx, existing, parsers.1(id)?).await?;
+    let id = existing_row.id();
+    let (_, changes) = update_locked_row::<V>(&mut ctx, existing_row, parsers.1(id)?).await?;
     Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: false, changes })
 }
 
 /// Validates and inserts a new row.
 pub(super) async fn insert<V: CrudResource>(
     ctx: &mut Context<'_>,
-    new: Draft<V::New>,
+    draft: Draft<V::New>,
 ) -> Result<V, Problem> {
     let organisation = ctx.caller.organisation;
-    let row = V::build_row(ctx, new.value).await?;
-    ensure_valid::<V>(ctx, &row, new.problems).await?;
+    let row = V::build_row(ctx, draft.value).await?;
+    ensure_valid::<V>(ctx, &row, draft.problems).await?;
 
     let (limit, plural) = V::LIMIT;
     if V::TABLE.count(ctx.tx, organisation, V::count_filter(ctx.now)).await? >= limit {
@@ -216,12 +216,12 @@ pub(super) async fn update<V: CrudResource>(
     (client_revision, patch): (ClientRevision, Draft<V::Update>),
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let before = lock::<V>(&mut tx, caller, id, preconditions).await?;
-    client_revision.require(before.revision())?;
+    let old_row = lock::<V>(&mut tx, caller, id, preconditions).await?;
+    client_revision.require(old_row.revision())?;
 
     let now = tx.now().await?;
     let mut ctx = Context { tx: &mut tx, caller, now };
-    let (row, _) = update_locked::<V>(&mut ctx, before, patch).await?;
+    let (row, _) = update_locked_row::<V>(&mut ctx, old_row, patch).await?;
     let tag = etag(row.revision());
     let view: V = row_to_response(&mut ctx, Some(row)).await?;
 
@@ -231,38 +231,38 @@ pub(super) async fn update<V: CrudResource>(
 }
 
 /// Validates and applies an update to a locked row. Returns the updated row and the changed fields.
-pub(super) async fn update_locked<V: CrudResource>(
+pub(super) async fn update_locked_row<V: CrudResource>(
     ctx: &mut Context<'_>,
-    before: V::Row,
+    old_row: V::Row,
     patch: Draft<V::Update>,
 ) -> Result<(V::Row, Changes), Problem> {
-    let mut row = before.clone();
+    let mut row = old_row.clone();
     let mut problems = patch.problems;
     problems.extend(V::apply_update(&mut row, patch.value, ctx.now)?);
-    if row == before && problems.is_empty() {
+    if row == old_row && problems.is_empty() {
         return Ok((row, Changes::new()));
     }
 
     ensure_valid::<V>(ctx, &row, problems).await?;
-    save_revision::<V>(ctx, before, row).await
+    save_revision::<V>(ctx, old_row, row).await
 }
 
 /// Stores a new revision of a locked row without validating it, and records the change in the audit
 /// log.
 pub(super) async fn save_revision<V: CrudResource>(
     ctx: &mut Context<'_>,
-    before: V::Row,
+    old_row: V::Row,
     mut row: V::Row,
 ) -> Result<(V::Row, Changes), Problem> {
     row.bump_revision(ctx.now);
     let caller = ctx.caller;
     V::TABLE.update(ctx.tx, caller.organisation, &row).await.map_err(map_name_conflict::<V>)?;
-    V::after_write(ctx, Some(&before), &row).await?;
+    V::after_write(ctx, Some(&old_row), &row).await?;
 
-    let old: V = row_to_response(ctx, Some(before)).await?;
-    let new: V = row_to_response(ctx, Some(row.clone())).await?;
-    let changes = Diff::between(&old, &new);
-    audit_change(ctx.tx, &caller, "changed", V::NAME, &old, changes.clone()).await?;
+    let old_resource: V = row_to_response(ctx, Some(old_row)).await?;
+    let new_resource: V = row_to_response(ctx, Some(row.clone())).await?;
+    let changes = Diff::between(&old_resource, &new_resource);
+    audit_change(ctx.tx, &caller, "changed", V::NAME, &old_resource, changes.clone()).await?;
     Ok((row, changes.into()))
 }
 

@@ -90,19 +90,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn value_limit_cannot_be_bypassed() {
+    fn json_value_count_limit_cannot_be_bypassed() {
         let array_of = |count| format!("[{}]", vec!["0"; count].join(","));
         assert!(estimate_memory(array_of(MAX_JSON_VALUES - 1).as_bytes()).is_ok());
-        let oversized = array_of(MAX_JSON_VALUES);
+        let oversized_array = array_of(MAX_JSON_VALUES);
         assert!(
-            estimate_memory(format!("\"{oversized}\"").as_bytes()).is_ok(),
+            estimate_memory(format!("\"{oversized_array}\"").as_bytes()).is_ok(),
             "text is one value"
         );
         for json in [
-            format!("\u{feff}{oversized}"),
-            format!("{{\"a\": {oversized}, broken"),
-            format!("{{\"{RAW_VALUE_KEY}\": \"{oversized}\"}}"),
-            oversized,
+            format!("\u{feff}{oversized_array}"),
+            format!("{{\"a\": {oversized_array}, broken"),
+            format!("{{\"{RAW_VALUE_KEY}\": \"{oversized_array}\"}}"),
+            oversized_array,
         ] {
             assert!(estimate_memory(json.as_bytes()).is_err(), "{json:.40}");
         }

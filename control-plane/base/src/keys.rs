@@ -97,15 +97,15 @@ impl Keys {
     /// If a required key is unavailable, returns that key as the error and changes nothing.
     pub fn reconcile<'k>(
         &self,
-        extra: Option<&Self>,
-        known: &'k [KnownKey],
+        fallback_keys: Option<&Self>,
+        key_records: &'k [KnownKey],
     ) -> Result<(), &'k KnownKey> {
         let mut rings = KeyRings::clone(&self.rings());
-        let extra = extra.map(Self::rings);
+        let fallback_rings = fallback_keys.map(Self::rings);
         for kind in KeyKind::ALL {
-            let known_keys = known.iter().filter(|key| key.kind == kind);
+            let known_keys = key_records.iter().filter(|key| key.kind == kind);
             rings.0[kind as usize] = rings[kind]
-                .reconcile(extra.as_ref().map(|extra_rings| &extra_rings[kind]), known_keys)?;
+                .reconcile(fallback_rings.as_ref().map(|extra_rings| &extra_rings[kind]), known_keys)?;
         }
 
         if rings != *self.rings() {
@@ -126,7 +126,7 @@ impl Keys {
 
     /// Returns the fingerprints of the current key and of any old keys that are not yet retired.
     pub fn active_fingerprints(&self, kind: KeyKind) -> Fingerprints {
-        self.rings()[kind].active().iter().map(|key| &key.fingerprint).collect()
+        self.rings()[kind].active_keys().iter().map(|key| &key.fingerprint).collect()
     }
 
     /// Returns the fingerprints of all loaded keys.

@@ -213,19 +213,19 @@ pub struct CertificateSettings {
     pub warn: bool,
     /// Whether `warn` was set explicitly in the configuration.
     #[serde(skip)]
-    pub is_set: bool,
+    pub is_explicitly_set: bool,
 }
 
 impl Default for CertificateSettings {
     fn default() -> Self {
-        Self { warn: true, is_set: false }
+        Self { warn: true, is_explicitly_set: false }
     }
 }
 
 impl CertificateSettings {
     /// Returns `true` if certificate expiry warnings are enabled.
     pub fn warnings_enabled(&self, is_upgraded: bool) -> bool {
-        self.warn && (self.is_set || !is_upgraded)
+        self.warn && (self.is_explicitly_set || !is_upgraded)
     }
 }
 

@@ -18,29 +18,29 @@ use rustls_pki_types::pem::PemObject;
 
 /// Returns a validation error for each unusable value in `spec`, ignoring values that are unchanged
 /// from `stored_spec`.
-pub fn validate(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
+pub fn validate(spec: &MonitorSpec, stored_spec: Option<&MonitorSpec>) -> Vec<FieldProblem> {
     let client_identity = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
     let mut errors = heartbeat::validate_schedule(spec);
     let is_secret_reference = spec.tls.key.as_deref().is_some_and(is_reference);
     if !is_secret_reference
-        && stored.is_none_or(|stored| client_identity(stored) != client_identity(spec))
+        && stored_spec.is_none_or(|stored| client_identity(stored) != client_identity(spec))
     {
         errors.extend(validate_tls_key(spec));
     }
 
-    if stored.is_none_or(|stored| stored.tls.ca != spec.tls.ca) {
+    if stored_spec.is_none_or(|stored| stored.tls.ca != spec.tls.ca) {
         errors.extend(validate_ca_certificates(&spec.tls));
     }
 
     for (index, source) in spec.assert.iter().enumerate().take(MAX_ASSERTIONS) {
-        let is_new = stored.is_none_or(|stored| !stored.assert.contains(source));
+        let is_new = stored_spec.is_none_or(|stored| !stored.assert.contains(source));
         if !is_new {
             continue;
         }
         let expression = Expression::parse(source, spec.kind).ok();
-        let rule = expression.and_then(|expression| expression.find_type_mismatch());
+        let type_mismatch = expression.and_then(|expression| expression.find_type_mismatch());
         let field = format!("assert[{index}]");
-        errors.extend(rule.map(|rule| FieldProblem::new(field, rule.to_string())));
+        errors.extend(type_mismatch.map(|mismatch| FieldProblem::new(field, mismatch.to_string())));
     }
     errors
 }

@@ -15,39 +15,39 @@ fn main() -> Result<(), Box<dyn Error>> {
     let [kind, interval, settings @ ..] = &arguments[..] else {
         return Err("needs a kind and an interval".into());
     };
-    let default_rule = DetectorConfig::new(
+    let default_config = DetectorConfig::new(
         serde_json::from_value(kind.as_str().into())?,
         TimeDelta::from_secs(interval.parse()?),
     );
 
     let mut samples = Vec::new();
     for line in std::io::read_to_string(std::io::stdin())?.lines() {
-        let (seconds, ms) = line.split_once(' ').ok_or("a line needs two numbers")?;
-        let total = (ms.parse::<f64>()? * 1e3).round() as i64;
+        let (seconds, response_time_ms) = line.split_once(' ').ok_or("a line needs two numbers")?;
+        let total = (response_time_ms.parse::<f64>()? * 1e3).round() as i64;
         samples.push(Sample { at: seconds.parse::<i64>()? * 1_000, total, phases: Vec::new() });
     }
 
     for setting in settings {
-        let rule = match setting.split_once(',') {
+        let config = match setting.split_once(',') {
             Some((ratio, checks)) => DetectorConfig {
                 ratio: ratio.parse()?,
                 slow_checks: checks.parse()?,
-                ..default_rule
+                ..default_config
             },
-            None => default_rule,
+            None => default_config,
         };
         let mut detector = Detector::default();
         let mut previous_start = None;
-        let mut reports = Vec::new();
+        let mut slowdown_indices = Vec::new();
         for (index, sample) in samples.iter().enumerate() {
-            detector.observe(sample.clone(), &rule);
-            let start = detector.slowdown(&rule).map(|slowdown| slowdown.started_at);
+            detector.observe(sample.clone(), &config);
+            let start = detector.slowdown(&config).map(|slowdown| slowdown.started_at);
             if start.is_some() && start != previous_start {
-                reports.push(index.to_string());
+                slowdown_indices.push(index.to_string());
             }
             previous_start = start;
         }
-        writeln!(std::io::stdout(), "{}", reports.join(" "))?;
+        writeln!(std::io::stdout(), "{}", slowdown_indices.join(" "))?;
     }
     Ok(())
 }

@@ -65,14 +65,14 @@ impl Calendar {
     /// Returns the day, week or month that contains `at`.
     pub fn period(&self, unit: CalendarUnit, at: Timestamp) -> Range<Timestamp> {
         let day = self.to_local(at).date();
-        let (first, length) = match unit {
+        let (first_day, length) = match unit {
             CalendarUnit::Day => (day, 1.day()),
             CalendarUnit::Week => {
                 (day.saturating_sub(day.weekday().to_monday_zero_offset().days()), 1.week())
             }
             CalendarUnit::Month => (day.first_of_month(), 1.month()),
         };
-        self.midnight(first)..self.midnight(first.saturating_add(length))
+        self.midnight(first_day)..self.midnight(first_day.saturating_add(length))
     }
 
     /// Returns the most recent complete day, week or month.

@@ -43,9 +43,9 @@ impl StorageUsage {
             ((results + summaries) * STORAGE_OVERHEAD) as i64
         };
         let current_size = size_after(self.stored_days);
-        let days_until_full = self.free_bytes.and_then(|free| {
+        let days_until_full = self.free_bytes.and_then(|free_bytes| {
             (0..FORECAST_HORIZON_DAYS)
-                .find(|days| size_after(self.stored_days + days) - current_size > free)
+                .find(|days| size_after(self.stored_days + days) - current_size > free_bytes)
         });
         Forecast { total_bytes: size_after(results_days.max(uptime_days)), days_until_full }
     }

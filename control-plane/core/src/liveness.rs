@@ -36,15 +36,15 @@ pub fn listening_since(runs: &[GatewayRun], now: Timestamp) -> Timestamp {
     // Ignore gateway activity dated in the future, which means that the clock has moved backwards.
     let valid_runs =
         || runs.iter().filter(|run| run.heard_at <= now.saturating_add(GATEWAY_TIMEOUT));
-    let active = valid_runs().filter(|run| now.saturating_since(run.heard_at) <= GATEWAY_TIMEOUT);
-    let Some(mut since) = active.map(|run| run.since).min() else { return now };
+    let active_runs = valid_runs().filter(|run| now.saturating_since(run.heard_at) <= GATEWAY_TIMEOUT);
+    let Some(mut since) = active_runs.map(|run| run.since).min() else { return now };
 
-    while let Some(earlier) = valid_runs()
+    while let Some(earlier_start) = valid_runs()
         .filter(|run| run.since < since && since <= run.heard_at)
         .map(|run| run.since)
         .min()
     {
-        since = earlier;
+        since = earlier_start;
     }
     since.min(now)
 }
@@ -121,7 +121,7 @@ impl Input {
         let mut agents: Vec<Agent> =
             self.agents.iter().filter(|agent| agent.region_id == region_id).cloned().collect();
         agents.sort_by_key(|agent| std::cmp::Reverse(agent.last_heartbeat_at));
-        let omitted = agents.len().saturating_sub(limit);
+        let omitted_count = agents.len().saturating_sub(limit);
         agents.truncate(limit);
 
         let filter_regions = |regions: &BTreeSet<RegionId>| {
@@ -134,7 +134,7 @@ impl Input {
             listening_since: self.listening_since,
             agents,
         };
-        (input, omitted)
+        (input, omitted_count)
     }
 }
 
@@ -211,13 +211,16 @@ pub struct Plan {
     pub offline_agents: Vec<(String, Timestamp)>,
     /// Quarantined agents that don't have an incident yet.
     #[serde(default)]
-    pub quarantined: Vec<String>,
+    #[serde(rename = "quarantined")]
+pub quarantined_agents: Vec<String>,
     /// Ephemeral agents to revoke.
     #[serde(default)]
-    pub expired: Vec<String>,
+    #[serde(rename = "expired")]
+pub expired_agents: Vec<String>,
     /// Agents whose incident should resolve, because they are back online or no longer enrolled.
     #[serde(default)]
-    pub back_online: Vec<String>,
+    #[serde(rename = "back_online")]
+pub recovered_agents: Vec<String>,
 }
 
 impl Plan {
@@ -251,16 +254,16 @@ pub fn plan(input: &Input, settings: Settings, now: Timestamp) -> Plan {
         }
 
         let is_overdue = now - heartbeat_at > settings.heartbeat_timeout();
-        let lost = match agent.lost_at {
+        let is_lost = match agent.lost_at {
             None => grace_elapsed && is_overdue,
             Some(lost_at) => is_overdue || !has_reconnected(lost_at, heartbeat_at, settings, now),
         };
-        match (agent.lost_at, lost) {
+        match (agent.lost_at, is_lost) {
             (None, true) => plan.lost_agents.push((agent.id.clone(), now - heartbeat_at)),
             (Some(_), false) => plan.reconnected_agents.push(agent.id.clone()),
             _ => {}
         }
-        regions.entry(agent.region_id).or_default().push((heartbeat_at, lost));
+        regions.entry(agent.region_id).or_default().push((heartbeat_at, is_lost));
     }
 
     for (region_id, agents) in &regions {
@@ -315,10 +318,10 @@ fn plan_offline_agents(
     plan: &mut Plan,
 ) {
     let grace_elapsed = settings.grace_period_elapsed(input.listening_since, now);
-    let mut to_resolve: BTreeSet<&String> = input.offline_agents.iter().collect();
+    let mut recovered_agent_ids: BTreeSet<&String> = input.offline_agents.iter().collect();
     for agent in &input.agents {
         if agent.is_quarantined {
-            plan.quarantined.extend((!to_resolve.remove(&agent.id)).then(|| agent.id.clone()));
+            plan.quarantined_agents.extend((!recovered_agent_ids.remove(&agent.id)).then(|| agent.id.clone()));
             continue;
         }
 
@@ -328,7 +331,7 @@ fn plan_offline_agents(
             .get(&agent.region_id)
             .is_some_and(|agents| agents.iter().any(|(_, lost)| !*lost));
         if now - heartbeat_at > settings.heartbeat_timeout() {
-            to_resolve.remove(&agent.id);
+            recovered_agent_ids.remove(&agent.id);
         }
 
         if grace_elapsed
@@ -336,7 +339,7 @@ fn plan_offline_agents(
             && region_is_online
             && now - heartbeat_at >= EPHEMERAL_AGENT_TTL
         {
-            plan.expired.push(agent.id.clone());
+            plan.expired_agents.push(agent.id.clone());
         }
         let is_expected_online = !agent.is_draining && !agent.is_ephemeral;
         if grace_elapsed
@@ -349,7 +352,7 @@ fn plan_offline_agents(
         }
     }
 
-    plan.back_online = to_resolve.into_iter().cloned().collect();
+    plan.recovered_agents = recovered_agent_ids.into_iter().cloned().collect();
 }
 
 /// Returns `true` if an agent has sent a heartbeat since it was lost. A `lost_at` far in the future
@@ -420,34 +423,34 @@ mod tests {
     }
 
     #[test]
-    fn agents_are_not_lost_during_grace_period() {
+    fn missed_heartbeats_are_ignored_during_startup_grace_period() {
         let agents = vec![agent("a", ts(0), None)];
         assert!(plan_at(agents.clone(), false, ts(1_000_000), ts(1_059_999)).is_empty());
         assert_eq!(plan_at(agents, false, ts(1_000_000), ts(1_060_000)).lost_agents.len(), 1);
 
         // An agent that was marked as lost before the control plane paused stays lost until its
         // next heartbeat.
-        let lost = vec![agent("a", ts(0), Some(ts(5)))];
-        assert!(plan_at(lost.clone(), true, ts(1_000_000), ts(1_000_001)).is_empty());
+        let lost_agents = vec![agent("a", ts(0), Some(ts(5)))];
+        assert!(plan_at(lost_agents.clone(), true, ts(1_000_000), ts(1_000_001)).is_empty());
         assert!(
-            plan_at(lost, false, ts(1_000_000), ts(1_059_999)).is_empty(),
+            plan_at(lost_agents, false, ts(1_000_000), ts(1_059_999)).is_empty(),
             "nor is its region offline"
         );
-        let reconnected = plan_at(
+        let reconnect_plan = plan_at(
             vec![agent("a", ts(1_000_000), Some(ts(5)))],
             true,
             ts(1_000_000),
             ts(1_000_001),
         );
         assert_eq!(
-            (reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()),
+            (reconnect_plan.reconnected_agents.len(), reconnect_plan.recovered_regions.len()),
             (1, 1)
         );
     }
 
     #[test]
-    fn overlapping_gateway_runs_are_merged() {
-        let since = |runs: &[(i64, i64)], now| {
+    fn overlapping_gateway_uptime_periods_are_merged() {
+        let uptime_start = |runs: &[(i64, i64)], now| {
             let gateway_runs: Vec<GatewayRun> = runs
                 .iter()
                 .map(|(since, heard_at)| GatewayRun { since: ts(*since), heard_at: ts(*heard_at) })
@@ -455,43 +458,43 @@ mod tests {
             listening_since(&gateway_runs, now)
         };
         let now = 1_000_000;
-        assert_eq!(since(&[], ts(now)), ts(now), "there is no gateway");
-        assert_eq!(since(&[(500_000, now - GATEWAY_TIMEOUT.as_millis())], ts(now)), ts(500_000));
+        assert_eq!(uptime_start(&[], ts(now)), ts(now), "there is no gateway");
+        assert_eq!(uptime_start(&[(500_000, now - GATEWAY_TIMEOUT.as_millis())], ts(now)), ts(500_000));
         assert_eq!(
-            since(&[(500_000, now - GATEWAY_TIMEOUT.as_millis() - 1)], ts(now)),
+            uptime_start(&[(500_000, now - GATEWAY_TIMEOUT.as_millis() - 1)], ts(now)),
             ts(now),
             "the only one is offline"
         );
 
         // Each run starts before the previous run ends.
-        let overlapping = [(900_000, now), (700_000, 900_000), (100_000, 700_001)];
-        assert_eq!(since(&overlapping, ts(now)), ts(100_000));
-        assert_eq!(since(&[(900_000, now), (100_000, 899_999)], ts(now)), ts(900_000), "a gap");
-        assert_eq!(since(&[(900_000, now), (100_000, now - 1)], ts(now)), ts(100_000));
+        let overlapping_runs = [(900_000, now), (700_000, 900_000), (100_000, 700_001)];
+        assert_eq!(uptime_start(&overlapping_runs, ts(now)), ts(100_000));
+        assert_eq!(uptime_start(&[(900_000, now), (100_000, 899_999)], ts(now)), ts(900_000), "a gap");
+        assert_eq!(uptime_start(&[(900_000, now), (100_000, now - 1)], ts(now)), ts(100_000));
 
         // After the clock moves back by an hour, earlier runs are ignored.
         let hour_earlier = now - 3_600_000;
-        assert_eq!(since(&[(500_000, now)], ts(hour_earlier)), ts(hour_earlier));
+        assert_eq!(uptime_start(&[(500_000, now)], ts(hour_earlier)), ts(hour_earlier));
         assert_eq!(
-            since(&[(500_000, now), (hour_earlier, hour_earlier)], ts(hour_earlier)),
+            uptime_start(&[(500_000, now), (hour_earlier, hour_earlier)], ts(hour_earlier)),
             ts(hour_earlier)
         );
     }
 
     #[test]
-    fn clock_rollback_does_not_revive_lost_agent() {
+    fn clock_rollback_does_not_mark_offline_agent_online() {
         // The agent is lost at 200 s, and the clock then moves back by either 10 s or an hour.
-        let lost = agent("a", ts(165_000), Some(ts(200_000)));
-        assert!(plan_at(vec![lost], true, ts(0), ts(190_000)).is_empty());
+        let lost_agent = agent("a", ts(165_000), Some(ts(200_000)));
+        assert!(plan_at(vec![lost_agent], true, ts(0), ts(190_000)).is_empty());
 
         let hour = 3_600_000;
         let with_heartbeat = |heartbeat_at| agent("a", heartbeat_at, Some(ts(hour + 200_000)));
         assert!(
             plan_at(vec![with_heartbeat(ts(hour + 120_000))], true, ts(0), ts(201_000)).is_empty()
         );
-        let reconnected = plan_at(vec![with_heartbeat(ts(200_500))], true, ts(0), ts(201_000));
+        let reconnect_plan = plan_at(vec![with_heartbeat(ts(200_500))], true, ts(0), ts(201_000));
         assert_eq!(
-            (reconnected.reconnected_agents.len(), reconnected.recovered_regions.len()),
+            (reconnect_plan.reconnected_agents.len(), reconnect_plan.recovered_regions.len()),
             (1, 1),
             "online by the new time"
         );
@@ -506,36 +509,36 @@ mod tests {
 
     #[test]
     fn region_with_only_quarantined_agents_goes_offline() {
-        let quarantined = |id| Agent { is_quarantined: true, ..agent(id, ts(100_000), None) };
-        let only_quarantine = Plan { quarantined: vec!["a".to_owned()], ..Plan::default() };
+        let quarantined_agent = |id| Agent { is_quarantined: true, ..agent(id, ts(100_000), None) };
+        let expected_plan = Plan { quarantined_agents: vec!["a".to_owned()], ..Plan::default() };
         assert_eq!(
-            plan_at(vec![quarantined("a")], false, ts(0), ts(100_001)),
-            only_quarantine,
+            plan_at(vec![quarantined_agent("a")], false, ts(0), ts(100_001)),
+            expected_plan,
             "it is notified at once"
         );
-        assert_eq!(plan_at(vec![quarantined("a")], false, ts(0), ts(160_000)), only_quarantine);
-        let plan = plan_at(vec![quarantined("a")], false, ts(0), ts(160_001));
+        assert_eq!(plan_at(vec![quarantined_agent("a")], false, ts(0), ts(160_000)), expected_plan);
+        let plan = plan_at(vec![quarantined_agent("a")], false, ts(0), ts(160_001));
         assert_eq!((plan.offline_regions.len(), plan.lost_agents.len()), (1, 0), "it is not lost");
         assert_eq!(
-            plan_at(vec![quarantined("a")], true, ts(0), ts(160_001)),
-            only_quarantine,
+            plan_at(vec![quarantined_agent("a")], true, ts(0), ts(160_001)),
+            expected_plan,
             "it stays offline"
         );
 
-        let with_online_peer = vec![quarantined("a"), agent("b", ts(160_000), None)];
+        let with_online_peer = vec![quarantined_agent("a"), agent("b", ts(160_000), None)];
         assert_eq!(
             plan_at(with_online_peer.clone(), false, ts(0), ts(160_001)),
-            only_quarantine,
+            expected_plan,
             "another is online"
         );
         assert_eq!(plan_at(with_online_peer, true, ts(0), ts(160_001)).recovered_regions, [REGION]);
     }
 
     #[test]
-    fn ephemeral_and_draining_agents_open_no_incident() {
+    fn ephemeral_or_draining_agent_going_offline_opens_no_incident() {
         let lost_agent = || agent("a", ts(0), Some(ts(40_000)));
-        let plan_with_peer = |departed: Agent, now| {
-            plan_at(vec![departed, agent("b", now, None)], false, ts(0), now)
+        let plan_with_peer = |offline_agent: Agent, now| {
+            plan_at(vec![offline_agent, agent("b", now, None)], false, ts(0), now)
         };
         assert_eq!(plan_with_peer(lost_agent(), ts(400_000)).offline_agents.len(), 1);
         assert!(
@@ -547,10 +550,10 @@ mod tests {
         );
         let ephemeral = Agent { is_ephemeral: true, ..lost_agent() };
         assert!(plan_with_peer(ephemeral.clone(), ts(400_000)).is_empty());
-        assert_eq!(plan_with_peer(ephemeral.clone(), ts(0) + EPHEMERAL_AGENT_TTL).expired, ["a"]);
-        let without_peer = plan_at(vec![ephemeral], false, ts(0), ts(0) + EPHEMERAL_AGENT_TTL);
+        assert_eq!(plan_with_peer(ephemeral.clone(), ts(0) + EPHEMERAL_AGENT_TTL).expired_agents, ["a"]);
+        let sole_agent_plan = plan_at(vec![ephemeral], false, ts(0), ts(0) + EPHEMERAL_AGENT_TTL);
         assert_eq!(
-            (without_peer.escalated_regions.len(), without_peer.expired.len()),
+            (sole_agent_plan.escalated_regions.len(), sole_agent_plan.expired_agents.len()),
             (1, 0),
             "the last one is missed"
         );
@@ -558,7 +561,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn planning_is_idempotent(
+        fn liveness_planning_is_idempotent(
             agents in proptest::collection::vec(
                 (0u128..3, proptest::option::of(0i64..200_000), proptest::option::of(0i64..200_000), any::<bool>()), 0..8),
             is_offline: [bool; 3], since in 0i64..200_000, now in 0i64..400_000,
@@ -578,22 +581,22 @@ mod tests {
                 ..Input::default()
             };
 
-            let first = plan(&input, settings, ts( now));
-            input.escalated_regions.extend(&first.escalated_regions);
-            input.offline_agents.extend(first.offline_agents.iter().map(|(agent, _)| agent.clone()));
-            input.offline_agents.extend(first.quarantined.iter().cloned());
-            input.offline_agents.retain(|agent| !first.back_online.contains(agent));
+            let first_plan = plan(&input, settings, ts( now));
+            input.escalated_regions.extend(&first_plan.escalated_regions);
+            input.offline_agents.extend(first_plan.offline_agents.iter().map(|(agent, _)| agent.clone()));
+            input.offline_agents.extend(first_plan.quarantined_agents.iter().cloned());
+            input.offline_agents.retain(|agent| !first_plan.recovered_agents.contains(agent));
             for agent in &mut input.agents {
-                if first.lost_agents.iter().any(|(id, _)| *id == agent.id) {
+                if first_plan.lost_agents.iter().any(|(id, _)| *id == agent.id) {
                     agent.lost_at = Some(ts(now));
                 }
-                if first.reconnected_agents.contains(&agent.id) { agent.lost_at = None; }
+                if first_plan.reconnected_agents.contains(&agent.id) { agent.lost_at = None; }
             }
-            for region in &first.offline_regions { input.offline_regions.insert(region.region_id); }
-            for region in &first.recovered_regions { input.offline_regions.remove(region); }
+            for region in &first_plan.offline_regions { input.offline_regions.insert(region.region_id); }
+            for region in &first_plan.recovered_regions { input.offline_regions.remove(region); }
 
             prop_assert!(plan(&input, settings, ts( now)).is_empty());
-            if now - since < settings.grace.as_millis() { prop_assert!(first.lost_agents.is_empty()); }
+            if now - since < settings.grace.as_millis() { prop_assert!(first_plan.lost_agents.is_empty()); }
         }
     }
 }

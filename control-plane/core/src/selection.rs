@@ -35,11 +35,11 @@ pub struct KnownMonitor {
 impl KnownMonitor {
     /// Returns the monitor's current name, or its last name if it was deleted.
     pub fn name(&self) -> Option<&String> {
-        self.identities.last().map(|last| &last.name)
+        self.identities.last().map(|identity| &identity.name)
     }
 
     pub fn existed_before(&self, at: Timestamp) -> bool {
-        self.identities.first().is_some_and(|first| first.since < at)
+        self.identities.first().is_some_and(|identity| identity.since < at)
     }
 }
 
@@ -87,10 +87,10 @@ impl ManualCorrection {
     /// Restricts the correction to the periods in `identities` during which the monitor had
     /// `labels`.
     pub fn restrict_to_labels(&self, labels: &Labels, identities: &[MonitorIdentity]) -> Vec<Self> {
-        let labelled = identity_periods(identities)
+        let labelled_periods = identity_periods(identities)
             .filter(|(_, identity)| has_labels(&identity.labels, labels));
         let ranges =
-            merge_ranges(labelled.map(|(period, _)| intersection(&period, &self.time)).collect());
+            merge_ranges(labelled_periods.map(|(period, _)| intersection(&period, &self.time)).collect());
         ranges.into_iter().map(|time| Self { time, ..self.clone() }).collect()
     }
 }
@@ -125,19 +125,19 @@ impl Selection<'_> {
     pub fn validate(&self) -> Vec<FieldProblem> {
         let mut problems = check_labels(self.labels, "labels");
         if self.monitors.len() > MAX_MONITOR_NAMES {
-            let rule =
+            let message =
                 format!("must be at most {MAX_MONITOR_NAMES} monitors; use a label for more");
-            problems.push(FieldProblem::new("monitors", rule));
+            problems.push(FieldProblem::new("monitors", message));
         }
 
-        let invalid = self
+        let invalid_names = self
             .monitors
             .iter()
             .take(MAX_MONITOR_NAMES)
             .enumerate()
             .filter(|(_, name)| !is_slug(name));
         problems.extend(
-            invalid.map(|(index, _)| FieldProblem::new(format!("monitors[{index}]"), NAME_RULE)),
+            invalid_names.map(|(index, _)| FieldProblem::new(format!("monitors[{index}]"), NAME_RULE)),
         );
         problems
     }

@@ -27,8 +27,8 @@ impl RecentProcesses {
         if latest == self.newest {
             return self;
         }
-        let returns = if latest == self.replaced { self.returns + 1 } else { 0 };
-        Self { newest: latest, replaced: self.newest, returns }
+        let reconnect_count = if latest == self.replaced { self.returns + 1 } else { 0 };
+        Self { newest: latest, replaced: self.newest, returns: reconnect_count }
     }
 
     /// Returns `true` if two running processes are using the agent's key.
@@ -48,14 +48,14 @@ mod tests {
     }
 
     #[test]
-    fn alternating_processes_indicate_shared_key() {
+    fn alternating_processes_are_detected_as_sharing_agent_key() {
         for hellos in ["ababab", "aabbabbaab", "xyzababab"] {
             assert!(detects_shared_key(hellos), "{hellos}");
         }
     }
 
     #[test]
-    fn reconnects_restarts_and_late_hellos_are_not_flagged() {
+    fn agent_reconnects_and_restarts_are_not_flagged_as_key_sharing() {
         for hellos in ["aaaaaaaa", "abcdefgh", "ababbbbb", "ababcbcdcdede"] {
             assert!(!detects_shared_key(hellos), "{hellos}");
         }

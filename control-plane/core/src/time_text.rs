@@ -3,8 +3,8 @@
 use crate::time::{Micros, TimeDelta, Timestamp};
 
 /// Formats a time as `2026-01-02 03:04:05 UTC`.
-pub fn format_utc(ms: Timestamp) -> String {
-    hyperverge_protocol::date::utc(ms.as_millis()).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+pub fn format_utc(timestamp: Timestamp) -> String {
+    hyperverge_protocol::date::utc(timestamp.as_millis()).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
 
 /// Formats a timestamp as RFC 3339 in UTC, such as `2026-01-02T03:04:05.000Z`.
@@ -13,8 +13,8 @@ pub fn rfc3339(at: Timestamp) -> String {
 }
 
 /// Formats a duration using its two largest units, such as `45s`, `12m 5s`, `3h 20m` or `2d 4h`.
-pub fn format_elapsed(ms: TimeDelta) -> String {
-    let seconds = ms.as_secs().max(0);
+pub fn format_elapsed(duration: TimeDelta) -> String {
+    let seconds = duration.as_secs().max(0);
     let parts = [
         (seconds / 86_400, "d"),
         (seconds / 3_600 % 24, "h"),
@@ -22,11 +22,11 @@ pub fn format_elapsed(ms: TimeDelta) -> String {
         (seconds % 60, "s"),
     ];
 
-    let largest = parts.iter().position(|(count, _)| *count > 0).unwrap_or(3);
-    let formatted: Vec<String> = parts[largest..]
+    let largest_unit_index = parts.iter().position(|(count, _)| *count > 0).unwrap_or(3);
+    let formatted: Vec<String> = parts[largest_unit_index..]
         .iter()
         .take(2)
-        .filter(|(count, unit)| *count > 0 || largest == 3 && *unit == "s")
+        .filter(|(count, unit)| *count > 0 || largest_unit_index == 3 && *unit == "s")
         .map(|(count, unit)| format!("{count}{unit}"))
         .collect();
     formatted.join(" ")
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn elapsed_uses_two_largest_units() {
+    fn formatted_duration_uses_two_largest_units() {
         for (ms, expected) in [
             (0, "0s"),
             (999, "0s"),

@@ -46,17 +46,17 @@ mod tests {
     use crate::time::units::ms;
 
     #[test]
-    fn stall_in_any_stage_is_reported() {
+    fn watchdog_reports_stall_in_any_pipeline_stage() {
         let healthy = PipelineHealth { has_scheduler: true, ..PipelineHealth::default() };
         assert_eq!(stall_reason(&healthy), None);
-        for stalled in [
+        for stalled_pipeline in [
             PipelineHealth { has_scheduler: false, ..healthy.clone() },
             PipelineHealth { results_age: Some(STALL_THRESHOLD + ms(1)), ..healthy.clone() },
             PipelineHealth { all_deliveries_failing: true, ..healthy.clone() },
             PipelineHealth { overdue_notifications: 1, ..healthy.clone() },
             PipelineHealth { outbox_age: STALL_THRESHOLD + ms(1), ..healthy.clone() },
         ] {
-            assert!(stall_reason(&stalled).is_some(), "{stalled:?}");
+            assert!(stall_reason(&stalled_pipeline).is_some(), "{stalled_pipeline:?}");
         }
     }
 }

@@ -12,7 +12,7 @@ pub const GATEWAY_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The database is considered unreachable if no write has succeeded for this long.
 pub const DATABASE_UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Initial and maximum delay before resending an assignment set that the agent hasn't accepted.
-pub const SET_RESEND_BACKOFF: (Duration, Duration) =
+pub const ASSIGNMENTS_RESEND_BACKOFF: (Duration, Duration) =
     (Duration::from_secs(10), Duration::from_secs(300));
 /// How long to wait for the first frame of a session.
 pub const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(10);

@@ -44,12 +44,12 @@ impl ImportOutput {
 
     /// Chooses the prefix for an API's monitor and variable names, and warns if it might collide
     /// with another API's prefix.
-    pub(super) fn choose_prefix(&mut self, explicit: Option<&str>, title: &str) -> String {
+    pub(super) fn choose_prefix(&mut self, explicit_prefix: Option<&str>, title: &str) -> String {
         const GENERIC_PREFIXES: [&str; 6] =
             ["api", "fastapi", "monitor", "new-collection", "openapi-definition", "swagger"];
-        let prefix = crate::name::prefix_from_title(explicit.unwrap_or(title));
-        let is_truncated = prefix != slugify(explicit.unwrap_or(title));
-        if is_truncated || (explicit.is_none() && GENERIC_PREFIXES.contains(&prefix.as_str())) {
+        let prefix = crate::name::prefix_from_title(explicit_prefix.unwrap_or(title));
+        let is_truncated = prefix != slugify(explicit_prefix.unwrap_or(title));
+        if is_truncated || (explicit_prefix.is_none() && GENERIC_PREFIXES.contains(&prefix.as_str())) {
             let message = format!(
                 "names and variables begin with `{prefix}`. Another API with a similar title would share \
                 them, and get the credentials of this one. Choose a short --prefix for each API"

@@ -52,7 +52,7 @@ impl Origin {
 ///
 /// An unreadable file is an error if it was listed explicitly. Otherwise it is reported and
 /// skipped.
-pub(super) fn read_all(paths: &[PathBuf], imported: &mut ImportOutput) -> Result<Vec<Document>> {
+pub(super) fn read_all(paths: &[PathBuf], output: &mut ImportOutput) -> Result<Vec<Document>> {
     let mut documents = Vec::new();
     for root in paths {
         for path in if root.is_dir() { find_yaml_files(root)? } else { vec![root.clone()] } {
@@ -60,7 +60,7 @@ pub(super) fn read_all(paths: &[PathBuf], imported: &mut ImportOutput) -> Result
                 Ok(values) => documents
                     .extend(values.into_iter().map(|value| Origin::Disk.document(&path, value))),
                 Err(error) if path == *root => return Err(error),
-                Err(error) => imported.add_omission("a file", format!("{error:#}")),
+                Err(error) => output.add_omission("a file", format!("{error:#}")),
             }
         }
     }
@@ -114,7 +114,7 @@ pub(super) struct ConfigSearch {
 impl ConfigSearch {
     /// Returns the outermost matching values at any depth, including values embedded in strings
     /// such as ConfigMap data.
-    pub(super) fn find_all(&self, document: &Document, imported: &mut ImportOutput) -> Vec<Value> {
+    pub(super) fn find_all(&self, document: &Document, output: &mut ImportOutput) -> Vec<Value> {
         let mut stack = vec![(document.value.clone(), 0)];
         let mut matches = Vec::new();
         while let Some((value, depth)) = stack.pop() {
@@ -129,12 +129,12 @@ impl ConfigSearch {
                     if depth < MAX_EMBEDDING_DEPTH && self.may_contain_config(&text) =>
                 {
                     match document.origin.parse(&text) {
-                        Ok(embedded) => {
-                            stack.extend(embedded.into_iter().rev().map(|child| (child, depth + 1)))
+                        Ok(embedded_documents) => {
+                            stack.extend(embedded_documents.into_iter().rev().map(|child| (child, depth + 1)))
                         }
                         Err(error) => {
                             let name = document.path.display().to_string();
-                            imported
+                            output
                                 .add_omission(&name, format!("a text that is not YAML: {error}"));
                         }
                     }

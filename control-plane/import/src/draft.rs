@@ -68,8 +68,8 @@ pub fn for_each_string(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
 
 impl Draft {
     pub(super) fn new(kind: Kind, target: &str) -> Self {
-        let minimal = json!({ "name": "monitor", "kind": kind, "target": target });
-        Self::from_spec(serde_json::from_value(minimal).expect("all other fields have defaults"))
+        let minimal_spec = json!({ "name": "monitor", "kind": kind, "target": target });
+        Self::from_spec(serde_json::from_value(minimal_spec).expect("all other fields have defaults"))
     }
 
     pub(super) fn from_spec(spec: MonitorSpec) -> Self {
@@ -144,7 +144,7 @@ impl Draft {
     }
 
     /// Restricts the expected status codes to those that are also in `allowed`.
-    pub(super) fn restrict_status_codes(&mut self, allowed: &[StatusRange]) {
+    pub(super) fn restrict_status_codes(&mut self, allowed_ranges: &[StatusRange]) {
         let intersect = |a: &StatusRange, b: &StatusRange| {
             let first = a.first.max(b.first);
             let last = a.last.min(b.last);
@@ -152,7 +152,7 @@ impl Draft {
         };
         let status = &mut self.spec.expect.status;
         let intersections =
-            |range| allowed.iter().filter_map(move |allowed_range| intersect(range, allowed_range));
+            |range| allowed_ranges.iter().filter_map(move |allowed_range| intersect(range, allowed_range));
         *status = status.iter().flat_map(intersections).collect();
     }
 

@@ -73,14 +73,14 @@ impl ImportOutput {
             1 => format!("1 {noun}"),
             _ => format!("{number} {noun}s"),
         };
-        let mut converted = pluralize(self.monitors.len(), "monitor");
+        let mut counts_text = pluralize(self.monitors.len(), "monitor");
         for (number, noun) in [(self.pages.len(), "status page"), (self.channels.len(), "channel")]
         {
             if number > 0 {
-                converted += &format!(" and {}", pluralize(number, noun));
+                counts_text += &format!(" and {}", pluralize(number, noun));
             }
         }
-        format!("{converted} imported, {} not imported", pluralize(self.omissions.len(), "item"))
+        format!("{counts_text} imported, {} not imported", pluralize(self.omissions.len(), "item"))
     }
 
     pub(super) fn add_omission(&mut self, entry_name: &str, description: impl Into<String>) {

@@ -187,9 +187,9 @@ impl<'de> Deserializer<'de> for LenientDeserializer<'_> {
         keys: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let non_empty = self.fields()?.filter(|(_, field)| !is_empty(field.value));
-        let (known, unknown): (Vec<_>, Vec<_>) = non_empty.partition(|(key, _)| keys.contains(key));
-        for (key, field) in unknown {
+        let non_empty_fields = self.fields()?.filter(|(_, field)| !is_empty(field.value));
+        let (known_fields, unknown_fields): (Vec<_>, Vec<_>) = non_empty_fields.partition(|(key, _)| keys.contains(key));
+        for (key, field) in unknown_fields {
             if !(self.is_ignorable)(key, field.value) {
                 self.diagnostics
                     .borrow_mut()
@@ -197,7 +197,7 @@ impl<'de> Deserializer<'de> for LenientDeserializer<'_> {
                     .push(format!("the option `{}`", field.path));
             }
         }
-        visitor.visit_map(MapDeserializer::new(known.into_iter()))
+        visitor.visit_map(MapDeserializer::new(known_fields.into_iter()))
     }
 
     serde::forward_to_deserialize_any! {

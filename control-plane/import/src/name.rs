@@ -16,14 +16,14 @@ pub struct UniqueNames(BTreeMap<String, usize>);
 impl UniqueNames {
     /// Reserves and returns `name`, appending `separator` and a number if it is already in use.
     pub fn allocate(&mut self, name: &str, separator: char) -> String {
-        let mut unique = name.to_owned();
+        let mut unique_name = name.to_owned();
         let mut number = self.0.get(name).copied().unwrap_or(1);
-        while self.0.contains_key(&unique) {
+        while self.0.contains_key(&unique_name) {
             number += 1;
-            unique = format!("{name}{separator}{number}");
+            unique_name = format!("{name}{separator}{number}");
         }
-        self.0.extend([(unique.clone(), 1), (name.to_owned(), number)]);
-        unique
+        self.0.extend([(unique_name.clone(), 1), (name.to_owned(), number)]);
+        unique_name
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -33,8 +33,8 @@ impl UniqueNames {
 
 /// Converts text to a slug that the control plane accepts as a resource name.
 pub fn slugify(text: &str) -> String {
-    let lower = any_ascii::any_ascii(text).to_lowercase();
-    let words = lower.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let lowercase_text = any_ascii::any_ascii(text).to_lowercase();
+    let words = lowercase_text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name: String = words.collect::<Vec<_>>().join("-").chars().take(MAX_NAME_LEN).collect();
     let name = name.trim_matches('-');
     if name.is_empty() { "monitor".to_owned() } else { name.to_owned() }
@@ -63,16 +63,16 @@ pub(crate) fn make_unique(names: &[(String, &str)]) -> Vec<String> {
 
 /// Converts `listOrders` and `list_orders` to `list-orders`.
 pub(crate) fn to_kebab_case(text: &str) -> String {
-    let mut spaced = String::new();
-    let mut was_lower = false;
+    let mut spaced_text = String::new();
+    let mut previous_was_lowercase = false;
     for c in text.chars() {
-        if was_lower && c.is_uppercase() {
-            spaced.push(' ');
+        if previous_was_lowercase && c.is_uppercase() {
+            spaced_text.push(' ');
         }
-        spaced.push(c);
-        was_lower = c.is_lowercase() || c.is_ascii_digit();
+        spaced_text.push(c);
+        previous_was_lowercase = c.is_lowercase() || c.is_ascii_digit();
     }
-    slugify(&spaced)
+    slugify(&spaced_text)
 }
 
 /// Returns the environment variable name for an API secret. The `API_` prefix prevents a document

@@ -58,18 +58,18 @@ pub(super) fn convert(file: &Value) -> ImportOutput {
     convert_into(file, ImportOutput::default())
 }
 
-pub(super) fn convert_into(file: &Value, mut imported: ImportOutput) -> ImportOutput {
+pub(super) fn convert_into(file: &Value, mut output: ImportOutput) -> ImportOutput {
     let entries: Option<BTreeMap<String, Value>> =
-        imported.parse_section("the file", file, is_ignorable);
+        output.parse_section("the file", file, is_ignorable);
     for (key, entry) in entries.unwrap_or_default() {
-        imported.add_entry(
+        output.add_entry(
             &string_field_or(&entry, "name", &key),
             &entry,
             is_ignorable,
             convert_monitor,
         );
     }
-    imported
+    output
 }
 
 fn convert_monitor(monitor: Monitor) -> Result<Draft, String> {

@@ -24,10 +24,10 @@ pub(super) fn repair(draft: &mut Draft) -> Result<(), String> {
     }
     problems.retain(|problem| !depends_on_variable(draft, &problem.field));
 
-    let rules = problems.iter().map(|problem| format!("`{}` {}", problem.field, problem.rule));
-    match rules.collect::<Vec<_>>().join("; ") {
-        rules if rules.is_empty() => Ok(()),
-        rules => Err(format!("the whole monitor: {rules}")),
+    let messages = problems.iter().map(|problem| format!("`{}` {}", problem.field, problem.rule));
+    match messages.collect::<Vec<_>>().join("; ") {
+        message if message.is_empty() => Ok(()),
+        message => Err(format!("the whole monitor: {message}")),
     }
 }
 
@@ -98,23 +98,23 @@ fn remove_invalid_labels_and_assertions(draft: &mut Draft) {
             .push(format!("the label `{name}`: it must have 1 to {max_bytes} bytes on one line"));
     }
 
-    let mut removed = Vec::new();
+    let mut removal_reasons = Vec::new();
     spec.assert.retain(|source| {
-        let rule = match Expression::parse(source, spec.kind) {
+        let error_message = match Expression::parse(source, spec.kind) {
             _ if *has_variables && has_variable(source) => None,
-            Ok(expression) => expression.find_type_mismatch().map(|rule| rule.to_string()),
-            Err(rule) => Some(rule.to_string()),
+            Ok(expression) => expression.find_type_mismatch().map(|error| error.to_string()),
+            Err(error) => Some(error.to_string()),
         };
-        removed.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
-        rule.is_none()
+        removal_reasons.extend(error_message.iter().map(|message| format!("the assertion `{source}`: it {message}")));
+        error_message.is_none()
     });
 
     let max_assertions = limits::MAX_ASSERTIONS;
-    let excess = spec.assert.split_off(spec.assert.len().min(max_assertions)).into_iter();
-    removed.extend(
-        excess.map(|source| format!("the assertion `{source}`: a monitor has {max_assertions}")),
+    let excess_assertions = spec.assert.split_off(spec.assert.len().min(max_assertions)).into_iter();
+    removal_reasons.extend(
+        excess_assertions.map(|source| format!("the assertion `{source}`: a monitor has {max_assertions}")),
     );
-    removed.iter().for_each(|reason| draft.pause(reason));
+    removal_reasons.iter().for_each(|reason| draft.pause(reason));
 }
 
 /// Removes the field that failed validation, if the check is still useful without it.

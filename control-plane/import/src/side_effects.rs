@@ -34,8 +34,8 @@ pub(crate) fn mutating_verb_in_path(path: &str) -> Option<&'static str> {
         .next()
         .and_then(lookup_verb)
         .filter(|word| !AMBIGUOUS_VERBS.contains(word));
-    let leading = if is_noun { None } else { leading_verb(&name) };
-    leading.or(trailing_verb).or_else(|| leading_verb(action?))
+    let first_verb = if is_noun { None } else { leading_verb(&name) };
+    first_verb.or(trailing_verb).or_else(|| leading_verb(action?))
 }
 
 /// Returns `true` if the path appears to issue credentials, like `/user/login` or `/oauth.access`.
@@ -52,9 +52,9 @@ pub(crate) fn issues_credentials(path: &str) -> bool {
 /// `Revokes a token`.
 pub(crate) fn mutating_verb_in_title(title: &str) -> Option<&'static str> {
     let name = to_kebab_case(title);
-    let first = name.split('-').next()?;
-    let conjugated = first.strip_suffix('s').and_then(lookup_verb).filter(|_| title.contains(' '));
-    lookup_verb(first).or(conjugated).filter(|word| !AMBIGUOUS_VERBS.contains(word))
+    let first_word = name.split('-').next()?;
+    let conjugated_verb = first_word.strip_suffix('s').and_then(lookup_verb).filter(|_| title.contains(' '));
+    lookup_verb(first_word).or(conjugated_verb).filter(|word| !AMBIGUOUS_VERBS.contains(word))
 }
 
 fn leading_verb(text: &str) -> Option<&'static str> {

@@ -251,7 +251,7 @@ scrape_configs:
 }
 
 #[test]
-fn kuma_converts_login_and_push_monitors() {
+fn uptime_kuma_import_converts_database_smtp_and_push_monitors() {
     let file = r#"
 monitorList:
   - { name: pg, type: postgres, databaseConnectionString: "postgres://u:p%40@a.example:5433/shop?sslmode=no-verify&x=1" }

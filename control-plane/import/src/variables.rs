@@ -23,20 +23,20 @@ pub struct UnsetVariable {
 /// Expands all variables in `resource`. Returns the unset variables, which are replaced with a
 /// placeholder.
 pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<UnsetVariable>> {
-    let mut unset = Vec::new();
+    let mut unset_variables = Vec::new();
     let mut failure = None;
     visit_strings(resource, "", "", &mut |text, field, pointer| {
-        let mut missing = Vec::new();
-        match expand_string(text, environment, &mut missing) {
+        let mut missing_names = Vec::new();
+        match expand_string(text, environment, &mut missing_names) {
             Ok(result) => *text = result,
             Err(error) => failure = Some(error.context(field.to_owned())),
         }
         let with_location =
             |variable| UnsetVariable { variable, field: field.into(), pointer: pointer.into() };
-        unset.extend(missing.into_iter().map(with_location));
+        unset_variables.extend(missing_names.into_iter().map(with_location));
     });
 
-    for UnsetVariable { field, pointer, .. } in &unset {
+    for UnsetVariable { field, pointer, .. } in &unset_variables {
         let kind = resource["type"].as_str().unwrap_or("http");
         let prefix = match field.as_str() {
             "target" => scheme_prefix(kind),
@@ -55,7 +55,7 @@ pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<
             *text = format!("{prefix}{text}{suffix}");
         }
     }
-    failure.map_or(Ok(unset), Err)
+    failure.map_or(Ok(unset_variables), Err)
 }
 
 /// Returns the URL scheme prefix for targets of the given monitor kind.
@@ -100,7 +100,7 @@ fn visit_strings(
 fn expand_string(
     text: &str,
     environment: Environment<'_>,
-    missing: &mut Vec<String>,
+    missing_names: &mut Vec<String>,
 ) -> Result<String> {
     let mut output = String::new();
     let mut rest = text;
@@ -124,7 +124,7 @@ fn expand_string(
                 environment(name).filter(|value| !value.is_empty()).unwrap_or(default.to_owned())
             }
             None => environment(&after[..end]).unwrap_or_else(|| {
-                missing.push(after[..end].to_owned());
+                missing_names.push(after[..end].to_owned());
                 UNSET_PLACEHOLDER.to_owned()
             }),
         };

@@ -18,7 +18,7 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let pages = announcements::list_pages(&mut shared.store.read().await?).await?;
     for (organisation_id, page) in pages {
         let key = PageKey { organisation_id, page_id: page.id };
-        if plan_steps(&mut shared.store.read().await?, key, &page).await?.is_empty() {
+        if plan_announcement_changes(&mut shared.store.read().await?, key, &page).await?.is_empty() {
             continue;
         }
 
@@ -28,21 +28,21 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
         let Some(page) = STATUS_PAGES.lock(&mut tx, organisation_id, page.id).await? else {
             continue;
         };
-        for step in plan_steps(&mut tx, key, &page).await? {
-            apply_step(&mut tx, key, step).await?;
+        for change in plan_announcement_changes(&mut tx, key, &page).await? {
+            apply_change(&mut tx, key, change).await?;
         }
         tx.commit().await?;
 
         shared.status_pages.invalidate();
-        shared.wake.notify_subscriber_queues();
+        shared.wake_signals.notify_subscriber_queues();
     }
     Ok(())
 }
 
-async fn plan_steps(
+async fn plan_announcement_changes(
     tx: &mut Tx,
     key: PageKey,
-    stored: &StoredPage,
+    stored_page: &StoredPage,
 ) -> Result<Vec<AnnouncementChange>, StoreError> {
     let organisation = key.organisation_id;
     let now = tx.now().await?;
@@ -55,19 +55,19 @@ async fn plan_steps(
         })
         .collect();
 
-    let ids = monitors::ids_by_name(tx, organisation, Vec::from_iter(stored.page.monitor_names()))
+    let ids = monitors::ids_by_name(tx, organisation, Vec::from_iter(stored_page.page.monitor_names()))
         .await?;
     let specs = monitors::latest_specs(tx, organisation, ids.into_values().collect()).await?;
     let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
 
-    let announced = announcements::list_for_page(tx, key).await?;
-    Ok(plan_changes(&stored.page, &labels, &windows, &announced, now))
+    let announced_occurrences = announcements::list_for_page(tx, key).await?;
+    Ok(plan_changes(&stored_page.page, &labels, &windows, &announced_occurrences, now))
 }
 
-async fn apply_step(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<(), StoreError> {
+async fn apply_change(tx: &mut Tx, key: PageKey, change: AnnouncementChange) -> Result<(), StoreError> {
     let organisation = key.organisation_id;
     let now = tx.now().await?;
-    match step {
+    match change {
         AnnouncementChange::Announce(occurrence) => announce(tx, key, &occurrence, now).await,
         AnnouncementChange::Revise(occurrence) => {
             let id = announcements::update(tx, key, &occurrence).await?;

@@ -15,7 +15,7 @@ use serde_json::json;
 const SUBJECT_NAME: &str = "control-plane";
 
 /// Measures the database size, and updates the disk space incident if this process holds the lease.
-pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.read().await?;
     let size = size::measure(&mut tx, settings.sqlite_file().as_deref()).await?;
@@ -26,17 +26,17 @@ pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreErr
     let results_days = retention.results_days.into();
     let uptime_days = retention.uptime_days.into();
     let days_until_full = size.usage.forecast(results_days, uptime_days).days_until_full;
-    update_incident(shared, holder, &size.usage, days_until_full).await
+    update_incident(shared, process_id, &size.usage, days_until_full).await
 }
 
 async fn update_incident(
     shared: &Shared,
-    holder: ProcessId,
+    process_id: ProcessId,
     usage: &StorageUsage,
     days_until_full: Option<i64>,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    if CAPACITY.acquire_lease(&mut tx, holder).await?.is_none() {
+    if CAPACITY.acquire_lease(&mut tx, process_id).await?.is_none() {
         return Ok(());
     }
     let Some(organisation) = organisations::primary_id(&mut tx).await? else { return Ok(()) };
@@ -45,7 +45,7 @@ async fn update_incident(
     let now = tx.now().await?;
     let subject = Subject { kind, id: SUBJECT_NAME.to_owned(), name: SUBJECT_NAME.to_owned() };
     let condition =
-        |open: Option<&_>| disk::condition(open, days_until_full, usage.free_bytes, now);
+        |open_incident: Option<&_>| disk::condition(open_incident, days_until_full, usage.free_bytes, now);
     let evidence = json!({ "bytes_a_day": usage.bytes_per_day(), "free_bytes": usage.free_bytes });
     let (change, _) =
         incidents::apply_condition(&mut tx, organisation, &subject, condition, evidence, now)
@@ -54,7 +54,7 @@ async fn update_incident(
 
     if let Some(change) = change {
         warn!(summary = change.summary, "the database's disk");
-        shared.wake.correlator.notify_one();
+        shared.wake_signals.correlator.notify_one();
     }
     Ok(())
 }

@@ -27,10 +27,10 @@ pub(crate) struct Cursor(MonitorKey);
 
 #[async_trait]
 impl Worker for Cursor {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
         // Run again immediately after a change, so that monitors sharing a certificate are
         // processed in time to be grouped into one notification.
-        Ok(run_once(&process.shared, &mut self.0).await?.into())
+        Ok(run_once(&context.shared, &mut self.0).await?.into())
     }
 }
 
@@ -56,10 +56,10 @@ pub async fn run_once(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, 
     }
 
     summary.record_metrics(&shared.metrics);
-    if summary.intents > 0 {
-        shared.wake.correlator.notify_one();
+    if summary.queued_notifications > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
-    Ok(summary.intents > 0)
+    Ok(summary.queued_notifications > 0)
 }
 
 /// A planned change to a monitor's certificate warning.
@@ -78,15 +78,15 @@ async fn apply_changes(
     states::lock(&mut tx, organisation_id, ids.clone()).await?;
     let mut summary = EvaluationSummary::default();
     let mut changes = Vec::new();
-    for planned in plan_changes(&mut tx, shared, organisation_id, ids).await? {
+    for planned_change in plan_changes(&mut tx, shared, organisation_id, ids).await? {
         certificates::set_warnings(
             &mut tx,
-            (organisation_id, planned.monitor_id),
-            planned.warning_state,
+            (organisation_id, planned_change.monitor_id),
+            planned_change.warning_state,
         )
         .await?;
         changes.extend(
-            planned.incident.inspect(|incident| {
+            planned_change.incident.inspect(|incident| {
                 summary.record_change(&incident.subject.name, &incident.change)
             }),
         );
@@ -112,9 +112,9 @@ async fn plan_changes(
 
     let subjects = ids.iter().map(MonitorId::to_string).collect();
     let mut open_incidents =
-        incidents::load_open_by_track(tx, organisation_id, kind, subjects, true).await?;
+        incidents::load_open_by_category(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
-    let mut observed_certs = certificates::load_observed(tx, organisation_id, ids.clone()).await?;
+    let mut observed_certs = certificates::load_observed_certificates(tx, organisation_id, ids.clone()).await?;
     let specs = states::load_specs(tx, organisation_id, &ids).await?;
     let warned_ids = open_incidents.values().filter_map(|(incident, _)| incident.monitor_id());
     let warned_monitors =
@@ -128,21 +128,21 @@ async fn plan_changes(
             continue;
         };
 
-        let (incident, open) = open_incidents.remove(&monitor_id.to_string()).unzip();
-        let votes = warned_monitors
+        let (incident, open_incident) = open_incidents.remove(&monitor_id.to_string()).unzip();
+        let regions = warned_monitors
             .iter()
             .filter(|monitor| monitor.monitor_id == monitor_id)
             .flat_map(|monitor| &monitor.regions);
         let input = Input {
-            voters: votes
-                .filter(|vote| vote.vote_exclusion.is_none())
-                .map(|vote| vote.region.clone())
+            voters: regions
+                .filter(|region| region.vote_exclusion.is_none())
+                .map(|entry| entry.region.clone())
                 .collect(),
             spec,
             is_enabled,
             certificates: observed_certs.remove(&monitor_id).unwrap_or_default(),
             warning_state,
-            open_incident: open.as_ref(),
+            open_incident: open_incident.as_ref(),
             is_down: verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down),
             group_wait: settings.correlator.group_wait(),
         };

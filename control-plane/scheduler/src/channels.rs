@@ -8,9 +8,9 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
 
 /// Evaluates the health of every channel, if this process holds the lease.
-pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    if CHANNELS.acquire_lease(&mut tx, holder).await?.is_none() {
+    if CHANNELS.acquire_lease(&mut tx, process_id).await?.is_none() {
         return Ok(());
     }
 
@@ -21,14 +21,14 @@ pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreErr
             has_changed |= evaluate_channel(&mut tx, &channel, now).await?;
         }
     }
-    let requeued = deliveries::auto_replay(&mut tx).await?;
+    let requeued_count = deliveries::auto_replay(&mut tx).await?;
     tx.commit().await?;
 
-    if requeued > 0 {
-        shared.wake.delivery.notify_one();
+    if requeued_count > 0 {
+        shared.wake_signals.delivery.notify_one();
     }
     if has_changed {
-        shared.wake.correlator.notify_one();
+        shared.wake_signals.correlator.notify_one();
     }
     Ok(())
 }

@@ -31,7 +31,7 @@ pub struct Progress {
     /// The monitor whose legacy results are being converted.
     monitor: Option<MonitorId>,
     /// Number of results converted since progress was last logged.
-    converted: u64,
+    converted_count: u64,
 }
 
 /// The compaction task and its in-memory state.
@@ -40,19 +40,19 @@ pub(crate) struct Compactor(Mutex<Progress>);
 
 #[async_trait]
 impl Worker for Compactor {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        Ok(run_once(&process.shared, process.shared.instance_id, &self.0).await?.into())
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        Ok(run_once(&context.shared, context.shared.instance_id, &self.0).await?.into())
     }
 }
 
 /// Runs one compaction pass if this process holds the lease. Returns `true` if more work remains.
 pub async fn run_once(
     shared: &Shared,
-    holder: ProcessId,
+    process_id: ProcessId,
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = COMPACTION.acquire_lease(&mut tx, holder).await?;
+    let lease = COMPACTION.acquire_lease(&mut tx, process_id).await?;
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(false) };
     let has_more_checks = compact(shared, &lease).await?;
@@ -86,27 +86,27 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let cutoff = now - TimeDelta::from_std(COMPACTION_INTERVAL);
     let due_series = compaction::list_due(&mut tx, cutoff, MAX_SERIES_PER_COMPACTION).await?;
 
-    let mut packed = Vec::new();
+    let mut packed_batches = Vec::new();
     let mut check_count = 0;
-    let before_us = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
+    let compact_before = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
     for series in &due_series {
         // Give each series the full limit, because compacting it in parts would re-encode the same
         // day repeatedly.
-        let batch = compaction::pack(&mut tx, series, before_us, MAX_CHECKS_PER_COMPACTION).await?;
+        let batch = compaction::pack(&mut tx, series, compact_before, MAX_CHECKS_PER_COMPACTION).await?;
         check_count += batch.check_count;
-        packed.push(batch);
+        packed_batches.push(batch);
         if check_count >= MAX_CHECKS_PER_COMPACTION {
             break;
         }
     }
     drop(tx);
-    if packed.is_empty() {
+    if packed_batches.is_empty() {
         return Ok(false);
     }
 
-    let has_more = packed.len() < due_series.len()
+    let has_more = packed_batches.len() < due_series.len()
         || due_series.len() as i64 >= MAX_SERIES_PER_COMPACTION
-        || packed.iter().any(|batch: &PackedChecks| batch.has_more);
+        || packed_batches.iter().any(|batch: &PackedChecks| batch.has_more);
     let retention = shared.settings().retention.clone();
     let retention_cutoff = |days: u32| now - i64::from(days) * DAY;
 
@@ -114,19 +114,19 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(false);
     }
-    let mut deleted = 0;
-    for (batch, series) in packed.into_iter().zip(&due_series) {
+    let mut deleted_count = 0;
+    for (batch, series) in packed_batches.into_iter().zip(&due_series) {
         compaction::write(&mut tx, batch, now).await?;
         let results_cutoff = retention_cutoff(retention.results_days);
         let summaries_cutoff = retention_cutoff(retention.uptime_days);
-        deleted +=
+        deleted_count +=
             compaction::delete_expired(&mut tx, series, results_cutoff, summaries_cutoff).await?;
     }
     tx.commit().await?;
 
     shared.metrics.results_compacted_total.inc_by(check_count as u64);
     let counter = &shared.metrics.retention_rows_deleted_total;
-    counter.with_label_values(&["results"]).inc_by(deleted);
+    counter.with_label_values(&["results"]).inc_by(deleted_count);
     Ok(has_more)
 }
 
@@ -137,17 +137,17 @@ async fn convert_legacy_results(
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    let Some(packed) = compaction::pack_legacy(&mut tx, CONVERSION_BATCH_SIZE).await? else {
+    let Some(packed_batch) = compaction::pack_legacy(&mut tx, CONVERSION_BATCH_SIZE).await? else {
         let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         if progress.monitor.take().is_some() {
-            let results = std::mem::take(&mut progress.converted);
+            let results = std::mem::take(&mut progress.converted_count);
             shared.metrics.conversion_monitors_left.set(0);
             info!(results, "all results of the older version are converted");
         }
         return Ok(false);
     };
 
-    let (organisation_id, monitor_id, _) = packed.series_key;
+    let (organisation_id, monitor_id, _) = packed_batch.series_key;
     let is_new_monitor = {
         let progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         progress.monitor != Some(monitor_id)
@@ -165,22 +165,22 @@ async fn convert_legacy_results(
     };
     drop(tx);
 
-    let results = packed.result_count;
+    let results = packed_batch.result_count;
     let mut tx = shared.store.begin().await?;
     if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(false);
     }
     uptime::backfill(&mut tx, organisation_id, monitor_id, &legacy_verdicts).await?;
-    compaction::write_legacy(&mut tx, packed).await?;
+    compaction::write_legacy(&mut tx, packed_batch).await?;
     tx.commit().await?;
 
     shared.metrics.results_converted_total.inc_by(results);
     let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
-    progress.converted += results;
+    progress.converted_count += results;
     if let Some(monitors) = remaining_monitors {
         progress.monitor = Some(monitor_id);
         shared.metrics.conversion_monitors_left.set(monitors);
-        let results = std::mem::take(&mut progress.converted);
+        let results = std::mem::take(&mut progress.converted_count);
         info!(results, monitors_left = monitors, "converting results of the older version");
     }
     Ok(true)
@@ -196,9 +196,9 @@ async fn rebuild_legacy_verdicts(
     let now = tx.now().await?;
     let revisions = history::load_revisions(tx, organisation_id, monitor_id, now).await?;
     let Some(latest) = revisions.last() else { return Ok(Vec::new()) };
-    let gap_ms = Thresholds::from_spec(&latest.spec).stale_after;
+    let max_gap = Thresholds::from_spec(&latest.spec).stale_after;
     let monitored_ranges =
-        results::monitored_periods(tx, organisation_id, monitor_id, gap_ms).await?;
+        results::monitored_periods(tx, organisation_id, monitor_id, max_gap).await?;
     let incidents = uptime::past_incidents(tx, organisation_id, monitor_id).await?;
     Ok(reconstruct_changes(&monitored_ranges, &incidents))
 }

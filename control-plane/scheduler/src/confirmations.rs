@@ -42,24 +42,24 @@ pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     }
 
     let mut tx = shared.store.begin().await?;
-    let mut signed = 0;
+    let mut signed_count = 0;
     for order in &orders {
         let envelope = sign(order, &signing_keys[&order.agent_id])?;
-        signed += u64::from(confirmations::store_envelope(&mut tx, order, &envelope).await?);
+        signed_count += u64::from(confirmations::store_envelope(&mut tx, order, &envelope).await?);
     }
-    let expired =
+    let expired_count =
         confirmations::close_expired(&mut tx, now, CONFIRMATION_EXPIRY_BATCH_SIZE).await?;
     tx.commit().await?;
 
-    shared.metrics.confirmation_orders_signed_total.inc_by(signed);
-    if signed > 0 {
-        shared.wake.gateway.notify_one();
+    shared.metrics.confirmation_orders_signed_total.inc_by(signed_count);
+    if signed_count > 0 {
+        shared.wake_signals.gateway.notify_one();
     }
-    if expired > 0 {
-        shared.wake.correlator.notify_one();
+    if expired_count > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
     if orders.len() as i64 >= CONFIRMATION_SIGNING_BATCH_SIZE {
-        shared.wake.confirmations.notify_one();
+        shared.wake_signals.confirmations.notify_one();
     }
     Ok(())
 }
@@ -71,9 +71,9 @@ pub(super) async fn load_signing_keys(
     agent_ids: impl Iterator<Item = &String>,
 ) -> Result<BTreeMap<String, SigningKey>, ConfirmationError> {
     let ids: BTreeSet<String> = agent_ids.cloned().collect();
-    let mut trusted = agents::trusted_keys(tx, ids.iter().cloned().collect()).await?;
+    let mut trusted_keys = agents::trusted_keys(tx, ids.iter().cloned().collect()).await?;
     let key_for_agent = |id: String| {
-        let key = shared.keys.assignment_key(&trusted.remove(&id).unwrap_or_default());
+        let key = shared.keys.assignment_key(&trusted_keys.remove(&id).unwrap_or_default());
         Ok((id, key.ok_or(ConfirmationError::NoKey)?))
     };
     ids.into_iter().map(key_for_agent).collect()

@@ -16,20 +16,20 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     // Read the spool after acquiring the write lock, so that a ping that arrived on time is stored
     // before its job is considered late.
     let reports = spool.read_oldest().await?;
-    let group_wait_ms = shared.settings().correlator.group_wait();
+    let group_wait = shared.settings().correlator.group_wait();
     let mut summary = EvaluationSummary::default();
     for SpooledReport { organisation_id, monitor_id, report } in &reports {
         let job = (*organisation_id, *monitor_id);
         if !heartbeats::has_report(&mut tx, job, report.id).await? {
             summary
-                .merge(record_ping(&mut tx, job, report, group_wait_ms).await?.unwrap_or_default());
+                .merge(record_ping(&mut tx, job, report, group_wait).await?.unwrap_or_default());
         }
     }
     tx.commit().await?;
 
     summary.record_metrics(&shared.metrics);
-    if summary.intents > 0 {
-        shared.wake.correlator.notify_one();
+    if summary.queued_notifications > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
     spool.remove(reports).await?;
     Ok(true)

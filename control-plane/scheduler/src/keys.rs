@@ -24,14 +24,14 @@ pub(crate) struct KeyRotationWorker(LastPublished);
 
 #[async_trait]
 impl Worker for KeyRotationWorker {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        Ok(run_once(&process.shared, process.roles.signs_assignments(), &mut self.0).await?.into())
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        Ok(run_once(&context.shared, context.roles.signs_assignments(), &mut self.0).await?.into())
     }
 
-    async fn finish(&mut self, process: &TaskContext) {
+    async fn finish(&mut self, context: &TaskContext) {
         let deregister = async {
-            let mut tx = process.shared.store.begin().await?;
-            key_holders::remove(&mut tx, process.shared.instance_id).await?;
+            let mut tx = context.shared.store.begin().await?;
+            key_holders::remove(&mut tx, context.shared.instance_id).await?;
             tx.commit().await
         };
         if !matches!(tokio::time::timeout(KEY_POLL_INTERVAL, deregister).await, Ok(Ok(()))) {
@@ -46,43 +46,43 @@ async fn run_once(
     last_published: &mut LastPublished,
 ) -> Result<(), KeyMismatch> {
     let known_keys = key_fingerprints::list(&mut shared.store.read().await?).await?;
-    let before = local_key_state(shared);
-    let is_missing_key = known_keys.iter().any(|key| !before.held.contains(&key.fingerprint));
+    let old_state = local_key_state(shared);
+    let is_missing_key = known_keys.iter().any(|key| !old_state.held.contains(&key.fingerprint));
     // Ignore read errors, because a key file may be briefly incomplete while it is being copied.
     let files = is_missing_key
         .then(|| keys::load(&shared.settings(), needs_assignment_key, OnMissingKey::Fail));
     let result = shared.keys.reconcile(files.and_then(Result::ok).as_ref(), &known_keys);
 
-    let after = local_key_state(shared);
-    if after != before {
+    let new_state = local_key_state(shared);
+    if new_state != old_state {
         info!("the keys of the installation have changed");
-        shared.wake.planner.notify_one();
+        shared.wake_signals.planner.notify_one();
     }
-    publish_key_state(shared, after, &known_keys, last_published).await?;
-    result.map_err(|missing| KeyMismatch::for_missing_key(missing, &shared.keys))
+    publish_key_state(shared, new_state, &known_keys, last_published).await?;
+    result.map_err(|missing_key| KeyMismatch::for_missing_key(missing_key, &shared.keys))
 }
 
 async fn publish_key_state(
     shared: &Shared,
-    holder: KeyHolder,
+    key_state: KeyHolder,
     known_keys: &[KnownKey],
     last_published: &mut LastPublished,
 ) -> Result<(), StoreError> {
     let is_rotating = known_keys.iter().any(|key| key.state == KeyState::Next);
-    let is_fresh = |(last, published_at): &(KeyHolder, Instant)| {
-        *last == holder && published_at.elapsed() < KEY_STATE_REFRESH_INTERVAL
+    let is_fresh = |(last_state, published_at): &(KeyHolder, Instant)| {
+        *last_state == key_state && published_at.elapsed() < KEY_STATE_REFRESH_INTERVAL
     };
     if !is_rotating && last_published.as_ref().is_some_and(is_fresh) {
         return Ok(());
     }
 
     let mut tx = shared.store.begin().await?;
-    key_holders::upsert(&mut tx, shared.instance_id, &holder).await?;
+    key_holders::upsert(&mut tx, shared.instance_id, &key_state).await?;
     if is_rotating {
-        key_holders::promote_ready_keys(&mut tx, &holder.held).await?;
+        key_holders::promote_ready_keys(&mut tx, &key_state.held).await?;
     }
     tx.commit().await?;
-    *last_published = Some((holder, clock::monotonic()));
+    *last_published = Some((key_state, clock::monotonic()));
     Ok(())
 }
 

@@ -34,7 +34,7 @@ pub const CONFIRMATION_EXPIRY_BATCH_SIZE: i64 = 1_000;
 /// Maximum number of organisations processed per correlator run.
 pub const MAX_CORRELATED_ORGANISATIONS: i64 = 1_000;
 /// Maximum number of pending notifications evaluated together for an organisation.
-pub const MAX_CORRELATED_INTENTS: i64 = 20_000;
+pub const MAX_CORRELATED_NOTIFICATIONS: i64 = 20_000;
 /// Maximum number of incidents evaluated together for an organisation.
 pub const MAX_CORRELATED_INCIDENTS: i64 = 10_000;
 /// Maximum number of open groups evaluated together for an organisation.
@@ -74,7 +74,7 @@ pub const MAX_CORRELATOR_PAUSE_WHILE_LAGGING: Duration = Duration::from_secs(8);
 pub const MAX_CONTEXT_ROWS: i64 = 250;
 /// Maximum number of pending notifications per correlator run, excluding outage and recovery
 /// notifications that are due. The rest wait for the next run.
-pub const MAX_NON_URGENT_INTENTS: i64 = 500;
+pub const MAX_NON_URGENT_NOTIFICATIONS: i64 = 500;
 /// Maximum number of group members reconciled in the correlator's transaction. Applies to each new
 /// group, and to all existing groups combined.
 pub const MAX_INLINE_GROUP_MEMBERS: u32 = 250;
@@ -85,7 +85,7 @@ pub const FOLLOW_UP_BATCH_SIZE: usize = 200;
 /// total.
 pub const MAX_FOLLOW_UP_MEMBERS: u32 = 2_000;
 /// Maximum number of incidents per deferred transaction when the correlator splits a large plan.
-pub const MAX_INCIDENTS_PER_PART: usize = 400;
+pub const MAX_INCIDENTS_PER_BATCH: usize = 400;
 /// Maximum number of alert reconciliation requests that the follow-up task reads per run.
 pub const MAX_FOLLOW_UPS_PER_RUN: i64 = 5_000;
 

@@ -49,14 +49,14 @@ async fn update_organisation(
     let all_objectives: Vec<StoredObjective> =
         definitions::find(&mut tx, organisation, None).await?;
 
-    for open in incidents::open_platform_incidents(&mut tx, organisation).await? {
-        let Some(id) = open.subject_id.parse().ok().filter(|_| open.subject_kind == KIND) else {
+    for open_incident in incidents::list_open_platform_incidents(&mut tx, organisation).await? {
+        let Some(id) = open_incident.subject_id.parse().ok().filter(|_| open_incident.subject_kind == KIND) else {
             continue;
         };
         if all_objectives.iter().all(|objective| objective.id != id) {
-            let name = &open.subject_name;
-            update_incident(&mut tx, organisation, id, name, None, |current| {
-                incident::deleted_condition(name, current)
+            let name = &open_incident.subject_name;
+            update_incident(&mut tx, organisation, id, name, None, |current_incident| {
+                incident::deleted_condition(name, current_incident)
             })
             .await?;
         }
@@ -65,9 +65,9 @@ async fn update_organisation(
 
     let history_start =
         |objective: &StoredObjective| objective.spec.range(now).start.min(now - MAX_BURN_WINDOW);
-    let since = all_objectives.iter().map(history_start).min().unwrap_or(now);
+    let earliest_start = all_objectives.iter().map(history_start).min().unwrap_or(now);
     let known_monitors =
-        uptime_history::load_known_monitors(&mut shared.store.read().await?, organisation, since)
+        uptime_history::load_known_monitors(&mut shared.store.read().await?, organisation, earliest_start)
             .await?;
     let recipients =
         channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now)
@@ -75,9 +75,9 @@ async fn update_organisation(
 
     for batch in all_objectives.chunks(BATCH_SIZE) {
         let mut histories = Vec::new();
-        let started = clock::monotonic();
+        let started_at = clock::monotonic();
         for objective in batch {
-            if started.elapsed() > RENEW_LEASE_AFTER {
+            if started_at.elapsed() > RENEW_LEASE_AFTER {
                 let Some(tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
                 tx.commit().await?;
             }
@@ -98,9 +98,9 @@ async fn update_organisation(
         for (objective, (history, exempt_channels)) in batch.iter().zip(&histories) {
             let StoredObjective { id, spec, .. } = objective;
             let budget =
-                Budget::from_timeline(&history.corrected, spec.target, &spec.range(now), now);
-            let condition = |open: Option<&OpenIncident>| {
-                incident::condition(spec, &budget, history, exempt_channels, open, now)
+                Budget::from_timeline(&history.corrected_timeline, spec.target, &spec.range(now), now);
+            let condition = |open_incident: Option<&OpenIncident>| {
+                incident::condition(spec, &budget, history, exempt_channels, open_incident, now)
             };
             let mut state = build_state(spec, history, &budget, now);
             state.incident =
@@ -169,10 +169,10 @@ fn build_state(
     now: Timestamp,
 ) -> ObjectiveState {
     let window = spec.range(now);
-    let burn_rate = |window_ms| {
+    let burn_rate = |burn_window| {
         (
-            format_elapsed(window_ms),
-            burn::burn_rate(&history.corrected, spec.target, window_ms, now),
+            format_elapsed(burn_window),
+            burn::burn_rate(&history.corrected_timeline, spec.target, burn_window, now),
         )
     };
     ObjectiveState {
@@ -181,11 +181,11 @@ fn build_state(
         to: ApiTimestamp::from(window.end),
         budget: ErrorBudget {
             status: budget
-                .current_status(history.corrected.state_at(now - TimeDelta::MILLISECOND))
+                .current_status(history.corrected_timeline.state_at(now - TimeDelta::MILLISECOND))
                 .into(),
-            ..ErrorBudget::new(budget, history.measured.time_spent(window.start..now).uptime())
+            ..ErrorBudget::new(budget, history.measured_timeline.time_spent(window.start..now).uptime())
         },
-        curve: budget.burn_down_curve(&history.corrected, &(window.start..now)),
+        curve: budget.burn_down_curve(&history.corrected_timeline, &(window.start..now)),
         burn_rates: RULES.map(|rule| burn_rate(rule.window)).into(),
         monitors: history.monitor_count,
         monitors_without_data: history.monitors_without_data,

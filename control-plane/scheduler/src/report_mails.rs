@@ -34,7 +34,7 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     loop {
         let mut tx = shared.store.begin().await?;
         report_mails::enqueue_next_due(&mut tx, started_at).await?;
-        let budget = shared.settings().mail.bulk_budget();
+        let budget = shared.settings().mail.bulk_rate_limits();
         let now = tx.now().await?;
         if bulk_mails::remaining_budget(&mut tx, budget, now).await? == 0 {
             return tx.commit().await;

@@ -17,9 +17,9 @@ const MAX_CHUNKS_PER_RUN: usize = 50;
 const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Deletes expired rows, if this process holds the lease.
-pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = RETENTION.acquire_lease(&mut tx, holder).await?;
+    let lease = RETENTION.acquire_lease(&mut tx, process_id).await?;
     let now = tx.now().await?;
     tx.commit().await?;
     if lease.is_none() {
@@ -37,11 +37,11 @@ pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreErr
 
         for _ in 0..MAX_CHUNKS_PER_RUN {
             let mut tx = shared.store.begin().await?;
-            let deleted = retention::delete_expired(&mut tx, table, cutoff, CHUNK_ROWS).await?;
+            let deleted_count = retention::delete_expired(&mut tx, table, cutoff, CHUNK_ROWS).await?;
             tx.commit().await?;
             let counter = &shared.metrics.retention_rows_deleted_total;
-            counter.with_label_values(&[table.name]).inc_by(deleted);
-            if deleted < CHUNK_ROWS.unsigned_abs() {
+            counter.with_label_values(&[table.name]).inc_by(deleted_count);
+            if deleted_count < CHUNK_ROWS.unsigned_abs() {
                 break;
             }
         }

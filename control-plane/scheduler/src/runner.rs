@@ -36,43 +36,43 @@ struct RunSummary {
 
 impl Task {
     /// Runs the task immediately, and then on every signal or period until the process stops.
-    pub fn run(&'static self, process: TaskContext) -> BoxFuture<'static, ()> {
+    pub fn run(&'static self, context: TaskContext) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let mut worker = self.work.into_worker(&process);
+            let mut worker = self.work.into_worker(&context);
             let mut busy_time = Duration::ZERO;
             loop {
-                let started = clock::monotonic();
-                let run = worker.run_once(&process);
+                let started_at = clock::monotonic();
+                let run = worker.run_once(&context);
                 let outcome = match self.on_stop {
                     OnStop::Finish => Some(run.await),
-                    OnStop::Abandon => process.stop.run_until_cancelled(run).await,
+                    OnStop::Abandon => context.stop.run_until_cancelled(run).await,
                 };
                 let Some(outcome) = outcome else { break };
 
-                let backlog = self.record_outcome(&process, outcome);
-                let elapsed = started.elapsed();
+                let backlog = self.record_outcome(&context, outcome);
+                let elapsed = started_at.elapsed();
                 let is_ingest_behind = self.yields_to_ingest(backlog)
-                    && is_catching_up(&process.shared.store).await.unwrap_or(false);
+                    && is_catching_up(&context.shared.store).await.unwrap_or(false);
                 let mut delay = self
                     .next_delay(RunSummary { backlog, elapsed, is_ingest_behind }, &mut busy_time);
                 delay.pause += worker.take_pause();
-                if process.stop.run_until_cancelled(self.sleep(&process, delay)).await.is_none() {
+                if context.stop.run_until_cancelled(self.sleep(&context, delay)).await.is_none() {
                     break;
                 }
             }
-            worker.finish(&process).await;
+            worker.finish(&context).await;
         })
     }
 
     /// Records a successful run in the metrics, or logs the error and returns `None`.
     fn record_outcome(
         &self,
-        process: &TaskContext,
+        context: &TaskContext,
         outcome: Result<Backlog, TaskError>,
     ) -> Option<Backlog> {
         match &outcome {
             Ok(_) => {
-                let last_success = &process.shared.metrics.task_last_success_timestamp_seconds;
+                let last_success = &context.shared.metrics.task_last_success_timestamp_seconds;
                 last_success
                     .with_label_values(&[self.name])
                     .set(clock::wall().as_millis() as f64 / 1_000.0);
@@ -117,13 +117,13 @@ impl Task {
         }
     }
 
-    async fn sleep(&self, process: &TaskContext, delay: RunDelay) {
+    async fn sleep(&self, context: &TaskContext, delay: RunDelay) {
         if !delay.pause.is_zero() {
             sleep(delay.pause).await;
         }
         match self.signal {
             Some(signal) => {
-                tokio::time::timeout(delay.idle, signal(&process.shared.wake).notified())
+                tokio::time::timeout(delay.idle, signal(&context.shared.wake_signals).notified())
                     .await
                     .ok();
                 sleep(MIN_INTERVAL).await;
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_run_extends_period_up_to_limit() {
+    fn slow_task_run_delays_next_run_up_to_limit() {
         let delay_after =
             |backlog, elapsed| delay_secs(&OBJECTIVES, backlog, elapsed, &mut Duration::default());
         assert_eq!(
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn non_urgent_backlog_yields_to_ingest() {
+    fn non_urgent_work_pauses_while_ingest_is_behind() {
         let mut busy_time = Duration::ZERO;
         let mut pause_after = |backlog| {
             let summary = RunSummary {

@@ -25,13 +25,13 @@ pub(crate) struct SecretRefresher(Option<Instant>);
 
 #[async_trait]
 impl Worker for SecretRefresher {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
         let now = hyperverge_control_base::clock::monotonic();
-        if self.0.is_some_and(|last| now < last + process.shared.settings().secrets.refresh.0) {
+        if self.0.is_some_and(|last_run_at| now < last_run_at + context.shared.settings().secrets.refresh.0) {
             return Ok(Backlog::Empty);
         }
         self.0 = Some(now);
-        Ok(run_once(&process.shared).await?.into())
+        Ok(run_once(&context.shared).await?.into())
     }
 }
 
@@ -40,13 +40,13 @@ impl Worker for SecretRefresher {
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
-    let lease_ms = settings.secrets.refresh() / 2;
+    let lease_duration = settings.secrets.refresh_interval() / 2;
     if leases::acquire(
         &mut tx,
         OrganisationId::nil(),
         table::SECRETS.name,
         shared.instance_id,
-        lease_ms,
+        lease_duration,
     )
     .await?
     .is_none()
@@ -134,7 +134,7 @@ async fn store_refresh_result(
     tx.commit().await?;
 
     if has_changed {
-        shared.wake.planner.notify_one();
+        shared.wake_signals.planner.notify_one();
     }
     Ok(None)
 }
@@ -161,14 +161,14 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
         let kind = SubjectKind::Secret;
         let id = <&str>::from(manager).to_owned();
         let subject = Subject { kind, name: id.clone(), id };
-        let times = (shared.settings().secrets.refresh(), now);
+        let times = (shared.settings().secrets.refresh_interval(), now);
         let condition =
-            |open: Option<&_>| condition(manager, refreshed_at, &stale_secrets, open, times);
+            |open_incident: Option<&_>| condition(manager, refreshed_at, &stale_secrets, open_incident, times);
         incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now)
             .await?;
     }
 
     tx.commit().await?;
-    shared.wake.correlator.notify_one();
+    shared.wake_signals.correlator.notify_one();
     Ok(())
 }

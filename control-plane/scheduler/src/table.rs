@@ -46,7 +46,7 @@ tasks! {
     PRESENCE = "presence" every seconds(2), rounds!(|process| presence::run_once(&process.shared, process.shared.instance_id)),
         role: Some(Role::Api);
     JOB_REPORTS = "job_reports" every seconds(5), rounds!(|process| job_reports::run_once(&process.shared)),
-        role: Some(Role::Api), signal: Some(|wake| &wake.job_reports),
+        role: Some(Role::Api), signal: Some(|wake| &wake.heartbeat_pings),
         is_enabled: |process| process.shared.store.dialect() == Dialect::Sqlite;
     /// Pre-renders public status pages, so that they remain available during a database outage.
     STATUS_PAGES = "status_pages" every STATUS_PAGE_CACHE_TTL,
@@ -65,9 +65,9 @@ tasks! {
     CONFIRMATIONS = "bursts" every CONFIRMATION_POLL_INTERVAL, rounds!(|process| confirmations::run_once(&process.shared)),
         signal: Some(|wake| &wake.confirmations);
     TRIALS = "trials" every CONFIRMATION_POLL_INTERVAL, rounds!(|process| trials::run_once(&process.shared)),
-        signal: Some(|wake| &wake.trials);
+        signal: Some(|wake| &wake.test_runs);
     TRACES = "traces" every TRACE_POLL_INTERVAL, worker!(traces::Tracer),
-        signal: Some(|wake| &wake.traces);
+        signal: Some(|wake| &wake.traceroutes);
     LIVENESS = "liveness" every seconds(1), worker!(liveness::Cursor),
         lease: TimeDelta::from_secs(15);
     /// Decides which notifications to send. Polls frequently, because notifications become due
@@ -116,11 +116,11 @@ const BACKLOG_THROTTLE: Pause = Pause::InLongBacklog(Cooldown { factor: 4, max: 
 /// Returns the tasks that this process runs for `role`. With `None`, returns the tasks that run in
 /// every process.
 pub fn tasks_for_role(
-    process: &TaskContext,
+    context: &TaskContext,
     role: Option<Role>,
 ) -> impl Iterator<Item = &'static Task> {
-    let has_role = role.is_none_or(|role| process.roles.contains(role));
-    ALL.iter().filter(move |task| has_role && task.role == role && (task.is_enabled)(process))
+    let has_role = role.is_none_or(|role| context.roles.contains(role));
+    ALL.iter().filter(move |task| has_role && task.role == role && (task.is_enabled)(context))
 }
 
 /// Creates a task with the default options: the scheduler role, and no signal, lease or pause.

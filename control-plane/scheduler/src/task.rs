@@ -48,9 +48,9 @@ impl Task {
     pub(crate) async fn acquire_lease(
         &self,
         tx: &mut Tx,
-        holder: ProcessId,
+        process_id: ProcessId,
     ) -> Result<Option<Lease>, StoreError> {
-        self.acquire_organisation_lease(tx, OrganisationId::nil(), holder).await
+        self.acquire_organisation_lease(tx, OrganisationId::nil(), process_id).await
     }
 
     /// Acquires or renews the task's lease for one organisation. Returns `None` if another process
@@ -59,9 +59,9 @@ impl Task {
         &self,
         tx: &mut Tx,
         organisation_id: OrganisationId,
-        holder: ProcessId,
+        process_id: ProcessId,
     ) -> Result<Option<Lease>, StoreError> {
-        leases::acquire(tx, organisation_id, self.name, holder, self.lease).await
+        leases::acquire(tx, organisation_id, self.name, process_id, self.lease).await
     }
 }
 
@@ -133,10 +133,10 @@ pub(crate) enum TaskBody {
 type RunFn = fn(&TaskContext) -> BoxFuture<'_, TaskResult>;
 
 impl TaskBody {
-    pub(crate) fn into_worker(self, process: &TaskContext) -> Box<dyn Worker> {
+    pub(crate) fn into_worker(self, context: &TaskContext) -> Box<dyn Worker> {
         match self {
             Self::Rounds(run) => Box::new(run),
-            Self::Worker(new_worker) => new_worker(process),
+            Self::Worker(new_worker) => new_worker(context),
         }
     }
 }
@@ -144,7 +144,7 @@ impl TaskBody {
 /// A task that keeps state between runs.
 #[async_trait]
 pub(crate) trait Worker: Send {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult;
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult;
 
     /// Returns and clears any extra pause requested by the last run. Signals don't interrupt this
     /// pause.
@@ -158,7 +158,7 @@ pub(crate) trait Worker: Send {
 
 #[async_trait]
 impl Worker for RunFn {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        self(process).await
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        self(context).await
     }
 }

@@ -34,7 +34,7 @@ pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
         trials::store_envelope(&mut tx, &shared.keys, order, &envelope).await?;
     }
     tx.commit().await?;
-    shared.wake.gateway.notify_one();
+    shared.wake_signals.gateway.notify_one();
     Ok(())
 }
 
@@ -49,7 +49,7 @@ fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityErro
         spec_json: to_agent_json(spec.to_string()).into(),
         traceparent: sends_traceparent(&spec),
         expires_ms: order.expires_at.as_millis(),
-        preview: order.preview,
+        preview: order.wants_preview,
     };
     let payload = message.encode_to_vec().into();
     Ok(envelope::seal(Purpose::TrialOrder, payload, key).encode_to_vec())

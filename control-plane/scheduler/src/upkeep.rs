@@ -20,8 +20,8 @@ const TIME_SLICE: Duration = Duration::from_millis(500);
 /// Scrubs the database for up to a few seconds. The background task finishes the job and retries
 /// after errors.
 pub async fn scrub_at_startup(store: &Store) {
-    let started = clock::monotonic();
-    while started.elapsed() < STARTUP_BUDGET {
+    let started_at = clock::monotonic();
+    while started_at.elapsed() < STARTUP_BUDGET {
         match store.overwrite_unused(TIME_SLICE).await {
             Ok(progress) if progress.is_done => return,
             Ok(_) => {}
@@ -38,8 +38,8 @@ pub(crate) struct Scrubber(OverwriteProgress);
 
 #[async_trait]
 impl Worker for Scrubber {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        let progress = process.shared.store.overwrite_unused(TIME_SLICE).await?;
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        let progress = context.shared.store.overwrite_unused(TIME_SLICE).await?;
         self.0.pages_read += progress.pages_read;
         self.0.pages_overwritten += progress.pages_overwritten;
         if progress.is_done && self.0.pages_read > 0 {

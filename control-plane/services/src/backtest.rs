@@ -34,19 +34,19 @@ pub async fn backtest(
         return Err(BacktestError::TooManyResults);
     }
 
-    let depth = LoadOptions {
+    let load_options = LoadOptions {
         max_results: MAX_BACKTEST_RESULTS,
         max_missed_ranges: MAX_BACKTEST_MISSED_RANGES,
         include_messages: false,
     };
-    let (history, read_stats) = history::load_span(&mut tx, span, depth).await?;
+    let (history, read_stats) = history::load_span(&mut tx, span, load_options).await?;
     let requested_span = MonitorSpan { from: request.from, ..span };
-    let sent: Vec<Outage> =
+    let actual_outages: Vec<Outage> =
         history::load_outages(&mut tx, requested_span, MAX_BACKTEST_INCIDENTS).await?;
     drop(tx);
 
     let task =
-        tokio::task::spawn_blocking(move || build_report(&request, &history, sent, read_stats));
+        tokio::task::spawn_blocking(move || build_report(&request, &history, actual_outages, read_stats));
     Ok(task.await?)
 }
 

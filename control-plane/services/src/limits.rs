@@ -85,7 +85,7 @@ pub const RESPONSE_TIMES_CACHE_TTL: Duration = Duration::from_secs(120);
 /// Timeout for loading a status page's response times, after which the page is served without them.
 pub const RESPONSE_TIMES_LOAD_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a visitor keeps access to a status page after entering its password.
-pub const STATUS_PASS_LIFETIME: Duration = Duration::from_secs(30 * 86_400);
+pub const STATUS_PAGE_TOKEN_LIFETIME: Duration = Duration::from_secs(30 * 86_400);
 /// Maximum number of incorrect passwords per minute, for each status page and client network.
 pub const PAGE_PASSWORD_ATTEMPTS_PER_MINUTE: u32 = 10;
 /// Maximum number of status pages cached per process.
@@ -120,4 +120,4 @@ pub const MAX_SECRET_FILE_BYTES: u64 = 1024 * 1024;
 
 /// How long an agent has to complete a traceroute once the request is signed, which is also how
 /// long a user waits for the result.
-pub const TRACE_ORDER_TIMEOUT: TimeDelta = TimeDelta::from_secs(8);
+pub const TRACE_REQUEST_TIMEOUT: TimeDelta = TimeDelta::from_secs(8);

@@ -51,7 +51,7 @@ pub struct Metrics {
     pub link_handshakes_total: IntCounterVec,
     pub link_agents_connected: IntGauge,
     pub link_refusals_total: IntCounterVec,
-    pub link_sets_sent_total: IntCounter,
+    pub assignment_updates_sent_total: IntCounter,
     pub enrollments_total: IntCounterVec,
 
     pub agents: IntGaugeVec,
@@ -73,14 +73,14 @@ pub struct Metrics {
     pub incidents_open: IntGaugeVec,
     pub results_behind_seconds: IntGauge,
     pub correlator_duration_seconds: Histogram,
-    pub page_intents_settled_total: IntCounterVec,
-    pub page_intents_held_total: IntCounterVec,
+    pub notifications_processed_total: IntCounterVec,
+    pub notifications_suppressed_total: IntCounterVec,
     pub incident_groups_total: IntCounterVec,
-    pub vantage_faults_total: IntCounterVec,
+    pub agent_faults_total: IntCounterVec,
 
     pub notifier_notifications_sent_total: IntCounterVec,
     pub notifier_attempt_duration_seconds: HistogramVec,
-    pub notifier_page_delay_seconds: Histogram,
+    pub notification_delay_seconds: Histogram,
     pub deliveries_pending: IntGauge,
     pub deliveries_dead: IntGauge,
 
@@ -116,7 +116,7 @@ impl Metrics {
             link_handshakes_total: c.counter_vec("hyperverge_link_handshakes_total", "Incoming connections on the link, by result.", [("result", labels::enum_values::<labels::Handshake>())]),
             link_agents_connected: c.gauge("hyperverge_link_agents_connected", "Agents with a session on this gateway."),
             link_refusals_total: c.counter_vec("hyperverge_link_refusals_total", "Refusals sent to agents, by code.", [("code", labels::rejection_codes())]),
-            link_sets_sent_total: c.counter("hyperverge_link_sets_sent_total", "Assignment sets sent to agents."),
+            assignment_updates_sent_total: c.counter("hyperverge_link_sets_sent_total", "Assignment sets sent to agents."),
             enrollments_total: c.counter_vec("hyperverge_enrollments_total", "Enrolment requests, by result.", [("result", labels::enum_values::<labels::Enrolment>())]),
 
             agents: c.gauge_vec("hyperverge_agents", "Agents of this installation, by state; the same from every replica.", ("state", labels::agent_states())),
@@ -138,14 +138,14 @@ impl Metrics {
             incidents_open: c.gauge_vec("hyperverge_incidents_open", "Incidents not resolved, by scope; the same from every replica.", ("scope", labels::scopes())),
             results_behind_seconds: c.gauge("hyperverge_results_behind_seconds", "How far the stored results of the slowest connected agent are behind. Up to 30 is usual; the same from every replica."),
             correlator_duration_seconds: c.histogram("hyperverge_correlator_duration_seconds", "Duration of one correlator run.", TASK_BUCKETS),
-            page_intents_settled_total: c.counter_vec("hyperverge_page_intents_settled_total", "Planned notifications, by outcome: sent, nobody, joined or folded.", [("outcome", labels::enum_values::<labels::Settled>())]),
-            page_intents_held_total: c.counter_vec("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes, notify_after or group.", [("reason", labels::suppression_reasons())]),
+            notifications_processed_total: c.counter_vec("hyperverge_page_intents_settled_total", "Planned notifications, by outcome: sent, nobody, joined or folded.", [("outcome", labels::enum_values::<labels::Settled>())]),
+            notifications_suppressed_total: c.counter_vec("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes, notify_after or group.", [("reason", labels::suppression_reasons())]),
             incident_groups_total: c.counter_vec("hyperverge_incident_groups_total", "Groups formed of incidents that began together, by what they share.", [("cause", labels::causes())]),
-            vantage_faults_total: c.counter_vec("hyperverge_vantage_faults_total", "Agents and regions that became distrusted, because their checks failed while those of others succeeded.", [("subject", labels::distrust_subjects())]),
+            agent_faults_total: c.counter_vec("hyperverge_vantage_faults_total", "Agents and regions that became distrusted, because their checks failed while those of others succeeded.", [("subject", labels::fault_source_kinds())]),
 
             notifier_notifications_sent_total: c.counter_vec("notifier_notifications_sent_total", "Delivery attempts, by channel kind and result.", [("kind", labels::channel_kinds()), ("result", labels::enum_values::<labels::Delivery>())]),
             notifier_attempt_duration_seconds: c.histogram_vec("hyperverge_notifier_attempt_duration_seconds", "Duration of one delivery attempt.", ("kind", labels::channel_kinds()), TASK_BUCKETS),
-            notifier_page_delay_seconds: c.histogram("hyperverge_notifier_page_delay_seconds", "Time from creating a delivery until its receiver accepts it.", NOTIFICATION_DELAY_BUCKETS),
+            notification_delay_seconds: c.histogram("hyperverge_notifier_page_delay_seconds", "Time from creating a delivery until its receiver accepts it.", NOTIFICATION_DELAY_BUCKETS),
             deliveries_pending: c.gauge("hyperverge_deliveries_pending", "Deliveries that wait or are being sent."),
             deliveries_dead: c.gauge("hyperverge_deliveries_dead", "Dead letters that are neither resent nor discarded."),
 
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn all_series_are_initialised_unless_lazy() {
+    fn metrics_are_exported_from_startup_unless_marked_lazy() {
         let metrics = Metrics::new();
         let text = metrics.render().expect("written");
         for Entry { name, labels, lazy_reason, .. } in metrics.entries() {
@@ -221,9 +221,9 @@ mod tests {
             );
         }
 
-        let sent =
+        let notification_series =
             text.lines().filter(|line| line.starts_with("notifier_notifications_sent_total"));
-        assert!(sent.count() > 4, "each kind of channel has each result: {text}");
+        assert!(notification_series.count() > 4, "each kind of channel has each result: {text}");
     }
 
     #[test]

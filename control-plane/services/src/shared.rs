@@ -29,10 +29,10 @@ pub struct Shared {
     pub store: Store,
     pub keys: Keys,
     pub metrics: Metrics,
-    pub wake: WakeSignals,
+    pub wake_signals: WakeSignals,
     pub status_pages: PageCache,
     /// The span exporter, set at startup if trace export is enabled.
-    pub spans: OnceLock<Exporter>,
+    pub span_exporter: OnceLock<Exporter>,
     /// Limits concurrent backtests. Requests beyond the limit are rejected.
     pub backtest_permits: Semaphore,
     /// Limits concurrent test notifications. Requests beyond the limit are rejected.
@@ -47,7 +47,7 @@ impl Shared {
     pub fn new(store: Store, keys: Keys, settings: Settings) -> Self {
         let settings = watch::Sender::new(Arc::new(settings));
         let metrics = Metrics::new();
-        let wake = WakeSignals::default();
+        let wake_signals = WakeSignals::default();
         let roots = watch::Sender::default();
         let instance_id = clock::new_id();
         let status_pages = PageCache::default();
@@ -57,9 +57,9 @@ impl Shared {
             store,
             keys,
             metrics,
-            wake,
+            wake_signals,
             status_pages,
-            spans: OnceLock::new(),
+            span_exporter: OnceLock::new(),
             backtest_permits: Semaphore::new(MAX_CONCURRENT_BACKTESTS),
             channel_test_permits: Semaphore::new(MAX_CONCURRENT_CHANNEL_TESTS),
             settings,
@@ -109,13 +109,13 @@ pub struct WakeSignals {
     /// Signalled when confirmation checks are requested.
     pub confirmations: Notify,
     /// Signalled when a test run is requested.
-    pub trials: Notify,
+    pub test_runs: Notify,
     /// Signalled when a traceroute is requested, or an agent has capacity for another.
-    pub traces: Notify,
+    pub traceroutes: Notify,
     /// Signalled when SLOs or corrections change.
     pub objectives: Notify,
     /// Signalled when a heartbeat ping is spooled to disk.
-    pub job_reports: Notify,
+    pub heartbeat_pings: Notify,
     /// Signalled when a report is ready to be emailed.
     pub report_emails: Notify,
     /// Signalled when deliveries are added to the outbox.

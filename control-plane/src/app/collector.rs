@@ -23,7 +23,7 @@ pub(super) fn start(shared: &Arc<Shared>) {
     let client = CollectorClient { shared: Arc::downgrade(shared), runtime, is_failing };
     match Exporter::from_environment(client, shared.instance_id) {
         Ok(Some(exporter)) => {
-            shared.spans.get_or_init(|| exporter);
+            shared.span_exporter.get_or_init(|| exporter);
             info!("spans are exported by OTLP");
         }
         Ok(None) => {}
@@ -37,7 +37,7 @@ pub(super) async fn run_with_span_export(
     shared: Arc<Shared>,
     ingest_task: impl Future<Output = ()>,
 ) {
-    let Some(exporter) = shared.spans.get() else { return ingest_task.await };
+    let Some(exporter) = shared.span_exporter.get() else { return ingest_task.await };
 
     let ingest_done = CancellationToken::new();
     let export_loop = async {
@@ -59,7 +59,7 @@ pub(super) async fn run_with_span_export(
 
 /// Flushes the remaining spans, giving up if the collector is too slow.
 pub(super) async fn stop(shared: Arc<Shared>) {
-    tokio::task::spawn_blocking(move || shared.spans.get().map(Exporter::shut_down)).await.ok();
+    tokio::task::spawn_blocking(move || shared.span_exporter.get().map(Exporter::shut_down)).await.ok();
 }
 
 #[derive(Debug)]

@@ -15,7 +15,7 @@ pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<S
     loop {
         match Store::open(url).await {
             Err(StoreError::NoWritableServer(why)) => warn!(why, "waiting for the database"),
-            opened => return opened.map(Some),
+            result => return result.map(Some),
         }
         if stop.run_until_cancelled(tokio::time::sleep(backoff)).await.is_none() {
             return Ok(None);

@@ -20,12 +20,12 @@ pub(super) fn router(
     websocket_acceptor: Option<WebSocketAcceptor>,
 ) -> Router {
     let bulk_writes = readiness.bulk_writes.clone();
-    let operations = server::health_routes(shared, readiness)
+    let base_routes = server::health_routes(shared, readiness)
         .merge(super::link::router(shared.clone(), websocket_acceptor));
     let router = if roles.contains(Role::Api) {
-        operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE_FILES))
+        base_routes.merge(api::routes(shared.clone(), bulk_writes, CONSOLE_FILES))
     } else {
-        operations
+        base_routes
     };
     api::with_outer_middleware(router, shared)
 }

@@ -11,13 +11,13 @@ use tokio_util::sync::CancellationToken;
 
 /// A set of named background tasks.
 pub(super) struct Tasks {
-    set: JoinSet<&'static str>,
+    join_set: JoinSet<&'static str>,
     pub(super) stop: CancellationToken,
 }
 
 impl Tasks {
     pub(super) fn new(stop: CancellationToken) -> Self {
-        Self { set: JoinSet::new(), stop }
+        Self { join_set: JoinSet::new(), stop }
     }
 
     pub(super) fn spawn(
@@ -26,7 +26,7 @@ impl Tasks {
         task: impl Future<Output = ()> + Send + 'static,
     ) {
         let stop = self.stop.clone();
-        self.set.spawn(async move {
+        self.join_set.spawn(async move {
             let result = AssertUnwindSafe(task).catch_unwind().await;
             if result.is_err() || !stop.is_cancelled() {
                 error!(task = name, panicked = result.is_err(), "a task stopped unexpectedly");
@@ -35,9 +35,9 @@ impl Tasks {
         });
     }
 
-    pub(super) fn spawn_periodic(&mut self, process: &TaskContext, role: Option<Role>) {
-        for task in tasks_for_role(process, role) {
-            self.spawn(task.name, task.run(process.clone()));
+    pub(super) fn spawn_periodic(&mut self, context: &TaskContext, role: Option<Role>) {
+        for task in tasks_for_role(context, role) {
+            self.spawn(task.name, task.run(context.clone()));
         }
     }
 
@@ -46,11 +46,11 @@ impl Tasks {
         tokio::select! {
             biased;
             () = self.stop.cancelled() => None,
-            Some(ended) = self.set.join_next() => Some(ended.unwrap_or("cancelled")),
+            Some(ended) = self.join_set.join_next() => Some(ended.unwrap_or("cancelled")),
         }
     }
 
     pub(super) async fn join_all(&mut self) {
-        while self.set.join_next().await.is_some() {}
+        while self.join_set.join_next().await.is_some() {}
     }
 }

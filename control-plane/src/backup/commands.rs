@@ -59,14 +59,14 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
 
     let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
-    let created = if args.writes_to_stdout() {
+    let created_backup = if args.writes_to_stdout() {
         super::stream(&settings, &passphrase, &mut std::io::stdout()).await?
     } else {
         super::create(&settings, &args.file, args.overwrite, &passphrase).await?
     };
 
-    let contents = match created.dump_command {
-        None => format!("database and keys, {}", format_size(created.size_bytes)),
+    let contents = match created_backup.dump_command {
+        None => format!("database and keys, {}", format_size(created_backup.size_bytes)),
         Some(dump) => {
             format!("keys. They are of no use without the database; dump it now:\n  {dump}")
         }
@@ -89,21 +89,21 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
 
     let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), false)?;
-    let restored = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
+    let outcome = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
 
-    let mut lines = vec![format!("Restored the backup of {}.", restored.created_at)];
-    let describe_kept = |file: &PathBuf| format!("Kept what was there before: {}", file.display());
-    lines.extend(restored.archived_paths.iter().map(describe_kept));
-    let summary = &restored.cleanup;
+    let mut lines = vec![format!("Restored the backup of {}.", outcome.created_at)];
+    let describe_archived_file = |file: &PathBuf| format!("Kept what was there before: {}", file.display());
+    lines.extend(outcome.archived_paths.iter().map(describe_archived_file));
+    let summary = &outcome.cleanup;
     if summary.unsent_count > 0 {
         lines
             .push(format!("Not sent, because it waited in the backup ({}):", summary.unsent_count));
         lines.extend(
-            summary.unsent.iter().map(|notification| format!("  {}", format_unsent(notification))),
+            summary.unsent_messages.iter().map(|notification| format!("  {}", format_unsent(notification))),
         );
-        let omitted = summary.unsent_count - summary.unsent.len() as i64;
-        if omitted > 0 {
-            lines.push(format!("  and {omitted} more"));
+        let omitted_count = summary.unsent_count - summary.unsent_messages.len() as i64;
+        if omitted_count > 0 {
+            lines.push(format!("  and {omitted_count} more"));
         }
         lines.push("Those with a channel are dead letters: resend what is still true.".into());
     }
@@ -120,9 +120,9 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
 /// Replaces the wrapping key. Returns the text to print.
 pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String> {
     let settings = load_settings(source)?;
-    let rotated = super::rotate_wrapping_key(&settings).await?;
-    let mut lines = rotated.secrets.to_lines();
-    lines.push(match &rotated.pending_key_file {
+    let outcome = super::rotate_wrapping_key(&settings).await?;
+    let mut lines = outcome.secrets.to_lines();
+    lines.push(match &outcome.pending_key_file {
         Some(file) => format!(
             "The new key is in {}. Put it in the place of keys.wrapping (or where \
              HYPERVERGE_KEYS__WRAPPING_FILE points) for every control plane, then delete the file.\n",
@@ -136,8 +136,8 @@ pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String
     Ok(lines.join("\n"))
 }
 
-fn format_unsent(unsent: &UnsentMessage) -> String {
-    let UnsentMessage { kind, subject, destination, .. } = unsent;
+fn format_unsent(message: &UnsentMessage) -> String {
+    let UnsentMessage { kind, subject, destination, .. } = message;
     match destination {
         None => format!("{subject} {kind}: for no channel yet"),
         Some((channel, recipient)) if recipient.is_empty() => {

@@ -39,11 +39,11 @@ pub async fn create(
         return Err(BackupError::AlreadyExists(file.to_owned()));
     }
 
-    let pending = PendingBackup::create(file)?;
+    let pending_backup = PendingBackup::create(file)?;
     let dump_command = match fs_util::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
-            snapshot_database(&database, &pending.temp_path).await?;
-            ensure_keys_match(&keys, &fingerprints::load_from_sqlite(&pending.temp_path).await?)?;
+            snapshot_database(&database, &pending_backup.temp_path).await?;
+            ensure_keys_match(&keys, &fingerprints::load_from_sqlite(&pending_backup.temp_path).await?)?;
             None
         }
         None => {
@@ -66,9 +66,9 @@ pub async fn create(
         },
         keys: EncryptedKeys::encrypt(&encoded_keys, passphrase),
     };
-    manifest.write(&pending.temp_path).await?;
+    manifest.write(&pending_backup.temp_path).await?;
 
-    let size_bytes = pending.finish(overwrite)?;
+    let size_bytes = pending_backup.finish(overwrite)?;
     Ok(CreatedBackup { size_bytes, dump_command })
 }
 
@@ -83,18 +83,18 @@ pub async fn stream(
         Some(database) => fs_util::with_suffix(&database, ".backup-stream"),
         None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id::<Uuid>())),
     };
-    let mut created = create(settings, &file, true, passphrase).await?;
+    let mut created_backup = create(settings, &file, true, passphrase).await?;
 
     let mut backup = File::open(&file).map_err(io_error(&file))?;
     // Unlink the file now, so that nothing is left behind if the reader disconnects. The open
     // handle stays readable.
     fs::remove_file(&file).map_err(io_error(&file))?;
-    let copied = std::io::copy(&mut backup, out).and_then(|_| out.flush());
-    copied.map_err(io_error(Path::new("standard output")))?;
+    let copy_result = std::io::copy(&mut backup, out).and_then(|_| out.flush());
+    copy_result.map_err(io_error(Path::new("standard output")))?;
 
     let dump = |_| postgres::dump_command(settings.database.url.expose(), Path::new("hyperverge"));
-    created.dump_command = created.dump_command.map(dump);
-    Ok(created)
+    created_backup.dump_command = created_backup.dump_command.map(dump);
+    Ok(created_backup)
 }
 
 /// Writes a snapshot of `database` to `destination`.
@@ -116,8 +116,8 @@ async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), Ba
         path: destination.to_owned(),
         reason: "the name must be UTF-8".into(),
     })?;
-    let copied = sqlx::query("VACUUM INTO $1").bind(target).execute(&mut connection).await;
-    copied.map_err(database_error(format!("writing {target}")))?;
+    let vacuum_result = sqlx::query("VACUUM INTO $1").bind(target).execute(&mut connection).await;
+    vacuum_result.map_err(database_error(format!("writing {target}")))?;
     connection.close().await.map_err(database_error(name()))
 }
 
@@ -125,9 +125,9 @@ async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), Ba
 /// restore.
 fn ensure_keys_match(keys: &Keys, stored_keys: &[StoredKey]) -> Result<(), BackupError> {
     let is_unknown = |kind: &KeyKind| stored_keys.iter().all(|key| key.kind != *kind);
-    let mismatched =
+    let mismatched_kind =
         fingerprints::find_missing(keys, stored_keys).or(KeyKind::ALL.into_iter().find(is_unknown));
-    mismatched.map_or(Ok(()), |kind| Err(BackupError::KeyMismatch(kind.name())))
+    mismatched_kind.map_or(Ok(()), |kind| Err(BackupError::KeyMismatch(kind.name())))
 }
 
 /// A backup file that is still being written. Dropping it deletes the file, which is only left
@@ -159,12 +159,12 @@ impl PendingBackup {
             return Err(BackupError::ConcurrentBackup(final_path.to_owned()));
         }
 
-        let pending =
+        let pending_backup =
             Self { temp_path, final_path: final_path.to_owned(), handle, finished: false };
         // Discard any data left by an interrupted backup.
-        fs::remove_file(fs_util::with_suffix(&pending.temp_path, "-journal")).ok();
-        pending.handle.set_len(0).map_err(io_error(&pending.temp_path))?;
-        Ok(pending)
+        fs::remove_file(fs_util::with_suffix(&pending_backup.temp_path, "-journal")).ok();
+        pending_backup.handle.set_len(0).map_err(io_error(&pending_backup.temp_path))?;
+        Ok(pending_backup)
     }
 
     /// Syncs the file and gives it its final name.

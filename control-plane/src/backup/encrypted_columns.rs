@@ -25,13 +25,13 @@ use uuid::Uuid;
 
 /// The old and new wrapping keys.
 pub(crate) struct Reencryptor<'a> {
-    pub(crate) old: &'a Keys,
-    pub(crate) new: &'a Keys,
+    pub(crate) old_keys: &'a Keys,
+    pub(crate) new_keys: &'a Keys,
 }
 
 impl Reencryptor<'_> {
     fn reencrypt(&self, context: &str, ciphertext: &[u8]) -> Result<Vec<u8>, DecryptError> {
-        Ok(self.new.encrypt(context.as_bytes(), &self.old.decrypt(context.as_bytes(), ciphertext)?))
+        Ok(self.new_keys.encrypt(context.as_bytes(), &self.old_keys.decrypt(context.as_bytes(), ciphertext)?))
     }
 }
 
@@ -44,7 +44,7 @@ pub(crate) async fn reencrypt_all(
     let report = &mut result;
     for column in [
         SIGNING_SECRETS,
-        SIGNERS,
+        SIGNING_KEYS,
         PREVIOUS_KEYS,
         CHANNELS,
         MONITORS,
@@ -64,8 +64,8 @@ pub(crate) async fn reencrypt_all(
     reencrypt_revisions(tx, reencryptor, report).await?;
     reencrypt_assignment_sets(tx, reencryptor, report).await?;
 
-    result.unreadable.sort();
-    result.unreadable.dedup();
+    result.unreadable_secrets.sort();
+    result.unreadable_secrets.dedup();
     Ok(result)
 }
 
@@ -86,7 +86,7 @@ const SIGNING_SECRETS: EncryptedColumn = EncryptedColumn {
         WHERE organisation_id = $1 AND id = $2 AND sealed_secret = $4",
     context: |organisation, id| signing_secret_context(organisation, Id::from_uuid(id)),
 };
-const SIGNERS: EncryptedColumn = EncryptedColumn {
+const SIGNING_KEYS: EncryptedColumn = EncryptedColumn {
     kind: SecretKind::SigningSecret,
     select_sql: "SELECT organisation_id, id, name, sealed_signer AS sealed FROM channels
         WHERE sealed_signer IS NOT NULL",
@@ -170,7 +170,7 @@ async fn reencrypt_column(
             Err(_) => {
                 let kind = column.kind;
                 let name = row.get("name")?;
-                report.unreadable.push(UnreadableSecret { kind, name, organisation, id });
+                report.unreadable_secrets.push(UnreadableSecret { kind, name, organisation, id });
             }
         }
     }
@@ -210,12 +210,12 @@ async fn reencrypt_subscribers(
     reencryptor: &Reencryptor<'_>,
     report: &mut ReencryptReport,
 ) -> Result<(), StoreError> {
-    let (count, unreadable) = status_subscribers::reencrypt_all(tx, reencryptor.new, |row| {
-        status_subscribers::decrypt_address(reencryptor.old, row)
+    let (count, unreadable_ids) = status_subscribers::reencrypt_all(tx, reencryptor.new_keys, |row| {
+        status_subscribers::decrypt_address(reencryptor.old_keys, row)
     })
     .await?;
     report.count += count;
-    report.unreadable.extend(unreadable.into_iter().map(|(organisation, id)| UnreadableSecret {
+    report.unreadable_secrets.extend(unreadable_ids.into_iter().map(|(organisation, id)| UnreadableSecret {
         kind: SecretKind::Subscriber,
         name: id.to_string(),
         organisation,

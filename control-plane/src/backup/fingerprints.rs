@@ -30,7 +30,7 @@ pub(crate) async fn load(url: &str) -> Result<Vec<StoredKey>, BackupError> {
 pub(super) async fn load_from_sqlite(file: &Path) -> Result<Vec<StoredKey>, BackupError> {
     const COUNT_TABLES_SQL: &str =
         "SELECT COUNT(*) FROM sqlite_schema WHERE name IN ('key_fingerprints', 'other_keys')";
-    let read = async {
+    let read_fingerprints = async {
         let mut database = manifest::open_read_only(file).await?;
         let rows = match fingerprints_sql(
             sqlx::query_scalar(COUNT_TABLES_SQL).fetch_one(&mut database).await?,
@@ -40,14 +40,14 @@ pub(super) async fn load_from_sqlite(file: &Path) -> Result<Vec<StoredKey>, Back
         };
         database.close().await.map(|()| parse_rows(rows))
     };
-    read.await.map_err(database_error(file.display().to_string()))
+    read_fingerprints.await.map_err(database_error(file.display().to_string()))
 }
 
 pub(super) async fn load_from_postgres(urls: &str) -> Result<Vec<StoredKey>, BackupError> {
     const COUNT_TABLES_SQL: &str =
         "SELECT COUNT(to_regclass('key_fingerprints')) + COUNT(to_regclass('other_keys'))";
     let mut connection = postgres::connect(urls).await?;
-    let read = async {
+    let read_fingerprints = async {
         // Use a transaction, so that a connection pooler sends all statements to the same session.
         let mut tx = connection.begin().await?;
         sqlx::raw_sql(hyperverge_control_store::RESET_SEARCH_PATH).execute(&mut *tx).await?;
@@ -60,13 +60,13 @@ pub(super) async fn load_from_postgres(urls: &str) -> Result<Vec<StoredKey>, Bac
         tx.commit().await?;
         connection.close().await.map(|()| parse_rows(rows))
     };
-    read.await.map_err(database_error("database.url"))
+    read_fingerprints.await.map_err(database_error("database.url"))
 }
 
 /// Returns the kind of the first key that the database needs but `keys` doesn't contain.
 pub(super) fn find_missing(keys: &Keys, stored_keys: &[StoredKey]) -> Option<KeyKind> {
-    let available = keys.all_fingerprints();
-    stored_keys.iter().find(|key| !available.contains(&key.fingerprint)).map(|key| key.kind)
+    let available_fingerprints = keys.all_fingerprints();
+    stored_keys.iter().find(|key| !available_fingerprints.contains(&key.fingerprint)).map(|key| key.kind)
 }
 
 /// Chooses the query for the tables that exist. Older schemas only have `key_fingerprints`.

@@ -54,12 +54,12 @@ pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
 }
 
 /// Fails if the filesystem containing `path` has less than `required_bytes` of free space.
-pub(super) fn ensure_free_space(path: &Path, needed: u64) -> Result<(), BackupError> {
+pub(super) fn ensure_free_space(path: &Path, required_bytes: u64) -> Result<(), BackupError> {
     let dir = parent_dir(path);
     let disk = statvfs(dir).map_err(|error| io_error(dir)(error.into()))?;
-    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-    if free < needed {
-        return Err(BackupError::InsufficientSpace { dir: dir.to_owned(), needed, free });
+    let free_bytes = disk.f_bavail.saturating_mul(disk.f_frsize);
+    if free_bytes < required_bytes {
+        return Err(BackupError::InsufficientSpace { dir: dir.to_owned(), needed: required_bytes, free: free_bytes });
     }
     Ok(())
 }
@@ -107,13 +107,13 @@ pub(super) fn install_keys(
     archive_name: &str,
 ) -> Result<(), BackupError> {
     for file in conflicting_keys(dir, files) {
-        let old = dir.join(file.name);
-        let archived = dir.join(archive_name).join(file.name);
-        create_parent_dirs(&archived)?;
-        if !archived.exists() {
-            fs::hard_link(&old, &archived)
-                .or_else(|_| fs::copy(&old, &archived).map(drop))
-                .map_err(io_error(&archived))?;
+        let existing_path = dir.join(file.name);
+        let archive_path = dir.join(archive_name).join(file.name);
+        create_parent_dirs(&archive_path)?;
+        if !archive_path.exists() {
+            fs::hard_link(&existing_path, &archive_path)
+                .or_else(|_| fs::copy(&existing_path, &archive_path).map(drop))
+                .map_err(io_error(&archive_path))?;
         }
     }
     write_keys(dir, files)
@@ -145,29 +145,29 @@ pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupErro
 /// Replaces the SQLite file at `old_path` with the one at `new_path`, keeping the old file at
 /// `archive_path`. One of the two databases is in place at all times.
 pub(super) fn install_database(
-    new: &Path,
-    old: &Path,
+    new_path: &Path,
+    old_path: &Path,
     archive_path: &Path,
 ) -> Result<(), BackupError> {
-    if old.exists() {
-        let linked = fs::hard_link(old, archive_path).or_else(|error| match error.kind() {
+    if old_path.exists() {
+        let archive_result = fs::hard_link(old_path, archive_path).or_else(|error| match error.kind() {
             io::ErrorKind::AlreadyExists => Err(error),
             // Fall back to a rename, because not all filesystems support hard links.
-            _ => fs::rename(old, archive_path),
+            _ => fs::rename(old_path, archive_path),
         });
-        linked.map_err(io_error(archive_path))?;
+        archive_result.map_err(io_error(archive_path))?;
     }
 
     // Move any journal files left by a damaged database, so that SQLite doesn't apply them to the
     // new one.
     for suffix in ["-wal", "-shm", "-journal"] {
-        let leftover = with_suffix(old, suffix);
+        let leftover = with_suffix(old_path, suffix);
         if leftover.exists() {
             fs::rename(&leftover, with_suffix(archive_path, suffix))
                 .map_err(io_error(&leftover))?;
         }
     }
 
-    fs::rename(new, old).map_err(io_error(old))?;
-    sync_parent(old)
+    fs::rename(new_path, old_path).map_err(io_error(old_path))?;
+    sync_parent(old_path)
 }

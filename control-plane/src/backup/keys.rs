@@ -72,7 +72,7 @@ mod tests {
         let passphrase = Passphrase::new("correct horse battery").unwrap();
         let encrypted = EncryptedKeys::encrypt(&keys, &passphrase);
         assert_eq!(encrypted.decrypt(&passphrase), Ok(keys));
-        let wrong = Passphrase::new("correct horse batterz").unwrap();
-        assert_eq!(encrypted.decrypt(&wrong), Err(DecryptError::AuthenticationFailed));
+        let wrong_passphrase = Passphrase::new("correct horse batterz").unwrap();
+        assert_eq!(encrypted.decrypt(&wrong_passphrase), Err(DecryptError::AuthenticationFailed));
     }
 }

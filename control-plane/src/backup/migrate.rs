@@ -75,7 +75,7 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
 }
 
 async fn validate_target(target: &mut Target) -> Result<()> {
-    let (encoding, may_create) = target.properties().await?;
+    let (encoding, may_create) = target.encoding_and_create_privilege().await?;
     // `SQL_ASCII` is acceptable because it stores arbitrary bytes.
     let supports_utf8 = ["UTF8", "SQL_ASCII"].contains(&encoding.as_str());
     ensure!(supports_utf8, "the new database has the encoding {encoding}; create it with UTF8");
@@ -94,8 +94,8 @@ async fn copy_tables(source: &mut Source, target: &mut Target) -> Result<u64> {
     let mut checksums = Vec::new();
     for (index, table) in tables.iter().enumerate() {
         let label = format!("[{}/{}] {}", index + 1, tables.len(), table.name);
-        let copied = copy_table(source, target, table, &label).await;
-        checksums.push(copied.with_context(|| format!("copying {}", table.name))?);
+        let copy_result = copy_table(source, target, table, &label).await;
+        checksums.push(copy_result.with_context(|| format!("copying {}", table.name))?);
     }
 
     report_progress("verifying the copy");
@@ -108,7 +108,7 @@ async fn copy_tables(source: &mut Source, target: &mut Target) -> Result<u64> {
         );
         target.finalise_table(table).await?;
     }
-    Ok(checksums.iter().map(|checksum| checksum.rows).sum())
+    Ok(checksums.iter().map(|checksum| checksum.row_count).sum())
 }
 
 async fn copy_table(
@@ -118,20 +118,20 @@ async fn copy_table(
     label: &str,
 ) -> Result<Checksum> {
     let rows = source.count(table).await?;
-    let existing = target.checksum(table).await?;
-    if existing.rows == rows && existing == source.checksum(table).await? {
+    let target_checksum = target.checksum(table).await?;
+    if target_checksum.row_count == rows && target_checksum == source.checksum(table).await? {
         report_progress(&format!(
             "{label}: {}",
             if rows == 0 { "empty" } else { "already copied" }
         ));
-        return Ok(existing);
+        return Ok(target_checksum);
     }
 
-    let mut last_report = clock::monotonic();
-    let progress = |copied| {
-        if last_report.elapsed() >= COPY_PROGRESS_INTERVAL {
-            last_report = clock::monotonic();
-            report_progress(&format!("{label}: {copied} of {rows} rows"));
+    let mut last_reported_at = clock::monotonic();
+    let progress = |copied_rows| {
+        if last_reported_at.elapsed() >= COPY_PROGRESS_INTERVAL {
+            last_reported_at = clock::monotonic();
+            report_progress(&format!("{label}: {copied_rows} of {rows} rows"));
         }
     };
     let checksum = target.copy_table(source, table, progress).await?;

@@ -56,16 +56,16 @@ pub(super) async fn ensure_url_not_in_use(url: &str) -> Result<(), BackupError> 
     let mut connection = postgres::connect(&with_application_name(url)).await?;
     let start = clock::monotonic();
     loop {
-        let others = describe_other_sessions(&mut connection)
+        let other_sessions = describe_other_sessions(&mut connection)
             .await
             .map_err(super::database_error("database.url"))?;
-        match others {
+        match other_sessions {
             None => return connection.close().await.map_err(super::database_error("database.url")),
             // Retry briefly, because the server takes a moment to notice that a process has exited.
             Some(_) if start.elapsed() < SESSION_CLOSE_TIMEOUT => {
                 tokio::time::sleep(POLL_INTERVAL).await
             }
-            Some(others) => return Err(InUseError::Postgres(others).into()),
+            Some(sessions) => return Err(InUseError::Postgres(sessions).into()),
         }
     }
 }
@@ -89,11 +89,11 @@ async fn describe_other_sessions(
     connection: &mut PgConnection,
 ) -> Result<Option<String>, sqlx::Error> {
     let rows = sqlx::query(OTHER_SESSIONS_SQL).persistent(false).fetch_all(connection).await?;
-    let others: Vec<String> = rows
+    let sessions: Vec<String> = rows
         .iter()
         .map(|row| format!("{} with pid {}", row.get::<&str, _>(0), row.get::<i64, _>(1)))
         .collect();
-    Ok((!others.is_empty()).then(|| others.join(", ")))
+    Ok((!sessions.is_empty()).then(|| sessions.join(", ")))
 }
 
 /// Like [`ensure_not_in_use`], but runs in a transaction. The store's URL must come from

@@ -119,10 +119,10 @@ fn prompt_hidden(prompt: &str) -> io::Result<String> {
 
     // Print the prompt after `tcsetattr`, which discards any pending input.
     write!(out, "{prompt}").and_then(|()| out.flush()).ok();
-    let entered = read_first_line(input.lock());
+    let line_result = read_first_line(input.lock());
     tcsetattr(&input, OptionalActions::Flush, &original_mode)?;
     writeln!(out)?;
-    Ok(entered?.trim_end_matches(['\r', '\n']).to_owned())
+    Ok(line_result?.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@
 use crate::limits::MAX_UNSENT_LISTED;
 use hyperverge_control_base::keys::{KeyKind, KeyState};
 use hyperverge_control_core::incident::fleet::is_offline_cause;
-use hyperverge_control_core::incident::{ClosureReason, Resolution};
+use hyperverge_control_core::incident::{IncidentCloseReason, Resolution};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::evaluation;
@@ -38,7 +38,7 @@ const DEAD_LETTER_REASON: &str =
 #[derive(Debug, Clone, Default)]
 pub struct CleanupSummary {
     /// The oldest unsent notifications, up to [`MAX_UNSENT_LISTED`].
-    pub unsent: Vec<UnsentMessage>,
+    pub unsent_messages: Vec<UnsentMessage>,
     /// Total number of unsent notifications.
     pub unsent_count: i64,
     /// Whether the control plane still uses an old key for agent connections, because some agents
@@ -51,12 +51,12 @@ pub async fn clean_up_after_restore(store: &Store) -> Result<CleanupSummary, Sto
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     while report_mails::enqueue_next_due(&mut tx, now).await? {}
-    let mut unsent = outboxes::list_pending(&mut tx).await?;
-    let unsent_count = unsent.len() as i64;
-    unsent.truncate(MAX_UNSENT_LISTED as usize);
+    let mut unsent_messages = outboxes::list_pending(&mut tx).await?;
+    let unsent_count = unsent_messages.len() as i64;
+    unsent_messages.truncate(MAX_UNSENT_LISTED as usize);
 
-    let unnotified = restored::list_unnotified(&mut tx).await?;
-    for incident in &unnotified {
+    let unnotified_incidents = restored::list_unnotified(&mut tx).await?;
+    for incident in &unnotified_incidents {
         restored::reset_notification_state(&mut tx, incident, now).await?;
         resolve_silently(&mut tx, incident, now).await?;
     }
@@ -65,7 +65,7 @@ pub async fn clean_up_after_restore(store: &Store) -> Result<CleanupSummary, Sto
     restored::invalidate_stale_state(&mut tx, now).await?;
     let has_old_link_key = retire_unused_link_keys(&mut tx).await?;
     tx.commit().await?;
-    Ok(CleanupSummary { unsent, unsent_count, has_old_link_key })
+    Ok(CleanupSummary { unsent_messages, unsent_count, has_old_link_key })
 }
 
 /// Retires the old keys for agent connections, unless an agent trusts no other key. Returns `true`
@@ -86,22 +86,22 @@ async fn retire_unused_link_keys(tx: &mut Tx) -> Result<bool, StoreError> {
 /// Silently resolves an incident that nobody has been notified about.
 async fn resolve_silently(
     tx: &mut Tx,
-    unnotified: &UnnotifiedIncident,
+    unnotified_incident: &UnnotifiedIncident,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let organisation_id = unnotified.organisation_id;
-    if unnotified.subject_kind == SubjectKind::Monitor {
-        let Ok(monitor_id) = unnotified.subject_id.parse() else { return Ok(()) };
+    let organisation_id = unnotified_incident.organisation_id;
+    if unnotified_incident.subject_kind == SubjectKind::Monitor {
+        let Ok(monitor_id) = unnotified_incident.subject_id.parse() else { return Ok(()) };
         let Some(monitor) = monitors::get(tx, organisation_id, monitor_id).await? else {
             return Ok(());
         };
-        let ending = ClosureReason::BackupRestored;
-        evaluation::reset_monitor(tx, organisation_id, monitor_id, &monitor.spec, ending, now)
+        let reason = IncidentCloseReason::BackupRestored;
+        evaluation::reset_monitor(tx, organisation_id, monitor_id, &monitor.spec, reason, now)
             .await?;
         return Ok(());
     }
 
-    let Some(incident) = incidents::get(tx, organisation_id, unnotified.id).await? else {
+    let Some(incident) = incidents::get(tx, organisation_id, unnotified_incident.id).await? else {
         return Ok(());
     };
     // Only resolve incidents about being offline. An incident about an agent's unreliable results
@@ -110,19 +110,19 @@ async fn resolve_silently(
         return Ok(());
     }
 
-    let name = &unnotified.subject_name;
+    let name = &unnotified_incident.subject_name;
     let subject = Subject {
-        kind: unnotified.subject_kind,
-        id: unnotified.subject_id.clone(),
+        kind: unnotified_incident.subject_kind,
+        id: unnotified_incident.subject_id.clone(),
         name: name.clone(),
     };
     let summary = format!("{name} was restored from a backup while its incident was open");
-    let restored = |_: Option<&_>| {
+    let build_resolution = |_: Option<&_>| {
         Resolution::for_warning(summary, "a backup was restored")
-            .resolve_without_recovery(ClosureReason::BackupRestored)
+            .resolve_without_recovery(IncidentCloseReason::BackupRestored)
     };
-    let evidence = serde_json::json!({ "ending": ClosureReason::BackupRestored });
-    incidents::apply_condition(tx, organisation_id, &subject, restored, evidence, now)
+    let evidence = serde_json::json!({ "ending": IncidentCloseReason::BackupRestored });
+    incidents::apply_condition(tx, organisation_id, &subject, build_resolution, evidence, now)
         .await
         .map(drop)
 }

@@ -29,8 +29,8 @@ fn dump_file_name(file: &Path) -> String {
 
 /// Returns the first URL in `urls`, with the password removed.
 fn without_password(urls: &str) -> String {
-    let first = postgres_urls::server_urls(urls).into_iter().next().unwrap_or_default();
-    let Ok(mut url) = Url::parse(&first) else { return "postgres://…".to_owned() };
+    let first_url = postgres_urls::server_urls(urls).into_iter().next().unwrap_or_default();
+    let Ok(mut url) = Url::parse(&first_url) else { return "postgres://…".to_owned() };
     // Ignore the error, which only occurs for URLs that can't have a password.
     url.set_password(None).ok();
 

@@ -8,7 +8,7 @@ use uuid::Uuid;
 pub struct ReencryptReport {
     pub count: u64,
     /// Secrets that no old key could decrypt, and that were left unchanged.
-    pub unreadable: Vec<UnreadableSecret>,
+    pub unreadable_secrets: Vec<UnreadableSecret>,
 }
 
 /// A secret that cannot be decrypted.
@@ -39,7 +39,7 @@ impl ReencryptReport {
     pub fn to_lines(&self) -> Vec<String> {
         let mut lines =
             vec![format!("Stored credentials encrypted with a new key: {}", self.count)];
-        for UnreadableSecret { kind, name, .. } in &self.unreadable {
+        for UnreadableSecret { kind, name, .. } in &self.unreadable_secrets {
             let label = match kind {
                 SecretKind::Channel | SecretKind::SigningSecret => "channel",
                 SecretKind::Monitor => "monitor",

@@ -85,12 +85,12 @@ fn key_files_to_write(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, 
             continue;
         }
 
-        let configured = keys::read_seeds(settings, kind);
-        let configured =
-            configured.map_err(|error| BackupError::Rejected(telemetry::error_chain(&error)))?;
+        let configured_seeds = keys::read_seeds(settings, kind);
+        let configured_seeds =
+            configured_seeds.map_err(|error| BackupError::Rejected(telemetry::error_chain(&error)))?;
         // One match is enough, because the backup may contain keys that have since been retired and
         // removed from the configuration.
-        if !seeds.iter().any(|seed| configured.contains(seed)) {
+        if !seeds.iter().any(|seed| configured_seeds.contains(seed)) {
             return Err(BackupError::Rejected(format!(
                 "keys.{kind} of this configuration is not the backup's {kind} key; remove it, and \
                  the key comes from the backup"
@@ -179,7 +179,7 @@ impl Restorer<'_> {
                     &manifest.program_version,
                 )));
             }
-            opened => opened?,
+            result => result?,
         };
         let cleanup = clean_up_after_restore(&store).await;
         store.close().await;
@@ -226,12 +226,12 @@ impl Restorer<'_> {
     fn check_conflicts(&self, database: Option<&Path>) -> Result<Vec<PathBuf>, BackupError> {
         let dir = self.settings.keys_dir();
         let conflicts = fs_util::conflicting_keys(&dir, &self.key_files);
-        let existing =
+        let conflicting_path =
             database.map(Path::to_owned).or(conflicts.first().map(|key| dir.join(key.name)));
-        match existing {
-            Some(existing) if !self.replace => Err(BackupError::Rejected(format!(
+        match conflicting_path {
+            Some(path) if !self.replace => Err(BackupError::Rejected(format!(
                 "{} exists; add --replace to keep it aside and put the backup in its place",
-                existing.display()
+                path.display()
             ))),
             _ if conflicts.is_empty() => Ok(Vec::new()),
             _ => Ok(vec![dir.join(&self.archive_name)]),

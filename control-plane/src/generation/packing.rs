@@ -3,7 +3,7 @@
 use super::subject::PlannedMonitor;
 use hyperverge_control_core::latency::{Baseline, DetectorConfig, Slowdown};
 use hyperverge_control_core::results::NewResult;
-use hyperverge_control_core::series::{DAY_US, DaySegment, StoredCheck, epoch_day};
+use hyperverge_control_core::series::{UTC_DAY_LENGTH, DaySegment, StoredCheck, epoch_day};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::segments::PackedDay;
 use hyperverge_protocol::monitor::Kind;
@@ -11,7 +11,7 @@ use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use std::fmt::Write;
 
-const DAY: TimeDelta = DAY_US.to_millis();
+const DAY: TimeDelta = UTC_DAY_LENGTH.to_millis();
 /// Interval between baseline updates. Generated response times don't drift, so infrequent updates
 /// are enough and let the demo start sooner.
 const BASELINE_UPDATE_INTERVAL: TimeDelta = TimeDelta::from_hours(6);
@@ -44,11 +44,11 @@ pub(super) fn pack(monitor: PlannedMonitor, log_checks: bool) -> PackedMonitor {
     let mut count = 0;
     let mut csv_log = String::new();
     for (_, generator) in &monitor.series {
-        let interval_ms =
+        let check_interval =
             generator.periods.last().map_or(TimeDelta::ZERO, |period| period.slots.interval_ms);
-        let rule = DetectorConfig {
+        let detector_config = DetectorConfig {
             sample_spacing: BASELINE_UPDATE_INTERVAL,
-            ..DetectorConfig::new(Kind::Http, interval_ms)
+            ..DetectorConfig::new(Kind::Http, check_interval)
         };
         let mut baseline = Baseline::default();
         let mut slowdowns = Vec::new();
@@ -56,15 +56,15 @@ pub(super) fn pack(monitor: PlannedMonitor, log_checks: bool) -> PackedMonitor {
             let checks = generator.generate_checks(plan, &(from..until), &mut rng);
             count += checks.len();
             slowdowns.extend(
-                checks.iter().filter_map(|check| baseline.observe(&check.row, Some(&rule))),
+                checks.iter().filter_map(|check| baseline.observe(&check.row, Some(&detector_config))),
             );
             for StoredCheck { row, .. } in checks.iter().filter(|_| log_checks) {
                 let name = &plan.name;
                 let region = &generator.region;
-                let due_ms = row.due.to_millis();
+                let due_at = row.due.to_millis();
                 let status = row.status.unwrap_or(0);
-                let duration_us = row.ended - row.started;
-                writeln!(csv_log, "{name},{region},{due_ms},{status},{duration_us}").ok();
+                let response_time = row.ended - row.started;
+                writeln!(csv_log, "{name},{region},{due_at},{status},{response_time}").ok();
             }
             checks
         };

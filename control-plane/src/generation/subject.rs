@@ -44,16 +44,16 @@ impl PlannedMonitor {
         let mut agents = BTreeMap::new();
         for region in regions::list_names(tx, organisation_id).await? {
             let filter = AgentFilter { states: vec![AgentState::Enrolled], region: Some(region) };
-            let first = agents::list(tx, organisation_id, &filter, None, 1).await?.pop();
-            agents.extend(filter.region.zip(first));
+            let first_agent = agents::list(tx, organisation_id, &filter, None, 1).await?.pop();
+            agents.extend(filter.region.zip(first_agent));
         }
 
         let mut planned_monitors = Vec::new();
         for plan in &history_plan.monitors {
-            let stored = monitors::find_by_name(tx, organisation_id, &plan.name).await?;
+            let stored_monitor = monitors::find_by_name(tx, organisation_id, &plan.name).await?;
             let monitor_id =
-                stored.with_context(|| format!("there is no monitor {}", plan.name))?.id;
-            let mut planned = Self {
+                stored_monitor.with_context(|| format!("there is no monitor {}", plan.name))?.id;
+            let mut planned_monitor = Self {
                 organisation_id,
                 monitor_id,
                 plan: plan.clone(),
@@ -62,18 +62,18 @@ impl PlannedMonitor {
                 revisions: history::load_revisions(tx, organisation_id, monitor_id, end).await?,
                 series: Vec::new(),
             };
-            let result = planned.backdate_revisions().and_then(|()| planned.add_series(&agents));
+            let result = planned_monitor.backdate_revisions().and_then(|()| planned_monitor.add_series(&agents));
             result.with_context(|| format!("monitor {}", plan.name))?;
-            planned_monitors.push(planned);
+            planned_monitors.push(planned_monitor);
         }
         Ok(planned_monitors)
     }
 
     fn backdate_revisions(&mut self) -> Result<()> {
-        let edits = self.revisions.len().checked_sub(1).context("it cannot be read")?;
+        let edit_count = self.revisions.len().checked_sub(1).context("it cannot be read")?;
         ensure!(
-            edits == self.plan.edits.len(),
-            "`edits` must have {edits} times, one for each edit"
+            edit_count == self.plan.edits.len(),
+            "`edits` must have {edit_count} times, one for each edit"
         );
         let edit_time = |ago: &Span| self.range.end.saturating_sub(TimeDelta::from_std(ago.0));
         let times = std::iter::once(self.range.start).chain(self.plan.edits.iter().map(edit_time));
@@ -99,8 +99,8 @@ impl PlannedMonitor {
 
         // Stop one interval before the current time, so that the agent runs its first real check
         // immediately.
-        let until = self.range.end - interval(latest_spec);
-        let end_times = self.revisions.iter().skip(1).map(|next| next.created_at).chain([until]);
+        let checks_end_at = self.range.end - interval(latest_spec);
+        let end_times = self.revisions.iter().skip(1).map(|next| next.created_at).chain([checks_end_at]);
         let revisions: Vec<_> = self.revisions.iter().zip(end_times).collect();
         let region_count = u32::try_from(self.plan.regions.len())?;
         for (region, rank) in self.plan.regions.keys().zip(0..) {
@@ -134,9 +134,9 @@ impl PlannedMonitor {
         ensure!(is_labelled, "it must have the label `{name}: {value}` since its creation");
         ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
 
-        let configured = spec.regions.iter().map(String::as_str);
+        let configured_regions = spec.regions.iter().map(String::as_str);
         let regions =
-            Vec::from_iter(voting_region_names(configured, agents.keys().map(String::as_str)));
+            Vec::from_iter(voting_region_names(configured_regions, agents.keys().map(String::as_str)));
         let regions_match = regions.iter().eq(self.plan.regions.keys());
         ensure!(regions_match, "`regions` must list exactly its regions: {}", regions.join(", "));
         Ok(())

@@ -23,10 +23,10 @@ pub(super) async fn write(tx: &mut Tx, monitor: &PlannedMonitor) -> Result<()> {
     let PlannedMonitor { organisation_id, monitor_id, ref range, .. } = *monitor;
     let mut changes = vec![(range.start, Some(Verdict::Up))];
     if let Some(outage) = monitor.plan.outage {
-        let (spec, record) = compute_verdicts(tx, monitor, outage.range(range.end)).await?;
+        let (spec, verdict_history) = compute_verdicts(tx, monitor, outage.range(range.end)).await?;
         // Skip the first change, which only repeats the verdict from before the outage.
-        changes.extend(record.changes.into_iter().skip(1));
-        for outage in &record.outages {
+        changes.extend(verdict_history.changes.into_iter().skip(1));
+        for outage in &verdict_history.outages {
             add_incident(tx, monitor, &spec, outage).await?;
         }
     }
@@ -56,9 +56,9 @@ async fn compute_verdicts(
         ..(outage_range.end + margin).min(full_range.end);
     let read_range = (range.start - margin).max(full_range.start)..range.end;
     let mut window = Window { range, read_range, complete_through: full_range.end };
-    let mut loaded =
+    let mut loaded_inputs =
         record::load_inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
-    let mut inputs = loaded.pop().unwrap_or_default();
+    let mut inputs = loaded_inputs.pop().unwrap_or_default();
     inputs.revisions.clone_from(&monitor.revisions);
     Ok((spec, compute_history(inputs, &[(full_range.start, Some(Verdict::Up))], &window)))
 }
@@ -71,25 +71,25 @@ async fn add_incident(
     outage: &Outage,
 ) -> Result<()> {
     let organisation_id = monitor.organisation_id;
-    let (ended_at, end) = outage.ended_at.zip(outage.end).context("its outage is too long")?;
+    let (ended_at, outcome) = outage.ended_at.zip(outage.outcome).context("its outage is too long")?;
     // Delay the incident's times by the required number of consecutive failures or successes. A
     // real incident changes state on the last of those checks, whereas the outage history uses the
     // first.
-    let streak_ms = |checks: u32| interval(spec) * (i64::from(checks) - 1) + RESULT_DELAY;
-    let all_down_at = outage.worst.regions.iter().filter_map(|region| region.since).max();
-    let opened_at = all_down_at.unwrap_or(outage.started_at) + streak_ms(spec.policy.fail_after);
-    let resolved_at = outage.all_up_at.unwrap_or(ended_at) + streak_ms(spec.policy.recover_after);
+    let detection_delay = |checks: u32| interval(spec) * (i64::from(checks) - 1) + RESULT_DELAY;
+    let all_down_at = outage.worst_evaluation.regions.iter().filter_map(|region| region.since).max();
+    let opened_at = all_down_at.unwrap_or(outage.started_at) + detection_delay(spec.policy.fail_after);
+    let resolved_at = outage.all_up_at.unwrap_or(ended_at) + detection_delay(spec.policy.recover_after);
 
     let span = outage.started_at..ended_at;
-    let detected = MissedOutage { spec, span, worst_evaluation: &outage.worst, delay: None, end };
-    let (input, mut opened, resolved) = backfill_incident(&detected, TimeDelta::ZERO, opened_at)
+    let detected_outage = MissedOutage { spec, span, worst_evaluation: &outage.worst_evaluation, delay: None, outcome };
+    let (input, mut opening_change, resolving_change) = backfill_incident(&detected_outage, TimeDelta::ZERO, opened_at)
         .context("its outage opens no incident")?;
-    opened.reasons = vec![outage.worst.describe_votes()];
+    opening_change.reasons = vec![outage.worst_evaluation.describe_votes()];
 
     let mut incident = None;
     for (mut change, evidence, changed_at, recovered_at) in [
-        (opened, json!(input), opened_at, None),
-        (resolved, json!({ "recorded": true }), resolved_at, Some(ended_at)),
+        (opening_change, json!(input), opened_at, None),
+        (resolving_change, json!({ "recorded": true }), resolved_at, Some(ended_at)),
     ] {
         let kind = SubjectKind::Monitor;
         let id = monitor.monitor_id.to_string();
@@ -102,7 +102,7 @@ async fn add_incident(
             evidence,
             recovered_at,
         };
-        let id = incidents::record_one(tx, organisation_id, &new_change, changed_at).await?;
+        let id = incidents::record_change(tx, organisation_id, &new_change, changed_at).await?;
         incident = incidents::get(tx, organisation_id, id).await?;
     }
     Ok(())

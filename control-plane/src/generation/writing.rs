@@ -8,8 +8,8 @@ use hyperverge_control_store::latency::{baselines, slowdowns};
 use hyperverge_control_store::results::Origin;
 use hyperverge_control_store::{Store, generated, segments, series};
 
-pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
-    let monitor = &packed.monitor;
+pub(super) async fn write(store: &Store, packed_monitor: PackedMonitor) -> Result<()> {
+    let monitor = &packed_monitor.monitor;
     let PlannedMonitor { organisation_id, monitor_id, ref range, .. } = *monitor;
     let mut tx = store.begin().await?;
     let existing_series =
@@ -21,7 +21,7 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
         generated::backdate_revision(&mut tx, ids, revision.number, revision.created_at).await?;
     }
 
-    for ((region_id, generator), checks) in monitor.series.iter().zip(packed.series) {
+    for ((region_id, generator), checks) in monitor.series.iter().zip(packed_monitor.series) {
         let origin = Origin {
             organisation_id,
             region_id: *region_id,

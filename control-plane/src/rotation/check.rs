@@ -13,35 +13,35 @@ pub async fn check_keys(
     settings: &Settings,
     signs_assignments: bool,
 ) -> anyhow::Result<Option<String>> {
-    let load =
+    let load_future =
         tokio::time::timeout(KEY_CHECK_TIMEOUT, fingerprints::load(settings.database.url.expose()));
     let skip_with_warning =
         |reason| Ok(Some(format!("the keys are not compared with the database: {reason}")));
-    let needed = match load.await {
-        Ok(Ok(needed)) => needed,
+    let required_keys = match load_future.await {
+        Ok(Ok(stored_keys)) => stored_keys,
         Ok(Err(error)) => return skip_with_warning(telemetry::error_chain(&error)),
         Err(_) => return skip_with_warning("it does not answer".to_owned()),
     };
 
     // Include any pending wrapping key, because startup completes an interrupted
     // `rotate-wrapping-key`.
-    let mut available = Vec::from_iter(
+    let mut available_fingerprints = Vec::from_iter(
         StagedWrappingKey::find(settings).ok().flatten().map(|key| key.fingerprint()),
     );
     for kind in KeyKind::ALL {
-        available
+        available_fingerprints
             .extend(keys::load_fingerprints(settings, kind, signs_assignments).unwrap_or_default());
     }
 
-    let missing = needed.iter().filter(|key| !available.contains(&key.fingerprint));
-    let mut missing: Vec<&str> = missing.map(|key| key.kind.name()).collect();
-    missing.dedup();
+    let missing_keys = required_keys.iter().filter(|key| !available_fingerprints.contains(&key.fingerprint));
+    let mut missing_kinds: Vec<&str> = missing_keys.map(|key| key.kind.name()).collect();
+    missing_kinds.dedup();
     ensure!(
-        missing.is_empty(),
+        missing_kinds.is_empty(),
         "keys of this installation are missing in {} or [keys]: {}. Copy them from another control \
          plane, or restore a backup. If they are lost, run `hyperverge-control-plane keys reset`",
         settings.keys_dir().display(),
-        missing.join(", ")
+        missing_kinds.join(", ")
     );
     Ok(None)
 }

@@ -19,8 +19,8 @@ impl OldKeyDependants {
     pub(super) async fn load(tx: &mut Tx, kinds: &[KeyKind]) -> Result<Self, StoreError> {
         let known_keys = key_fingerprints::list(tx).await?;
         let now = tx.now().await?;
-        let lacks_current_key = |trusted: &Fingerprints| {
-            trusted.missing_kinds(&known_keys).any(|kind| kinds.contains(&kind))
+        let lacks_current_key = |trusted_keys: &Fingerprints| {
+            trusted_keys.missing_kinds(&known_keys).any(|kind| kinds.contains(&kind))
         };
         let mut agents = agents::list_all_enrolled(tx).await?;
         agents.retain(|agent| lacks_current_key(&agent.trusted_keys));
@@ -57,10 +57,10 @@ impl OldKeyDependants {
             let host = agent.host_name.escape_debug();
             let version = agent.version.escape_debug();
             let is_offline = agent.lost_at.is_some() || agent.last_heartbeat_at.is_none();
-            let offline = if is_offline { ", offline" } else { "" };
+            let offline_suffix = if is_offline { ", offline" } else { "" };
             let id = short_fingerprint(&agent.id);
             let region = &agent.region;
-            format!("  agent {id} on {host} in {region}, version {version}{offline}")
+            format!("  agent {id} on {host} in {region}, version {version}{offline_suffix}")
         });
         let format_token = |(_, token): &(OrganisationId, EnrollmentToken)| {
             format!("  enrolment token {} for {}", token.id, token.region)

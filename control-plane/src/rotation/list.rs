@@ -9,7 +9,7 @@ use hyperverge_protocol::date::utc;
 pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
     let mut tx = store.read().await?;
     let known_keys = key_fingerprints::list(&mut tx).await?;
-    let holders = key_holders::list_running(&mut tx).await?;
+    let running_processes = key_holders::list_running(&mut tx).await?;
 
     let mut lines = vec!["KEY         FINGERPRINT  STATE    CREATED".to_owned()];
     let mut notes = Vec::new();
@@ -17,20 +17,20 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
         for key in known_keys.iter().filter(|key| key.kind == kind) {
             let fingerprint = short_fingerprint(&key.fingerprint);
             let state = <&str>::from(key.state);
-            let created = utc(key.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ");
-            lines.push(format!("{kind:<12}{fingerprint:<13}{state:<9}{created}"));
+            let created_at = utc(key.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ");
+            lines.push(format!("{kind:<12}{fingerprint:<13}{state:<9}{created_at}"));
         }
 
-        for next in keys_in_state(&known_keys, kind, KeyState::Next) {
+        for next_key in keys_in_state(&known_keys, kind, KeyState::Next) {
             notes.push(format!("\nThe next {kind} key is used once every control plane has it."));
-            let without_key =
-                holders.iter().filter(|holder| !holder.held.contains(&next.fingerprint));
-            notes.extend(without_key.map(|holder| format!("  {} lacks it", holder.process)));
+            let processes_without_key =
+                running_processes.iter().filter(|holder| !holder.held.contains(&next_key.fingerprint));
+            notes.extend(processes_without_key.map(|holder| format!("  {} lacks it", holder.process)));
         }
 
-        let has_old = keys_in_state(&known_keys, kind, KeyState::Old).next().is_some();
+        let has_old_key = keys_in_state(&known_keys, kind, KeyState::Old).next().is_some();
         let dependants = OldKeyDependants::load(&mut tx, &[kind]).await?;
-        notes.extend(match (has_old, dependants.is_empty()) {
+        notes.extend(match (has_old_key, dependants.is_empty()) {
             (true, true) => {
                 Some(format!("\nYou can retire the old {kind} key: `keys retire {kind}`."))
             }

@@ -107,8 +107,8 @@ fn short_fingerprint(fingerprint: &str) -> &str {
 
 /// Describes the key files of the given kind, for use in a message.
 fn describe_key_files(settings: &Settings, kind: KeyKind) -> String {
-    let public = if kind == KeyKind::Assignment { " and assignment.pub" } else { "" };
-    format!("{}{public}", settings.keys_dir().join(kind.file_name()).display())
+    let public_key_suffix = if kind == KeyKind::Assignment { " and assignment.pub" } else { "" };
+    format!("{}{public_key_suffix}", settings.keys_dir().join(kind.file_name()).display())
 }
 
 /// Waits briefly for all running processes to use the latest key of the given kind. Returns the
@@ -118,18 +118,18 @@ async fn wait_for_processes(store: &Store, kind: KeyKind) -> Result<Vec<String>,
     loop {
         let mut tx = store.read().await?;
         let known_keys = key_fingerprints::list(&mut tx).await?;
-        let Some(latest) = known_keys.iter().rfind(|key| key.kind == kind) else {
+        let Some(latest_key) = known_keys.iter().rfind(|key| key.kind == kind) else {
             return Ok(Vec::new());
         };
-        let mut lagging = key_holders::list_running(&mut tx).await?;
+        let mut lagging_processes = key_holders::list_running(&mut tx).await?;
         drop(tx);
 
-        lagging.retain(|holder| !holder.in_use.contains(&latest.fingerprint));
-        if lagging.is_empty() || start.elapsed() > KEY_PROPAGATION_TIMEOUT {
-            if lagging.iter().any(|holder| !holder.held.contains(&latest.fingerprint)) {
-                lagging.retain(|holder| !holder.held.contains(&latest.fingerprint));
+        lagging_processes.retain(|holder| !holder.in_use.contains(&latest_key.fingerprint));
+        if lagging_processes.is_empty() || start.elapsed() > KEY_PROPAGATION_TIMEOUT {
+            if lagging_processes.iter().any(|holder| !holder.held.contains(&latest_key.fingerprint)) {
+                lagging_processes.retain(|holder| !holder.held.contains(&latest_key.fingerprint));
             }
-            return Ok(lagging.into_iter().map(|holder| holder.process).collect());
+            return Ok(lagging_processes.into_iter().map(|holder| holder.process).collect());
         }
         tokio::time::sleep(KEY_POLL_INTERVAL / 10).await;
     }

@@ -36,10 +36,10 @@ pub(super) async fn reset(
         let Some(seed) = choose_replacement(kind, &local_seeds, &known_keys) else { continue };
         if kind == KeyKind::Wrapping {
             let base_keys = Keys::generate(&mut clock::rng());
-            let old = base_keys.with_keys(kind, seed, &local_seeds);
-            let new = base_keys.with_keys(kind, seed, &[]);
+            let old_keys = base_keys.with_keys(kind, seed, &local_seeds);
+            let new_keys = base_keys.with_keys(kind, seed, &[]);
             unreadable_secrets =
-                reencrypt_all(&mut tx, &Reencryptor { old: &old, new: &new }).await?.unreadable;
+                reencrypt_all(&mut tx, &Reencryptor { old_keys: &old_keys, new_keys: &new_keys }).await?.unreadable_secrets;
             remove_unrecoverable_secrets(&mut tx, &unreadable_secrets).await?;
         }
         key_fingerprints::replace(&mut tx, kind, &kind.fingerprint(&seed), now).await?;
@@ -89,11 +89,11 @@ fn read_local_seeds(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, Key
 /// Fails if `rotate-wrapping-key` left the current key in its pending file, in which case the key
 /// isn't lost.
 fn ensure_no_pending_rotation(settings: &Settings, known_keys: &[KnownKey]) -> anyhow::Result<()> {
-    let next = StagedWrappingKey::find(settings).ok().flatten();
-    match next.filter(|next| known_keys.iter().any(|key| key.fingerprint == next.fingerprint())) {
-        Some(next) => anyhow::bail!(
+    let staged_key = StagedWrappingKey::find(settings).ok().flatten();
+    match staged_key.filter(|staged_key| known_keys.iter().any(|key| key.fingerprint == staged_key.fingerprint())) {
+        Some(staged_key) => anyhow::bail!(
             "the wrapping key is in {}; put it in its place first",
-            next.path().display()
+            staged_key.path().display()
         ),
         None => Ok(()),
     }
@@ -108,10 +108,10 @@ fn choose_replacement(
     let find_seed = |key: &KnownKey| {
         local_seeds.iter().find(|candidate| kind.fingerprint(candidate) == key.fingerprint)
     };
-    let needed = || known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
-    needed().any(|key| find_seed(key).is_none()).then(|| {
-        let survivor = needed().filter_map(find_seed).next_back();
-        survivor.or(local_seeds.last()).copied().unwrap_or_else(|| clock::rng().random())
+    let required_keys = || known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
+    required_keys().any(|key| find_seed(key).is_none()).then(|| {
+        let latest_available_seed = required_keys().filter_map(find_seed).next_back();
+        latest_available_seed.or(local_seeds.last()).copied().unwrap_or_else(|| clock::rng().random())
     })
 }
 

@@ -17,7 +17,7 @@ pub(super) async fn retire(
     force: bool,
 ) -> anyhow::Result<Vec<String>> {
     let initial_keys = key_fingerprints::list(&mut store.read().await?).await?;
-    let lagging = wait_for_processes(store, kind).await?;
+    let lagging_processes = wait_for_processes(store, kind).await?;
 
     let mut tx = store.begin().await?;
     key_fingerprints::lock(&mut tx).await?;
@@ -25,9 +25,9 @@ pub(super) async fn retire(
     let has_key_in_state = |state| keys_in_state(&known_keys, kind, state).next().is_some();
     let key_was_added = known_keys.len() > initial_keys.len();
     ensure!(
-        lagging.is_empty() && !has_key_in_state(KeyState::Next) && !key_was_added,
+        lagging_processes.is_empty() && !has_key_in_state(KeyState::Next) && !key_was_added,
         "not every control plane uses the new {kind} key yet: {}",
-        if lagging.is_empty() { "start one that has it".to_owned() } else { lagging.join(", ") }
+        if lagging_processes.is_empty() { "start one that has it".to_owned() } else { lagging_processes.join(", ") }
     );
     if !has_key_in_state(KeyState::Old) {
         return Ok(vec![format!(
@@ -35,11 +35,11 @@ pub(super) async fn retire(
         )]);
     }
 
-    let current =
+    let current_key =
         keys_in_state(&known_keys, kind, KeyState::Current).next().context("no current key")?;
     let mut local_seeds = keys::read_seeds(settings, kind)?.into_iter();
-    let seed = local_seeds.find(|seed| kind.fingerprint(seed) == current.fingerprint);
-    let name = short_fingerprint(&current.fingerprint);
+    let seed = local_seeds.find(|seed| kind.fingerprint(seed) == current_key.fingerprint);
+    let name = short_fingerprint(&current_key.fingerprint);
     let seed = seed.with_context(|| format!("this host lacks the {kind} key {name}"))?;
 
     let dependants = OldKeyDependants::load(&mut tx, &[kind]).await?;
@@ -83,9 +83,9 @@ async fn reencrypt_secrets(
     settings: &Settings,
     known_keys: &[KnownKey],
 ) -> anyhow::Result<Vec<String>> {
-    let old = keys::load(settings, false, OnMissingKey::Fail)?;
-    old.reconcile(None, known_keys)
-        .map_err(|missing| KeyMismatch::for_missing_key(missing, &old))?;
-    let new = old.with_keys(KeyKind::Wrapping, old.wrapping_key(), &[]);
-    Ok(reencrypt_all(tx, &Reencryptor { old: &old, new: &new }).await?.to_lines())
+    let old_keys = keys::load(settings, false, OnMissingKey::Fail)?;
+    old_keys.reconcile(None, known_keys)
+        .map_err(|missing| KeyMismatch::for_missing_key(missing, &old_keys))?;
+    let new_keys = old_keys.with_keys(KeyKind::Wrapping, old_keys.wrapping_key(), &[]);
+    Ok(reencrypt_all(tx, &Reencryptor { old_keys: &old_keys, new_keys: &new_keys }).await?.to_lines())
 }

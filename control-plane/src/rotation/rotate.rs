@@ -23,9 +23,9 @@ pub(super) async fn rotate(
     let mut seeds: Vec<Seed> = Vec::new();
     for key in known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
         let seed = local_seeds.iter().find(|seed| kind.fingerprint(seed) == key.fingerprint);
-        let missing =
+        let missing_key_message =
             || format!("this host lacks the {kind} key {}", short_fingerprint(&key.fingerprint));
-        seeds.push(*seed.with_context(missing)?);
+        seeds.push(*seed.with_context(missing_key_message)?);
     }
     ensure!(
         seeds.len() < MAX_KEYS_PER_KIND,
@@ -49,12 +49,12 @@ pub(super) async fn rotate(
     let name = short_fingerprint(&fingerprint);
     let files = describe_key_files(settings, kind);
     let mut lines = vec![format!("The new {kind} key {name} is in {files}, beside the old one.")];
-    let lagging = wait_for_processes(store, kind).await?;
-    if lagging.is_empty() {
+    let lagging_processes = wait_for_processes(store, kind).await?;
+    if lagging_processes.is_empty() {
         lines.push("Every running control plane has it. Copy it to those that are stopped.".into());
     } else {
         lines.push("It is used once every control plane has it. Copy it to these:".into());
-        lines.extend(lagging.iter().map(|process| format!("  {process}")));
+        lines.extend(lagging_processes.iter().map(|process| format!("  {process}")));
     }
     lines.push(next_steps(kind));
     Ok(lines)

@@ -162,8 +162,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.stream).poll_write(cx, bytes);
-        self.track_write(written)
+        let result = Pin::new(&mut self.stream).poll_write(cx, bytes);
+        self.track_write(result)
     }
 
     fn poll_write_vectored(
@@ -171,8 +171,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let written = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
-        self.track_write(written)
+        let result = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
+        self.track_write(result)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -180,11 +180,11 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let flushed = Pin::new(&mut self.stream).poll_flush(cx);
-        if flushed.is_ready() {
+        let result = Pin::new(&mut self.stream).poll_flush(cx);
+        if result.is_ready() {
             self.slot.upgrade().inspect(|slot| slot.on_flush());
         }
-        self.track_write(flushed)
+        self.track_write(result)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -206,13 +206,13 @@ mod tests {
     /// Connects to a test server that has a large response at `/long` and a slow response at
     /// `/slow`.
     async fn connect() -> DuplexStream {
-        let slow = get(async || {
+        let slow_handler = get(async || {
             tokio::time::sleep(SLOW_HANDLER_DELAY).await;
             "done"
         });
         let router = Router::new()
             .route("/long", get(async || "x".repeat(1_000_000)))
-            .route("/slow", slow)
+            .route("/slow", slow_handler)
             .route("/", get(async || "hello"));
         let (client, server) = duplex(1_000);
         let slot = Arc::new(ConnectionLimiter::new(1).acquire().await);
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn late_body_of_rejected_request_keeps_connection_open() {
+    async fn connection_stays_open_when_body_arrives_after_rejection() {
         let mut client = connect().await;
         let mut response = [0; 1_000];
         let head = b"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 5\r\n\r\n";

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 /// Limits the number of concurrent connections to a listener.
 pub(super) struct ConnectionLimiter {
     permits: Arc<Semaphore>,
-    idle: Mutex<IdleQueue>,
+    idle_queue: Mutex<IdleQueue>,
     became_idle: Notify,
 }
 
@@ -29,13 +29,13 @@ struct IdleQueue {
 impl ConnectionLimiter {
     pub(super) fn new(max_connections: usize) -> Arc<Self> {
         let permits = Arc::new(Semaphore::new(max_connections));
-        Arc::new(Self { permits, idle: Mutex::default(), became_idle: Notify::new() })
+        Arc::new(Self { permits, idle_queue: Mutex::default(), became_idle: Notify::new() })
     }
 
     /// Acquires a slot for a new connection, evicting an idle connection if necessary.
     pub(super) async fn acquire(self: &Arc<Self>) -> ConnectionSlot {
         loop {
-            let woken = self.became_idle.notified();
+            let idle_notification = self.became_idle.notified();
             tokio::pin!(woken);
             woken.as_mut().enable();
             if let Ok(permit) = self.permits.clone().try_acquire_owned() {
@@ -60,24 +60,24 @@ impl ConnectionLimiter {
     }
 
     fn mark_idle(&self, connection: CancellationToken) -> u64 {
-        let mut idle = self.lock_idle();
-        idle.last_key += 1;
-        let key = idle.last_key;
-        idle.connections.insert(key, connection);
-        drop(idle);
+        let mut idle_queue = self.lock_idle();
+        idle_queue.last_key += 1;
+        let key = idle_queue.last_key;
+        idle_queue.connections.insert(key, connection);
+        drop(idle_queue);
         self.became_idle.notify_waiters();
         key
     }
 
     fn lock_idle(&self) -> MutexGuard<'_, IdleQueue> {
-        self.idle.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+        self.idle_queue.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 }
 
 /// Holds a connection's permit and tracks the connection's activity.
 pub(super) struct ConnectionSlot {
     limiter: Arc<ConnectionLimiter>,
-    evicted: CancellationToken,
+    eviction_token: CancellationToken,
     activity: watch::Sender<Activity>,
     _permit: OwnedSemaphorePermit,
 }
@@ -104,9 +104,9 @@ struct Activity {
     /// Number of responses being sent.
     active_responses: usize,
     /// Whether a completed response may still be buffered.
-    unflushed: bool,
+    has_unflushed_response: bool,
     /// Whether the connection uses HTTP/2, where incoming bytes don't necessarily start a request.
-    multiplexed: bool,
+    is_multiplexed: bool,
     /// Number of requests being processed.
     active_requests: usize,
     /// The connection's key in the idle queue, if it is idle.
@@ -115,10 +115,10 @@ struct Activity {
 
 impl ConnectionSlot {
     fn new(limiter: Arc<ConnectionLimiter>, permit: OwnedSemaphorePermit) -> Self {
-        let evicted = CancellationToken::new();
-        let idle_key = Some(limiter.mark_idle(evicted.clone()));
+        let eviction_token = CancellationToken::new();
+        let idle_key = Some(limiter.mark_idle(eviction_token.clone()));
         let activity = watch::Sender::new(Activity { idle_key, ..Activity::default() });
-        Self { limiter, evicted, activity, _permit: permit }
+        Self { limiter, eviction_token, activity, _permit: permit }
     }
 
     /// Resets the idle timer after the client sends a request or reads part of a response.
@@ -129,7 +129,7 @@ impl ConnectionSlot {
     /// Records incoming data. Between requests, this starts the timeout for the next request.
     pub(super) fn on_data_received(&self) {
         self.activity.send_if_modified(|activity| {
-            let starts_request = activity.between_requests && !activity.multiplexed;
+            let starts_request = activity.between_requests && !activity.is_multiplexed;
             activity.between_requests &= !starts_request;
             starts_request
         });
@@ -142,18 +142,18 @@ impl ConnectionSlot {
     pub(super) fn finish_response(&self) {
         self.activity.send_modify(|activity| {
             activity.active_responses -= 1;
-            activity.unflushed = true;
+            activity.has_unflushed_response = true;
         });
     }
 
     /// Records that all written data has been flushed to the client.
     pub(super) fn on_flush(&self) {
         self.activity.send_if_modified(|activity| {
-            let is_complete = activity.unflushed
+            let is_complete = activity.has_unflushed_response
                 && activity.active_responses == 0
                 && activity.active_requests == 0;
             activity.between_requests |= is_complete;
-            activity.unflushed &= !is_complete;
+            activity.has_unflushed_response &= !is_complete;
             is_complete
         });
     }
@@ -162,7 +162,7 @@ impl ConnectionSlot {
     pub(super) fn start_request(self: &Arc<Self>, version: Version) -> RequestGuard {
         self.activity.send_modify(|activity| {
             activity.between_requests = false;
-            activity.multiplexed = version == Version::HTTP_2;
+            activity.is_multiplexed = version == Version::HTTP_2;
             activity.active_requests += 1;
             if let Some(key) = activity.idle_key.take() {
                 self.limiter.lock_idle().connections.remove(&key);
@@ -187,7 +187,7 @@ impl ConnectionSlot {
                 (false, false) => timeouts.within_request,
             };
             tokio::select! {
-                () = self.evicted.cancelled(), if !is_busy => return,
+                () = self.eviction_token.cancelled(), if !is_busy => return,
                 changed = tokio::time::timeout(idle_timeout, activity.changed()) => {
                     if changed.is_err() {
                         return;
@@ -215,7 +215,7 @@ impl Drop for RequestGuard {
         slot.activity.send_modify(|activity| {
             activity.active_requests -= 1;
             if activity.active_requests == 0 {
-                activity.idle_key = Some(slot.limiter.mark_idle(slot.evicted.clone()));
+                activity.idle_key = Some(slot.limiter.mark_idle(slot.eviction_token.clone()));
             }
         });
     }

@@ -33,11 +33,11 @@ pub async fn serve(
     let limiter = ConnectionLimiter::new(max_connections());
     let tasks = TaskTracker::new();
     loop {
-        let accepted = tokio::select! {
+        let accept_result = tokio::select! {
             () = stop.cancelled() => break,
             accepted = listener.accept() => accepted,
         };
-        let (stream, peer) = match accepted {
+        let (stream, peer) = match accept_result {
             Ok(accepted) => accepted,
             Err(error) => {
                 warn!(%error, "a connection could not be accepted");

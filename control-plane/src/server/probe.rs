@@ -34,9 +34,9 @@ pub enum ProbeError {
 }
 
 /// Requests `/ready` from the process that listens on `listen_address`, with or without TLS.
-pub async fn probe(listen: SocketAddr, tls: bool) -> Result<(), ProbeError> {
-    let address = connect_address(listen);
-    match tokio::time::timeout(PROBE_TIMEOUT, fetch_ready_status(address, tls)).await {
+pub async fn probe(listen_address: SocketAddr, use_tls: bool) -> Result<(), ProbeError> {
+    let address = connect_address(listen_address);
+    match tokio::time::timeout(PROBE_TIMEOUT, fetch_ready_status(address, use_tls)).await {
         Ok(Ok(StatusCode::OK)) => Ok(()),
         Ok(Ok(status)) => Err(ProbeError::NotReady(status)),
         Ok(Err(error)) => Err(error),
@@ -74,13 +74,13 @@ where
 
 /// Replaces an unspecified listen address, which can't be connected to, with the loopback address
 /// of the same family.
-fn connect_address(listen: SocketAddr) -> SocketAddr {
-    let ip = match listen.ip() {
+fn connect_address(listen_address: SocketAddr) -> SocketAddr {
+    let ip = match listen_address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
         IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V6(Ipv6Addr::LOCALHOST),
         ip => ip,
     };
-    SocketAddr::new(ip, listen.port())
+    SocketAddr::new(ip, listen_address.port())
 }
 
 fn connector() -> Result<TlsConnector, ProbeError> {

@@ -53,13 +53,13 @@ impl StuckDetector {
             Err(error) => error,
         };
 
-        let since = *failing_since.get_or_insert_with(clock::monotonic);
-        if since.elapsed() < threshold {
+        let first_failure_at = *failing_since.get_or_insert_with(clock::monotonic);
+        if first_failure_at.elapsed() < threshold {
             return;
         }
 
-        let stuck = probe_with_new_connection(store).await.is_ok();
-        if stuck && !self.0.swap(true, Ordering::Relaxed) {
+        let is_stuck = probe_with_new_connection(store).await.is_ok();
+        if is_stuck && !self.0.swap(true, Ordering::Relaxed) {
             let error = telemetry::error_chain(&error);
             error!(error, "the database works, but not for this process; restart it");
         }

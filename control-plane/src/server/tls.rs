@@ -86,8 +86,8 @@ impl Certificate {
             return None;
         }
         self.digest = digest;
-        let renewed = build_acceptor(&self.cert_path, &self.key_path);
-        Some(renewed.map(|acceptor| self.acceptor = acceptor))
+        let acceptor_result = build_acceptor(&self.cert_path, &self.key_path);
+        Some(acceptor_result.map(|acceptor| self.acceptor = acceptor))
     }
 }
 
@@ -128,8 +128,8 @@ fn build_acceptor(cert_path: &str, key_path: &str) -> Result<TlsAcceptor, TlsErr
     let (chain, key) = match (chain, key) {
         (Ok(chain), Ok(key)) => (chain, key),
         (Err(error), Ok(_)) | (Ok(_), Err(error)) => return Err(error),
-        (Err(first), Err(second)) => {
-            return Err(TlsError::BothInvalid(first.into(), second.into()));
+        (Err(cert_error), Err(key_error)) => {
+            return Err(TlsError::BothInvalid(cert_error.into(), key_error.into()));
         }
     };
 
@@ -152,12 +152,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reload_accepts_renewal_and_reports_errors_once() {
+    fn certificate_reload_accepts_renewal_and_reports_each_error_once() {
         let dir = tempfile::tempdir().unwrap();
         let path = |name: &str| dir.path().join(name).display().to_string();
         let generate = || rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let old = generate();
-        let new = generate();
+        let old_identity = generate();
+        let new_identity = generate();
         let settings = ServerSettings {
             tls_cert: path("cert.pem"),
             tls_key: path("key.pem"),
@@ -165,21 +165,21 @@ mod tests {
         };
         let write_certificate = |text: String| std::fs::write(&settings.tls_cert, text).unwrap();
         let write_key = |text: String| std::fs::write(&settings.tls_key, text).unwrap();
-        write_certificate(old.cert.pem());
-        write_key(old.signing_key.serialize_pem());
+        write_certificate(old_identity.cert.pem());
+        write_key(old_identity.signing_key.serialize_pem());
         let mut certificate = Certificate::load(&settings).unwrap().unwrap();
         assert!(certificate.reload_if_changed().is_none());
 
-        write_certificate(new.cert.pem());
+        write_certificate(new_identity.cert.pem());
         assert!(matches!(certificate.reload_if_changed(), Some(Err(TlsError::KeyMismatch))));
         assert!(certificate.reload_if_changed().is_none(), "reported twice");
-        write_certificate(new.cert.pem()[..100].to_owned());
+        write_certificate(new_identity.cert.pem()[..100].to_owned());
         assert!(matches!(certificate.reload_if_changed(), Some(Err(_))));
         std::fs::remove_file(&settings.tls_cert).unwrap();
         assert!(matches!(certificate.reload_if_changed(), Some(Err(TlsError::Unreadable { .. }))));
 
-        write_certificate(new.cert.pem());
-        write_key(new.signing_key.serialize_pem());
+        write_certificate(new_identity.cert.pem());
+        write_key(new_identity.signing_key.serialize_pem());
         assert!(matches!(certificate.reload_if_changed(), Some(Ok(()))));
         assert!(certificate.reload_if_changed().is_none());
     }

@@ -21,7 +21,7 @@ mod tests {
     use super::incomplete_build_warning;
 
     #[test]
-    fn warning_mentions_only_missing_components() {
+    fn build_warning_lists_only_missing_features() {
         assert_eq!(incomplete_build_warning(false, false), None);
         for (console, sqlite) in [(true, false), (false, true), (true, true)] {
             let warning = incomplete_build_warning(console, sqlite).unwrap();

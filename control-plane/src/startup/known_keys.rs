@@ -24,8 +24,8 @@ pub async fn register_or_verify(store: &Store, keys: &Keys) -> Result<(), KeyMis
         key_fingerprints::insert_if_absent(&mut tx, kind, &keys.current_fingerprint(kind), now)
             .await?;
     }
-    let registered = key_fingerprints::list(&mut tx).await?;
-    keys.reconcile(None, &registered)
+    let registered_keys = key_fingerprints::list(&mut tx).await?;
+    keys.reconcile(None, &registered_keys)
         .map_err(|missing| KeyMismatch::for_missing_key(missing, keys))?;
     tx.commit().await?;
     Ok(())
@@ -47,9 +47,9 @@ pub async fn finish_pending_rotation(
     keys: Keys,
 ) -> Result<Keys, RotationError> {
     let mut tx = store.read().await?;
-    let mut registered = key_fingerprints::list(&mut tx).await?.into_iter();
+    let mut registered_keys = key_fingerprints::list(&mut tx).await?.into_iter();
     let current_key =
-        registered.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
+        registered_keys.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
     let current_fingerprint = current_key.map(|key| key.fingerprint);
     drop(tx);
 
@@ -62,16 +62,16 @@ pub async fn finish_pending_rotation(
         return Ok(keys);
     }
 
-    let next = StagedWrappingKey::find(settings)?
-        .filter(|next| current_fingerprint == Some(next.fingerprint()));
-    let Some(next) = next else { return Ok(keys) };
-    if next.install(settings)? {
+    let staged_key = StagedWrappingKey::find(settings)?
+        .filter(|key| current_fingerprint == Some(key.fingerprint()));
+    let Some(staged_key) = staged_key else { return Ok(keys) };
+    if staged_key.install(settings)? {
         info!("the rotation of the wrapping key is finished");
     } else {
         warn!(
-            file = %next.path().display(),
+            file = %staged_key.path().display(),
             "keys.wrapping is the key before the last rotation; put the text of this file in its place"
         );
     }
-    Ok(next.apply_to(&keys))
+    Ok(staged_key.apply_to(&keys))
 }

@@ -151,7 +151,7 @@ pub async fn transfer(
     new_owner_id: UserId,
     role: Role,
 ) -> Result<(), StoreError> {
-    const REASSIGN_ISSUED: [&str; 2] = [
+    const REASSIGN_ISSUED_CREDENTIALS: [&str; 2] = [
         "UPDATE links SET created_by = $3 WHERE organisation_id = $1 AND created_by = $2",
         "UPDATE enrollment_tokens SET created_by = $3
             WHERE organisation_id = $1 AND created_by = $2 AND used < uses",
@@ -159,7 +159,7 @@ pub async fn transfer(
     const SQL: &str =
         "UPDATE api_tokens SET person_id = $3, role = $4 WHERE organisation_id = $1 AND id = $2";
 
-    for sql in REASSIGN_ISSUED {
+    for sql in REASSIGN_ISSUED_CREDENTIALS {
         tx.execute(sql, params![organisation, token.id, token.person_id]).await?;
     }
     tx.execute(SQL, params![organisation, token.id, new_owner_id, role.as_str()]).await.map(drop)

@@ -26,10 +26,10 @@ pub async fn track_expiring(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let expiry_cutoff_s = (now + TRACKING_WINDOW).as_secs();
-    let expiring = results.iter().filter(|row| {
+    let expiring_results = results.iter().filter(|row| {
         row.certificate_expires_s.is_some_and(|expires_s| expires_s <= expiry_cutoff_s)
     });
-    let ids: BTreeSet<MonitorId> = expiring.map(|row| row.monitor_id).collect();
+    let ids: BTreeSet<MonitorId> = expiring_results.map(|row| row.monitor_id).collect();
     if ids.is_empty() {
         return Ok(());
     }
@@ -43,12 +43,12 @@ pub async fn track_expiring(
 /// Returns up to `limit` monitors whose certificates expire soon, starting after `after_key`.
 pub async fn list_tracked(
     tx: &mut Tx,
-    after: MonitorKey,
+    after_key: MonitorKey,
     limit: i64,
 ) -> Result<Vec<MonitorKey>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id FROM expiring_certificates
         WHERE (organisation_id, monitor_id) > ($1, $2) ORDER BY organisation_id, monitor_id LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![after.0, after.1, limit]).await?;
+    let rows = tx.fetch_all(SQL, params![after_key.0, after_key.1, limit]).await?;
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).collect()
 }
 
@@ -88,7 +88,7 @@ pub async fn set_warnings(
 /// ID.
 ///
 /// Several checks are used because servers behind one host name may present different certificates.
-pub async fn load_observed(
+pub async fn load_observed_certificates(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -104,18 +104,18 @@ pub async fn load_observed(
                     ORDER BY n.due_us DESC LIMIT 1 OFFSET 2), 0)
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");
 
-    let mut by_monitor: BTreeMap<MonitorId, CertificatesByRegion> = BTreeMap::new();
+    let mut certificates_by_monitor: BTreeMap<MonitorId, CertificatesByRegion> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         let certificate = certificate_from_row(row)?;
         if certificate.is_some()
             || matches!(decode_outcome(row.get("outcome")?), Outcome::Ok | Outcome::Degraded)
         {
-            let regions = by_monitor.entry(row.get("monitor_id")?).or_default();
-            let earliest = regions.entry(row.get("region")?).or_default();
-            *earliest = earliest.iter().copied().chain(certificate).min();
+            let regions = certificates_by_monitor.entry(row.get("monitor_id")?).or_default();
+            let earliest_expiring = regions.entry(row.get("region")?).or_default();
+            *earliest_expiring = earliest_expiring.iter().copied().chain(certificate).min();
         }
     }
-    Ok(by_monitor)
+    Ok(certificates_by_monitor)
 }
 
 fn certificate_from_row(row: &Row) -> Result<Option<Certificate>, StoreError> {

@@ -35,19 +35,19 @@ pub fn encrypt_resolved_config(
     keys: &Keys,
     organisation_id: OrganisationId, channel_id: ChannelId,
     config: &ChannelConfig,
-    resolved: &ChannelConfig,
+    resolved_config: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
-    let redacted = redact_channel(config);
-    let json = if resolved != config {
-        serde_json::to_vec(&ConfigPair { with_references: config, with_values: resolved })
-    } else if redacted == *config {
-        return Ok((redacted, None));
+    let redacted_config = redact_channel(config);
+    let json = if resolved_config != config {
+        serde_json::to_vec(&ConfigPair { with_references: config, with_values: resolved_config })
+    } else if redacted_config == *config {
+        return Ok((redacted_config, None));
     } else {
         serde_json::to_vec(config)
     };
 
     let context = config_encryption_context(organisation_id, channel_id);
-    Ok((redacted, Some(keys.encrypt(context.as_bytes(), &json.map_err(config_column_error)?))))
+    Ok((redacted_config, Some(keys.encrypt(context.as_bytes(), &json.map_err(config_column_error)?))))
 }
 
 /// Returns the configuration as the user wrote it, including inline secrets.
@@ -68,9 +68,9 @@ fn decrypt(
     channel: &Channel,
     select_config: fn(ConfigPair<Value>) -> Value,
 ) -> Result<ChannelConfig, StoreError> {
-    let Some(encrypted) = &channel.sealed_config else { return Ok(channel.config.clone()) };
+    let Some(ciphertext) = &channel.sealed_config else { return Ok(channel.config.clone()) };
     let context = config_encryption_context(channel.organisation_id, channel.id);
-    let json = keys.decrypt(context.as_bytes(), encrypted).map_err(config_column_error)?;
+    let json = keys.decrypt(context.as_bytes(), ciphertext).map_err(config_column_error)?;
     let json =
         serde_json::from_slice(&json).map(select_config).or_else(|_| serde_json::from_slice(&json));
     ChannelConfig::stored(channel.kind(), json.map_err(config_column_error)?)

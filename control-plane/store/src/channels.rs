@@ -165,30 +165,30 @@ pub async fn lock_by_names(
     let mut lock_order: Vec<usize> = (0..names.len().min(MAX_ROUTE_CHANNELS)).collect();
     lock_order.sort_by_key(|index| &names[*index]);
 
-    let mut missing = Vec::new();
+    let mut missing_indices = Vec::new();
     for index in lock_order {
         let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
         let row = tx.fetch_optional(sql, params![organisation_id, &names[index]]).await?;
         if row.is_none() {
-            missing.push(index);
+            missing_indices.push(index);
         }
     }
 
-    missing.sort_unstable();
-    Ok(missing)
+    missing_indices.sort_unstable();
+    Ok(missing_indices)
 }
 
 /// Returns a page of channels in creation order, starting after `after_id`.
 pub async fn list(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    after: Option<ChannelId>,
+    after_id: Option<ChannelId>,
     limit: i64,
 ) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id > $2
         ORDER BY id LIMIT $3";
-    let after = after.unwrap_or(ChannelId::nil());
-    let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
+    let after_id = after_id.unwrap_or(ChannelId::nil());
+    let rows = tx.fetch_all(SQL, params![organisation_id, after_id, limit]).await?;
     rows.iter().map(channel_from_row).collect()
 }
 
@@ -214,7 +214,7 @@ pub async fn insert(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
     values.extend(column_values(channel)?);
     values.extend(params![channel.failing_since, channel.revision, channel.created_at]);
     tx.execute(SQL, values).await?;
-    super::alerts::marks::mark_all_open(tx, channel.organisation_id).await
+    super::alerts::marks::enqueue_open_incidents(tx, channel.organisation_id).await
 }
 
 /// Updates a channel. Returns `false` if its stored revision is not `expected_revision`.
@@ -235,7 +235,7 @@ pub async fn update(
     let mut values = params![channel.organisation_id, channel.id];
     values.extend(column_values(channel)?);
     values.extend(params![channel.revision, channel.failing_since, expected_revision]);
-    super::alerts::marks::mark_all_open(tx, channel.organisation_id).await?;
+    super::alerts::marks::enqueue_open_incidents(tx, channel.organisation_id).await?;
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
@@ -246,7 +246,7 @@ pub async fn delete(
     id: ChannelId,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM channels WHERE organisation_id = $1 AND id = $2";
-    super::alerts::marks::mark_all_open(tx, organisation_id).await?;
+    super::alerts::marks::enqueue_open_incidents(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
 }
 
@@ -348,7 +348,7 @@ pub(super) fn channel_from_row(row: &Row) -> Result<Channel, StoreError> {
             time_zone, revision, created_at;
         .. config: read_config(row)?,
         templates: read_templates(row)?,
-        remind_every: remind_every.map(|ms| Span(ms.abs().to_std())),
+        remind_every: remind_every.map(|interval| Span(interval.abs().to_std())),
         signing: from_row!(row => SigningKeys {
             get: sealed_signer, public_key, sealed_previous, previous_until;
         }),

@@ -6,14 +6,14 @@ use super::{StoreError, Tx, segments};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::duration;
 use hyperverge_control_core::series::{
-    Chart, ChartPoint, DAY_US, DaySummary, DurationBucket, QUARTERS_PER_DAY, epoch_day,
+    Chart, ChartPoint, UTC_DAY_LENGTH, DaySummary, DurationBucket, QUARTERS_PER_DAY, epoch_day,
 };
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::ops::Range;
 
 /// Minimum step, in microseconds, at which charts read summaries instead of individual checks.
 pub const MIN_SUMMARY_STEP: Micros =
-    Micros::from_micros(DAY_US.as_micros() / QUARTERS_PER_DAY as i64);
+    Micros::from_micros(UTC_DAY_LENGTH.as_micros() / QUARTERS_PER_DAY as i64);
 /// Maximum number of unmigrated legacy results to read per chart.
 const MAX_LEGACY_RESULTS: usize = 50_000;
 
@@ -23,12 +23,12 @@ const MAX_LEGACY_RESULTS: usize = 50_000;
 pub async fn load_chart(
     tx: &mut Tx,
     series: &Series,
-    from: TimestampMicros,
+    start: TimestampMicros,
     step: Micros,
     point_count: usize,
 ) -> Result<Chart, StoreError> {
-    let mut chart = Chart::new(from, step, point_count);
-    let range = from..from + step * point_count as i64;
+    let mut chart = Chart::new(start, step, point_count);
+    let range = start..start + step * point_count as i64;
     if step >= MIN_SUMMARY_STEP {
         add_summaries(tx, series, &mut chart, &range).await?
     } else {
@@ -50,22 +50,22 @@ pub async fn load_totals(
     const QUARTER_DAY: Micros = MIN_SUMMARY_STEP;
     let align_down = |time: TimestampMicros| time.floor(QUARTER_DAY);
 
-    let from = range.start.max(Timestamp::UNIX_EPOCH).to_micros();
+    let start = range.start.max(Timestamp::UNIX_EPOCH).to_micros();
     // There are no results after `now`, so the current six-hour period can be treated as complete.
-    let until = if range.end < now {
+    let end = if range.end < now {
         range.end.to_micros()
     } else {
         align_down(now.to_micros()) + QUARTER_DAY
     };
-    let aligned_start = align_down(from + QUARTER_DAY - Micros::MICROSECOND).min(until);
-    let aligned_end = align_down(until).max(aligned_start);
+    let aligned_start = align_down(start + QUARTER_DAY - Micros::MICROSECOND).min(end);
+    let aligned_end = align_down(end).max(aligned_start);
 
-    let mut chart = Chart::new(from, until - from, 1);
-    add_segments(tx, series, &mut chart, &(from..aligned_start)).await?;
+    let mut chart = Chart::new(start, end - start, 1);
+    add_segments(tx, series, &mut chart, &(start..aligned_start)).await?;
     add_summaries(tx, series, &mut chart, &(aligned_start..aligned_end)).await?;
-    add_segments(tx, series, &mut chart, &(aligned_end..until)).await?;
-    add_uncompacted_checks(tx, series, &mut chart, &(from..until)).await?;
-    add_legacy_results(tx, series, &mut chart, &(from..until)).await?;
+    add_segments(tx, series, &mut chart, &(aligned_end..end)).await?;
+    add_uncompacted_checks(tx, series, &mut chart, &(start..end)).await?;
+    add_legacy_results(tx, series, &mut chart, &(start..end)).await?;
     Ok(chart.into_points().pop().unwrap_or_default())
 }
 
@@ -100,16 +100,16 @@ pub async fn load_last_day_medians(
     now: Timestamp,
 ) -> Result<HalfHourlyMedians, StoreError> {
     const HALF_HOUR: Micros = Micros::from_secs(30 * 60);
-    let until_us = now.to_micros().floor(HALF_HOUR) + HALF_HOUR;
-    let from_us = until_us - DAY_US;
-    let new_chart = || Chart::new(from_us, HALF_HOUR, 48);
+    let end = now.to_micros().floor(HALF_HOUR) + HALF_HOUR;
+    let start = end - UTC_DAY_LENGTH;
+    let new_chart = || Chart::new(start, HALF_HOUR, 48);
     let medians = |chart: Chart| chart.into_points().into_iter().map(|point| point.p50).collect();
 
     let mut combined_chart = new_chart();
     let mut per_region = Vec::new();
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, None).await? {
         let mut region_chart = new_chart();
-        let days = epoch_day(from_us)..=epoch_day(until_us);
+        let days = epoch_day(start)..=epoch_day(end);
         for (day, summary) in segments::load_summaries(tx, series.id, days).await? {
             for (index, quarter) in summary.quarters.iter().enumerate() {
                 combined_chart
@@ -118,7 +118,7 @@ pub async fn load_last_day_medians(
             }
         }
         for row in
-            &results::load_timings(tx, series.id, &(from_us..=until_us - Micros::MICROSECOND))
+            &results::load_timings(tx, series.id, &(start..=end - Micros::MICROSECOND))
                 .await?
         {
             add_result(&mut combined_chart, row);
@@ -139,9 +139,9 @@ async fn add_summaries(
     let days = epoch_day(range.start)..=epoch_day(range.end - Micros::MICROSECOND);
     for (day, summary) in segments::load_summaries(tx, series.id, days).await? {
         for (index, quarter) in summary.quarters.iter().enumerate() {
-            let start_us = DaySummary::quarter_start(day, index);
-            if range.contains(&start_us) {
-                chart.add_quarter(start_us, quarter);
+            let period_start = DaySummary::quarter_start(day, index);
+            if range.contains(&period_start) {
+                chart.add_six_hour_summary(period_start, quarter);
             }
         }
     }
@@ -164,9 +164,9 @@ async fn add_segments(
     )
     .await?
     {
-        let in_range = day.checks().iter().filter(|check| range.contains(&check.due));
-        for check in in_range.filter(|check| check.confirmation_index == 0) {
-            chart.add_check(check.due, day.outcome(check), check.duration(), check.phases);
+        let checks_in_range = day.checks().iter().filter(|check| range.contains(&check.due_at));
+        for check in checks_in_range.filter(|check| check.confirmation_index == 0) {
+            chart.add_check(check.due_at, day.outcome(check), check.duration(), check.phases);
         }
     }
     Ok(())
@@ -204,6 +204,6 @@ async fn add_legacy_results(
 
 fn add_result(chart: &mut Chart, row: &NewResult) {
     let total = DurationBucket::from_micros(Some(duration(row)));
-    let phases = row.phases_us().map(DurationBucket::from_micros);
+    let phases = row.phase_durations().map(DurationBucket::from_micros);
     chart.add_check(row.due, row.outcome, total, phases);
 }

@@ -32,9 +32,9 @@ pub async fn insert(
             (organisation_id, incident_id, number, author_id, text, created_at)
         VALUES ($1, $2, $3, $4, $5, $6)";
 
-    let updated =
+    let updated_row =
         tx.fetch_optional(NEXT_EVENT_NUMBER, params![organisation_id, incident_id]).await?;
-    let Some(row) = updated else { return Ok(None) };
+    let Some(row) = updated_row else { return Ok(None) };
     let number: i64 = row.get("last_event")?;
 
     let event = ("comment", text);
@@ -49,12 +49,12 @@ pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
-    after: i64,
+    after_number: i64,
     limit: i64,
 ) -> Result<Vec<Comment>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_comments
         WHERE organisation_id = $1 AND incident_id = $2 AND number > $3 ORDER BY number LIMIT $4";
-    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, after, limit]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, after_number, limit]).await?;
     rows.iter().map(comment_from_row).collect()
 }
 

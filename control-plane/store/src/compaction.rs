@@ -11,7 +11,7 @@ use super::{StoreError, Tx};
 use crate::history::MIN_UNIX_TIME;
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::series::{DAY_US, StoredCheck, epoch_day};
+use hyperverge_control_core::series::{UTC_DAY_LENGTH, StoredCheck, epoch_day};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::collections::BTreeMap;
 
@@ -30,12 +30,12 @@ pub struct PackedChecks {
 /// Returns the series last compacted before `cutoff`, least recently compacted first.
 pub async fn list_due(
     tx: &mut Tx,
-    before: Timestamp,
+    cutoff: Timestamp,
     limit: i64,
 ) -> Result<Vec<Series>, StoreError> {
     const SQL: &str = "SELECT id, organisation_id, monitor_id, region_id FROM series
         WHERE compacted_at < $1 ORDER BY compacted_at LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![before, limit]).await?;
+    let rows = tx.fetch_all(SQL, params![cutoff, limit]).await?;
     rows.iter()
         .map(|row| {
             Ok(Series {
@@ -55,16 +55,16 @@ pub async fn list_due(
 pub async fn pack(
     tx: &mut Tx,
     series: &Series,
-    before: TimestampMicros,
+    cutoff: TimestampMicros,
     limit: usize,
 ) -> Result<PackedChecks, StoreError> {
     const SELECT_LATEST: &str = "SELECT due_us FROM checks WHERE series = $1 AND burst_index = 0
         ORDER BY due_us DESC LIMIT 1";
 
     let latest_row = tx.fetch_optional(SELECT_LATEST, params![series.id]).await?;
-    let latest_due: TimestampMicros =
+    let latest_due_at: TimestampMicros =
         latest_row.map_or(Ok(TimestampMicros::UNIX_EPOCH), |row| row.get("due_us"))?;
-    let range = MIN_UNIX_TIME..=before.min(latest_due) - Micros::MICROSECOND;
+    let range = MIN_UNIX_TIME..=cutoff.min(latest_due_at) - Micros::MICROSECOND;
     let mut checks = load_recent(tx, series, &range, Direction::OldestFirst, limit).await?;
 
     let has_more = checks.len() >= limit;
@@ -96,13 +96,13 @@ async fn merge_with_segments(
         days.entry(epoch_day(check.row.due)).or_default().push(check);
     }
 
-    let mut packed = Vec::new();
+    let mut packed_days = Vec::new();
     for (day, checks) in days {
         let mut segment = segments::get(tx, series_id, day).await?.unwrap_or_default();
         segment.add(checks);
-        packed.push(PackedDay::new(day, &segment));
+        packed_days.push(PackedDay::new(day, &segment));
     }
-    Ok(packed)
+    Ok(packed_days)
 }
 
 /// Writes packed checks and deletes the original rows.
@@ -113,9 +113,9 @@ pub async fn write(tx: &mut Tx, packed: PackedChecks, now: Timestamp) -> Result<
         WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index >= 0";
     const MARK_COMPACTED: &str = "UPDATE series SET compacted_at = $2 WHERE id = $1";
 
-    if let Some((first, last)) = packed.range {
-        let deleted = tx.execute(DELETE, params![packed.series_id, first, last]).await?;
-        if deleted != packed.check_count as u64 {
+    if let Some((first_due_at, last_due_at)) = packed.range {
+        let deleted_count = tx.execute(DELETE, params![packed.series_id, first_due_at, last_due_at]).await?;
+        if deleted_count != packed.check_count as u64 {
             return Err(StoreError::Conflict);
         }
     }
@@ -156,12 +156,12 @@ pub async fn delete_expired(
 
     let day = epoch_day(results_before.to_micros());
     let rows = tx.fetch_all(DELETE_SEGMENTS, params![series.id, day]).await?;
-    let mut deleted = 0;
+    let mut deleted_count = 0;
     for row in &rows {
-        deleted += row.get::<i64>("checks")?.unsigned_abs();
+        deleted_count += row.get::<i64>("checks")?.unsigned_abs();
     }
-    let values = params![series.id, day * DAY_US, results_before];
-    deleted += tx.execute(DELETE_CHECKS, values).await?;
+    let values = params![series.id, day * UTC_DAY_LENGTH, results_before];
+    deleted_count += tx.execute(DELETE_CHECKS, values).await?;
 
     let day = epoch_day(summaries_before.to_micros());
     tx.execute(DELETE_SUMMARIES, params![series.id, day]).await?;
@@ -173,7 +173,7 @@ pub async fn delete_expired(
     if tx.execute(DELETE_UNUSED_SERIES, values).await? > 0 {
         baselines::delete(tx, series.id).await?;
     }
-    Ok(deleted)
+    Ok(deleted_count)
 }
 
 /// Results from the legacy table that have been packed but not yet written.
@@ -184,7 +184,7 @@ pub struct PackedLegacyResults {
     series_id: i64,
     last_slot_key: (i64, i64),
     pub result_count: u64,
-    undated: Vec<StoredCheck>,
+    boot_relative_checks: Vec<StoredCheck>,
     days: Vec<PackedDay>,
 }
 
@@ -209,14 +209,14 @@ pub async fn pack_legacy(
     let (organisation_id, monitor_id, region_id) = series_key;
     let series_id = series::find_id(tx, organisation_id, monitor_id, region_id).await?;
     let result_count = checks.len() as u64;
-    let (undated, dated) = checks.into_iter().partition(StoredCheck::is_undated);
-    let days = merge_with_segments(tx, series_id.unwrap_or(-1), dated).await?;
+    let (boot_relative_checks, timestamped_checks) = checks.into_iter().partition(StoredCheck::is_undated);
+    let days = merge_with_segments(tx, series_id.unwrap_or(-1), timestamped_checks).await?;
     Ok(Some(PackedLegacyResults {
         series_key,
         series_id: series_id.unwrap_or(-1),
         last_slot_key,
         result_count,
-        undated,
+        boot_relative_checks,
         days,
     }))
 }
@@ -230,7 +230,7 @@ pub async fn write_legacy(tx: &mut Tx, packed: PackedLegacyResults) -> Result<()
         return Err(StoreError::Conflict);
     }
 
-    for check in packed.undated {
+    for check in packed.boot_relative_checks {
         let origin = Origin {
             organisation_id,
             region_id,

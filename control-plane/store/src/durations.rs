@@ -41,9 +41,9 @@ pub async fn load_histograms(
     let mut histograms = Vec::new();
     for batch in queries.chunks(SUMMARY_BATCH_SIZE) {
         let queries_json = encode_json_rows(batch.iter().enumerate().map(|(index, (series, range))| {
-            let from_us = range.start.to_micros();
-            let until_us = range.end.to_micros();
-            json!({ "place": index, "series": series, "from_us": from_us, "until_us": until_us })
+            let start = range.start.to_micros();
+            let end = range.end.to_micros();
+            json!({ "place": index, "series": series, "from_us": start, "until_us": end })
         }));
         let mut batch_histograms = load_compacted_histograms(tx, batch, &queries_json).await?;
         for row in tx.fetch_all(select_uncompacted, params![queries_json]).await? {
@@ -75,22 +75,22 @@ async fn load_compacted_histograms(
             AND s.day BETWEEN l.from_us / 86400000000 AND (l.until_us - 1) / 86400000000");
     let rows = tx.fetch_all(sql, params![queries_json]).await?;
 
-    let mut ranges =
+    let mut histograms =
         Vec::from_iter(queries.iter().map(|(_, range)| RangeHistogram::new(range.clone())));
     let unpack = move || {
         for row in rows {
             let summary: Vec<u8> = row.get("summary")?;
             let segment: Option<Vec<u8>> = row.get("segment")?;
-            let range = &mut ranges[row.get::<i64>("place")? as usize];
+            let range = &mut histograms[row.get::<i64>("place")? as usize];
             range
                 .add_day(row.get("day")?, &summary, segment.as_deref())
                 .map_err(body_column_error)?;
         }
-        Ok(ranges.into_iter().map(|range| range.checks).collect())
+        Ok(histograms.into_iter().map(|range| range.checks).collect())
     };
 
-    let unpacked = tokio::task::spawn_blocking(unpack).await;
-    unpacked.map_err(|error| StoreError::Column { column: "body", source: Box::new(error) })?
+    let join_result = tokio::task::spawn_blocking(unpack).await;
+    join_result.map_err(|error| StoreError::Column { column: "body", source: Box::new(error) })?
 }
 
 async fn load_uncompacted_timings(
@@ -116,6 +116,6 @@ async fn load_uncompacted_timings(
     .await?;
     Ok(rows
         .into_iter()
-        .filter_map(|(due_us, outcome, duration_us)| Timing::new(due_us, outcome, duration_us))
+        .filter_map(|(due_at, outcome, duration)| Timing::new(due_at, outcome, duration))
         .collect())
 }

@@ -46,7 +46,7 @@ pub async fn list_ready_to_close(
 /// Returns the monitor of the primary incident in each of the given incidents' groups.
 ///
 /// These are needed because a group notification adds events to the group's primary incident.
-pub async fn lead_monitor_ids(
+pub async fn primary_incident_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
@@ -77,14 +77,14 @@ pub async fn get(
 }
 
 /// Returns the group whose primary incident is `incident_id`.
-pub async fn find_by_lead(
+pub async fn find_by_primary_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lead_id: IncidentId,
+    incident_id: IncidentId,
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, lead_id])
+    tx.fetch_optional(SQL, params![organisation_id, incident_id])
         .await?
         .as_ref()
         .map(group_from_row)
@@ -92,14 +92,14 @@ pub async fn find_by_lead(
 }
 
 /// Returns the groups whose primary incident is in `incident_ids`.
-pub async fn find_by_leads(
+pub async fn find_by_primary_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lead_ids: Vec<IncidentId>,
+    incident_ids: Vec<IncidentId>,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, lead_ids], group_from_row).await
+    tx.fetch_as(sql, params![organisation_id, incident_ids], group_from_row).await
 }
 
 /// Returns the groups with the given IDs.
@@ -120,14 +120,14 @@ pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     is_open: Option<bool>,
-    before: Option<GroupId>,
+    before_id: Option<GroupId>,
     limit: i64,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups WHERE organisation_id = $1 AND id < $2
             AND ($3 = '' OR state = $3)
         ORDER BY id DESC LIMIT $4";
     let state = is_open.map_or("", |open| if open { "open" } else { "resolved" });
-    let values = params![organisation_id, before.unwrap_or(GroupId::max()), state, limit];
+    let values = params![organisation_id, before_id.unwrap_or(GroupId::max()), state, limit];
     tx.fetch_all(SQL, values).await?.iter().map(group_from_row).collect()
 }
 
@@ -136,7 +136,7 @@ pub async fn list_page(
 pub struct GroupSize {
     pub members: u32,
     /// Number of unresolved incidents.
-    pub failing: u32,
+    pub unresolved_count: u32,
     /// Number of unresolved incidents that have been announced as outages.
     pub outages: u32,
 }
@@ -160,7 +160,7 @@ pub async fn load_sizes(
         .map(|row| {
             let size = GroupSize {
                 members: read_count(row, "members")?,
-                failing: read_count(row, "failing")?,
+                unresolved_count: read_count(row, "failing")?,
                 outages: read_count(row, "outages")?,
             };
             Ok((row.get("group_id")?, size))

@@ -129,11 +129,11 @@ pub async fn load_states(
         return Ok(jobs);
     };
     let now = tx.now().await?;
-    let absences = presence::downtime_periods(tx, Role::Api, since, now).await?;
+    let api_downtimes = presence::downtime_periods(tx, Role::Api, since, now).await?;
     for job in jobs.values_mut() {
         let last_activity_at = job.last_activity_at();
         job.downtimes =
-            absences.iter().filter(|absence| absence.end > last_activity_at).cloned().collect();
+            api_downtimes.iter().filter(|downtime| downtime.end > last_activity_at).cloned().collect();
     }
     Ok(jobs)
 }

@@ -9,7 +9,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{MAX_INTENT_DELAY, PostponedIntent, SettledIntent};
+use hyperverge_control_core::paging::{MAX_NOTIFICATION_DELAY, PostponedNotification, ProcessedNotification};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ pub struct Intent {
 
 /// A notification request that has not been processed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PendingIntentRow {
+pub struct PendingNotificationRow {
     pub intent: Intent,
     /// The reason for the most recent suppression, if any.
     pub suppression_reason: Option<String>,
@@ -79,7 +79,7 @@ pub async fn insert_all(
 pub async fn organisations_with_work(
     tx: &mut Tx,
     now: Timestamp,
-    min_failing: i64,
+    min_failure_count: i64,
     limit: i64,
 ) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM page_intents
@@ -97,8 +97,8 @@ pub async fn organisations_with_work(
                         AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY organisation_id LIMIT $3";
 
-    let max_due_at = now.saturating_add(MAX_INTENT_DELAY);
-    let values = params![now, min_failing, limit, DISTRUSTED, max_due_at];
+    let max_due_at = now.saturating_add(MAX_NOTIFICATION_DELAY);
+    let values = params![now, min_failure_count, limit, DISTRUSTED, max_due_at];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| row.get("organisation_id")).collect()
 }
@@ -108,22 +108,22 @@ pub async fn list_pending(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
-) -> Result<Vec<PendingIntentRow>, StoreError> {
+) -> Result<Vec<PendingNotificationRow>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL
         ORDER BY due_at, incident_id, event_number LIMIT $2";
-    tx.fetch_as(SQL, params![organisation_id, limit], pending_intent_from_row).await
+    tx.fetch_as(SQL, params![organisation_id, limit], pending_notification_from_row).await
 }
 
 /// Limits on the number of pending notifications processed in one correlator pass.
 #[derive(Debug, Clone, Copy)]
-pub struct IntentLimits {
+pub struct NotificationBatchLimits {
     /// Maximum number of recovery notifications and due outage notifications. These should be
     /// processed together, because taking only some would split incident groups.
-    pub urgent: i64,
+    pub max_urgent: i64,
     /// Maximum number of other pending notifications. Outages that have spread or are nearly due
     /// may share a notification, so they are taken before low-priority notifications.
-    pub non_urgent: i64,
+    pub max_non_urgent: i64,
 }
 
 /// Selects the incidents to process at `now`, and returns all of their pending notifications.
@@ -135,8 +135,8 @@ pub async fn load_next_batch(
     organisation_id: OrganisationId,
     include_resolutions: bool,
     now: Timestamp,
-    limits: IntentLimits,
-) -> Result<Vec<PendingIntentRow>, StoreError> {
+    limits: NotificationBatchLimits,
+) -> Result<Vec<PendingNotificationRow>, StoreError> {
     const SELECT_URGENT: &str = "SELECT incident_id FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL
             AND (due_at > $3 OR (kind = 'resolved' AND $4)
@@ -150,10 +150,10 @@ pub async fn load_next_batch(
 
     let read_id = |row: &Row| row.get::<IncidentId>("incident_id");
     let values =
-        params![organisation_id, now, now + MAX_INTENT_DELAY, include_resolutions, limits.urgent];
+        params![organisation_id, now, now + MAX_NOTIFICATION_DELAY, include_resolutions, limits.max_urgent];
     let mut ids = tx.fetch_as(SELECT_URGENT, values, read_id).await?;
     ids.extend(
-        tx.fetch_as(SELECT_NON_URGENT, params![organisation_id, now, limits.non_urgent], read_id)
+        tx.fetch_as(SELECT_NON_URGENT, params![organisation_id, now, limits.max_non_urgent], read_id)
             .await?,
     );
     list_pending_for_incidents(tx, organisation_id, ids).await
@@ -164,10 +164,10 @@ pub async fn list_pending_for_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
-) -> Result<Vec<PendingIntentRow>, StoreError> {
+) -> Result<Vec<PendingNotificationRow>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, ids], pending_intent_from_row).await
+    tx.fetch_as(sql, params![organisation_id, ids], pending_notification_from_row).await
 }
 
 /// Returns `true` if the organisation has a pending notification that is due at `now`.
@@ -179,12 +179,12 @@ pub async fn any_due(
     const SQL: &str = "SELECT 1 AS n FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3)
         LIMIT 1";
-    let max_due_at = now.saturating_add(MAX_INTENT_DELAY);
+    let max_due_at = now.saturating_add(MAX_NOTIFICATION_DELAY);
     Ok(tx.fetch_optional(SQL, params![organisation_id, now, max_due_at]).await?.is_some())
 }
 
 /// Returns the subset of the given incidents that have a pending notification.
-pub async fn incidents_with_pending(
+pub async fn incidents_with_pending_notifications(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
@@ -212,7 +212,7 @@ pub async fn opening_decision_times(
 pub async fn complete(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    completed: &[SettledIntent],
+    completed_requests: &[ProcessedNotification],
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$3", [incident_id uuid, event_number bigint, outcome text],
@@ -220,11 +220,11 @@ pub async fn complete(
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
             AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
         hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
-    let rows = completed.iter().map(|intent| {
+    let rows = completed_requests.iter().map(|request| {
         json!({
-            "incident_id": encode_json_uuid(intent.incident_id),
-            "event_number": intent.event_number,
-            "outcome": intent.outcome,
+            "incident_id": encode_json_uuid(request.incident_id),
+            "event_number": request.event_number,
+            "outcome": request.outcome,
         })
     });
     tx.execute(sql, params![organisation_id, now, encode_json_rows(rows)]).await
@@ -234,7 +234,7 @@ pub async fn complete(
 pub async fn postpone(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    postponed: &[PostponedIntent],
+    postponed_requests: &[PostponedNotification],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [incident_id uuid, event_number bigint, due_at bigint, reason text],
@@ -242,19 +242,19 @@ pub async fn postpone(
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
             AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
         hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
-    let rows = postponed.iter().map(|intent| {
+    let rows = postponed_requests.iter().map(|request| {
         json!({
-            "incident_id": encode_json_uuid(intent.incident_id),
-            "event_number": intent.event_number,
-            "due_at": intent.due_at,
-            "reason": intent.reason,
+            "incident_id": encode_json_uuid(request.incident_id),
+            "event_number": request.event_number,
+            "due_at": request.due_at,
+            "reason": request.reason,
         })
     });
     tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
-fn pending_intent_from_row(row: &Row) -> Result<PendingIntentRow, StoreError> {
-    Ok(PendingIntentRow {
+fn pending_notification_from_row(row: &Row) -> Result<PendingNotificationRow, StoreError> {
+    Ok(PendingNotificationRow {
         intent: intent_from_row(row)?,
         suppression_reason: row.get("hold_reason")?,
     })

@@ -64,20 +64,20 @@ impl JobSpool {
     }
 
     /// Durably writes a report to the spool. Returns `false` if the spool is full.
-    pub async fn add(&self, spooled: SpooledReport) -> Result<bool, StoreError> {
+    pub async fn add(&self, spooled_report: SpooledReport) -> Result<bool, StoreError> {
         self.run_blocking(move |dir| {
             let names = list_report_files(dir)?;
-            let monitor_key = spooled.monitor_id.to_string();
+            let monitor_key = spooled_report.monitor_id.to_string();
             let job_report_count = names.iter().filter(|name| name.contains(&monitor_key)).count();
             if names.len() >= MAX_SPOOLED_REPORTS || job_report_count >= max_reports_per_job() {
                 return Ok(false);
             }
 
             DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
-            let path = dir.join(spooled.file_name());
+            let path = dir.join(spooled_report.file_name());
             let temp_path = path.with_extension("draft");
             let mut file = File::create(&temp_path)?;
-            file.write_all(&serde_json::to_vec(&spooled)?)?;
+            file.write_all(&serde_json::to_vec(&spooled_report)?)?;
             file.sync_all()?;
             fs::rename(temp_path, path)?;
 

@@ -25,12 +25,12 @@ pub enum KeyMismatch {
 
 impl KeyMismatch {
     /// Creates the error for a key that the database requires but `keys` does not contain.
-    pub fn for_missing_key(missing: &KnownKey, keys: &Keys) -> Self {
-        let name = missing.kind.name();
-        let known = missing.fingerprint.clone();
-        match missing.state {
-            KeyState::Old => Self::MissingOldKey { name, known },
-            _ => Self::WrongKey { name, ours: keys.current_fingerprint(missing.kind), known },
+    pub fn for_missing_key(missing_key: &KnownKey, keys: &Keys) -> Self {
+        let name = missing_key.kind.name();
+        let expected_fingerprint = missing_key.fingerprint.clone();
+        match missing_key.state {
+            KeyState::Old => Self::MissingOldKey { name, known: expected_fingerprint },
+            _ => Self::WrongKey { name, ours: keys.current_fingerprint(missing_key.kind), known: expected_fingerprint },
         }
     }
 }
@@ -81,12 +81,12 @@ pub async fn stage_next(
 }
 
 /// Promotes the staged key to current, and marks the previous key as old.
-pub async fn promote(tx: &mut Tx, next: &KnownKey) -> Result<(), StoreError> {
+pub async fn promote(tx: &mut Tx, next_key: &KnownKey) -> Result<(), StoreError> {
     const DEMOTE_CURRENT: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
         SELECT name, fingerprint, 'old', created_at FROM key_fingerprints WHERE name = $1";
-    delete(tx, next.kind, KeyState::Next).await?;
-    tx.execute(DEMOTE_CURRENT, params![next.kind.name()]).await?;
-    set_current(tx, next.kind, &next.fingerprint, next.created_at).await
+    delete(tx, next_key.kind, KeyState::Next).await?;
+    tx.execute(DEMOTE_CURRENT, params![next_key.kind.name()]).await?;
+    set_current(tx, next_key.kind, &next_key.fingerprint, next_key.created_at).await
 }
 
 /// Replaces all keys of the given kind with a single current key.

@@ -111,10 +111,10 @@ pub const MAX_AUDITED_REJECTIONS_PER_HOUR: i64 = 20;
 
 /// Maximum number of outstanding test runs per agent. All agent versions drop any beyond this
 /// limit.
-pub const MAX_AGENT_TRIALS: i64 = 16;
+pub const MAX_AGENT_TEST_RUNS: i64 = 16;
 /// How many of an agent's [`MAX_AGENT_TEST_RUNS`] may be used by automated tests. The rest are
 /// reserved for interactive users.
-pub const MAX_AGENT_AUTOMATED_TRIALS: i64 = 14;
+pub const MAX_AGENT_AUTOMATED_TEST_RUNS: i64 = 14;
 
 /// Age after which a calculated SLO state is too stale to display.
 pub const MAX_OBJECTIVE_STATE_AGE: TimeDelta = TimeDelta::from_mins(15);

@@ -55,10 +55,10 @@ pub async fn load_history(
     };
 
     let values = params![organisation, range.start, range.end, ids, limits::MAX_NAME_HISTORY_ROWS];
-    let mut by_monitor: BTreeMap<MonitorId, Vec<MonitorIdentity>> = BTreeMap::new();
+    let mut history_by_monitor: BTreeMap<MonitorId, Vec<MonitorIdentity>> = BTreeMap::new();
     for row in tx.fetch_all(sql, values).await?.iter().rev() {
         let identity = from_row!(row => MonitorIdentity { get: since, name; json: labels; });
-        by_monitor.entry(row.get("monitor_id")?).or_default().push(identity);
+        history_by_monitor.entry(row.get("monitor_id")?).or_default().push(identity);
     }
-    Ok(by_monitor)
+    Ok(history_by_monitor)
 }

@@ -72,11 +72,11 @@ pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
     filter: &Filter,
-    after: &str,
+    after_name: &str,
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
     let matches =
-        list_names(tx, organisation, filter, after, usize::try_from(limit).unwrap_or(0)).await?;
+        list_names(tx, organisation, filter, after_name, usize::try_from(limit).unwrap_or(0)).await?;
     monitors::get_many(tx, organisation, matches.into_iter().map(|(id, _)| id).collect()).await
 }
 
@@ -85,7 +85,7 @@ pub async fn list_names(
     tx: &mut Tx,
     organisation: OrganisationId,
     filter: &Filter,
-    after: &str,
+    after_name: &str,
     limit: usize,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
     const SQL: &str = "SELECT m.id, m.name, m.open_spec, s.verdict
@@ -97,32 +97,32 @@ pub async fn list_names(
 
     let state = filter.state.map_or("", State::as_str);
     let depends_on_lag = matches!(filter.state, Some(State::Up | State::Unknown));
-    let lagging = if depends_on_lag {
+    let lagging_monitors = if depends_on_lag {
         LaggingMonitors::load(tx, organisation, None).await?
     } else {
         LaggingMonitors::default()
     };
-    let stored_verdict = if lagging.is_empty() { state } else { State::Up.as_str() };
+    let stored_verdict = if lagging_monitors.is_empty() { state } else { State::Up.as_str() };
 
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
-    let mut after = after.to_owned();
+    let mut last_name = after_name.to_owned();
     let mut matches = Vec::new();
     // Start with a batch of one page, which is enough if every monitor matches.
     let mut batch_size = i64::try_from(limit).unwrap_or(i64::MAX).min(MONITOR_SEARCH_BATCH_SIZE);
     loop {
-        let values = params![organisation, &after, state, batch_size, stored_verdict];
+        let values = params![organisation, &last_name, state, batch_size, stored_verdict];
         let rows = tx.fetch_all(SQL, values).await?;
         for row in &rows {
-            after = row.get("name")?;
+            last_name = row.get("name")?;
             let id = row.get("id")?;
             let (verdict, _) =
-                lagging.display_verdict(id, row.parse("verdict")?, Timestamp::UNIX_EPOCH);
+                lagging_monitors.display_verdict(id, row.parse("verdict")?, Timestamp::UNIX_EPOCH);
             let state_matches = !depends_on_lag || verdict.as_str() == state;
             if matches.len() < limit
                 && state_matches
-                && filter.matches(row, &after, text.as_deref())?
+                && filter.matches(row, &last_name, text.as_deref())?
             {
-                matches.push((id, after.clone()));
+                matches.push((id, last_name.clone()));
             }
         }
 
@@ -137,9 +137,9 @@ pub async fn list_names(
 /// Returns `true` if `labels` contains all of `required_labels`. See [`Filter::labels`].
 pub fn has_labels(
     labels: &BTreeMap<String, String>,
-    required: &[(String, Option<String>)],
+    required_labels: &[(String, Option<String>)],
 ) -> bool {
-    required.iter().all(|(label, value)| {
+    required_labels.iter().all(|(label, value)| {
         labels.get(label).is_some_and(|actual| value.as_ref().is_none_or(|value| value == actual))
     })
 }

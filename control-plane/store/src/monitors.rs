@@ -45,8 +45,8 @@ impl Monitor {
         keys: &Keys,
         organisation: OrganisationId,
     ) -> Result<MonitorSpec, StoreError> {
-        let Some(encrypted) = &self.sealed_spec else { return Ok(self.spec.clone()) };
-        let json = specs::decrypt(keys, organisation, self.id, "", Some(encrypted))?;
+        let Some(ciphertext) = &self.sealed_spec else { return Ok(self.spec.clone()) };
+        let json = specs::decrypt(keys, organisation, self.id, "", Some(ciphertext))?;
         serde_json::from_str(&json)
             .map_err(|error| StoreError::Column { column: "sealed_spec", source: Box::new(error) })
     }
@@ -88,7 +88,7 @@ async fn add_revisions(
             (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
         SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
 
-    let unplanned: Vec<_> =
+    let monitors_to_plan: Vec<_> =
         revisions.iter().map(|revision| (revision.monitor_id, revision.number)).collect();
     let rows = revisions.into_iter().map(|revision| {
         let id = encode_json_uuid(revision.monitor_id);
@@ -97,7 +97,7 @@ async fn add_revisions(
     });
 
     tx.execute(sql, params![organisation, encode_json_rows(rows), now, is_deletion]).await?;
-    assignments::add_unplanned(tx, organisation, &unplanned).await
+    assignments::enqueue_for_planning(tx, organisation, &monitors_to_plan).await
 }
 
 /// Stores a new monitor. Returns [`StoreError::Conflict`] if the name is taken.
@@ -205,11 +205,11 @@ pub async fn lock_all(
 pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
-    after: &str,
+    after_name: &str,
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
     const SQL: &str = select!("m.name > $2 ORDER BY m.name LIMIT $3");
-    let rows = tx.fetch_all(SQL, params![organisation, after, limit]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation, after_name, limit]).await?;
     rows.iter().map(monitor_from_row).collect()
 }
 
@@ -254,7 +254,7 @@ async fn find_referencing(
     tx: &mut Tx,
     organisation: OrganisationId,
     referenced_name: &str,
-    references_in: fn(&MonitorSpec) -> &Vec<String>,
+    get_references: fn(&MonitorSpec) -> &Vec<String>,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
     // `LIKE` only finds candidates, because a label may contain the same string, so each
     // specification is checked below. Names never contain `LIKE` wildcards.
@@ -264,7 +264,7 @@ async fn find_referencing(
     let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{referenced_name}\"%")]).await?;
     let mut names = Vec::new();
     for row in &rows {
-        if references_in(&specs::redacted_from_row(row)?).iter().any(|name| name == referenced_name)
+        if get_references(&specs::redacted_from_row(row)?).iter().any(|name| name == referenced_name)
         {
             names.push((row.get("id")?, row.get("name")?));
         }
@@ -322,7 +322,7 @@ pub async fn replace(
 
     // Redact before comparing, because the stored specification is redacted too.
     let redacted_spec = hyperverge_control_core::secrets::redact(spec);
-    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_same_target(&redacted_spec))
+    if get(tx, organisation, id).await?.is_some_and(|stored_monitor| !stored_monitor.spec.has_same_target(&redacted_spec))
     {
         tx.execute(SET_TARGET_REVISION, params![organisation, id, revision]).await?;
         let series = super::series::list_for_monitor(tx, organisation, id, None).await?;
@@ -341,7 +341,7 @@ pub async fn replace(
     tx.execute(SQL, values).await?;
 
     super::states::request_evaluation(tx, organisation, vec![id]).await?;
-    super::alerts::marks::mark_monitor(tx, organisation, id).await?;
+    super::alerts::marks::enqueue_monitor_incidents(tx, organisation, id).await?;
     let revisions = vec![NewRevision {
         monitor_id: id,
         number: revision,

@@ -87,8 +87,8 @@ pub async fn referencing_channel(
 ) -> Result<Vec<(ObjectiveId, String)>, StoreError> {
     let candidates: Vec<StoredObjective> =
         definitions::find(tx, organisation, Some(channel)).await?;
-    let matching = candidates
+    let matching_objectives = candidates
         .into_iter()
         .filter(|objective| objective.spec.notify.iter().any(|name| name == channel));
-    Ok(matching.map(|objective| (objective.id, objective.spec.name)).collect())
+    Ok(matching_objectives.map(|objective| (objective.id, objective.spec.name)).collect())
 }

@@ -28,7 +28,7 @@ pub async fn load(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreEr
     Ok(PipelineHealth {
         has_scheduler: scheduled_until.is_some_and(|until| until > now),
         overdue_notifications: row.get("overdue")?,
-        results_age: reported_through.map(|through| now - through),
+        results_age: reported_through.map(|watermark| now - watermark),
         outbox_age: TimeDelta::ZERO,
         all_deliveries_failing: are_all_deliveries_failing(tx, now).await?,
     })
@@ -50,9 +50,9 @@ async fn are_all_deliveries_failing(tx: &mut Tx, now: Timestamp) -> Result<bool,
                 WHERE i.organisation_id = d.organisation_id AND i.id = d.incident_id AND i.resolved_at IS NULL))
         LIMIT 1";
 
-    let accepted = tx.fetch_optional(SELECT_LAST_ACCEPTED, params![]).await?;
+    let last_accepted_row = tx.fetch_optional(SELECT_LAST_ACCEPTED, params![]).await?;
     let accepted_at: Timestamp =
-        accepted.map_or(Ok(Timestamp::UNIX_EPOCH), |row| row.get("settled_at"))?;
+        last_accepted_row.map_or(Ok(Timestamp::UNIX_EPOCH), |row| row.get("settled_at"))?;
     Ok(tx
         .fetch_optional(SELECT_FAILING, params![accepted_at, now - STALL_THRESHOLD])
         .await?

@@ -38,10 +38,10 @@ pub async fn record_alive(
         return Ok(None);
     }
 
-    let last =
+    let last_alive_row =
         tx.fetch_optional(SELECT_LAST_ALIVE, params![role.as_str(), now + GATEWAY_TIMEOUT]).await?;
     tx.execute(START_PERIOD, params![role.as_str(), run_id, now]).await?;
-    last.map_or(Ok(None), |row| row.get("at"))
+    last_alive_row.map_or(Ok(None), |row| row.get("at"))
 }
 
 /// Records that a gateway has received agent heartbeats that it has not yet been able to write.
@@ -90,7 +90,7 @@ pub async fn last_resumed_at(
     now: Timestamp,
 ) -> Result<Option<Timestamp>, StoreError> {
     let mut last_downtime = downtime_periods(tx, Role::Gateway, since, now).await?.pop();
-    if last_downtime.as_ref().is_some_and(|absence| absence.end == now) {
+    if last_downtime.as_ref().is_some_and(|downtime| downtime.end == now) {
         last_downtime = downtime_periods(tx, Role::Api, since, now).await?.pop();
     }
     Ok(last_downtime

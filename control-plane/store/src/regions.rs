@@ -106,11 +106,11 @@ pub async fn get(
 pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
-    after: &str,
+    after_name: &str,
     limit: i64,
 ) -> Result<Vec<Region>, StoreError> {
     const SQL: &str = select!("r.name > $2 AND r.retired_at IS NULL ORDER BY r.name LIMIT $3");
-    let rows = tx.fetch_all(SQL, params![organisation, after, limit]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation, after_name, limit]).await?;
     rows.iter().map(region_from_row).collect()
 }
 
@@ -214,10 +214,10 @@ pub async fn set_private(
 }
 
 fn region_from_row(row: &Row) -> Result<Region, StoreError> {
-    let from: Option<Timestamp> = row.get("private_from")?;
-    let until: Option<Timestamp> = row.get("private_until")?;
+    let private_from: Option<Timestamp> = row.get("private_from")?;
+    let private_until: Option<Timestamp> = row.get("private_until")?;
     Ok(from_row!(row => Region {
         get: id, name, created_at, first_agent_at, retired_at, agents;
-        .. is_private: from.is_some() && until.is_none(),
+        .. is_private: private_from.is_some() && private_until.is_none(),
     }))
 }

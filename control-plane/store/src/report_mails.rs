@@ -165,7 +165,7 @@ pub async fn latest_per_recipient(
 
     let rows = tx.fetch_all(SQL, params![organisation, schedule.id]).await?;
     let emails = rows.iter().map(parse_row).collect::<Result<Vec<_>, StoreError>>()?;
-    let latest_for =
+    let latest_email_for =
         |recipient: &String| emails.iter().find(|email| email.recipient == *recipient).cloned();
-    Ok(schedule.spec.to.iter().filter_map(latest_for).collect())
+    Ok(schedule.spec.to.iter().filter_map(latest_email_for).collect())
 }

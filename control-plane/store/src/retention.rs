@@ -282,8 +282,8 @@ pub fn find_rule(name: &str) -> Option<&'static RetentionRule> {
 pub async fn delete_expired(
     tx: &mut Tx,
     rule: &RetentionRule,
-    before: Timestamp,
+    cutoff: Timestamp,
     limit: i64,
 ) -> Result<u64, StoreError> {
-    tx.execute(rule.sql, params![before, limit]).await
+    tx.execute(rule.sql, params![cutoff, limit]).await
 }

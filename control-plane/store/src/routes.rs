@@ -55,10 +55,10 @@ pub async fn referencing_channel(
     organisation_id: OrganisationId,
     channel: &str,
 ) -> Result<Vec<(RouteId, String)>, StoreError> {
-    let matching = load_stored_routes(tx, organisation_id).await?.into_iter().filter(|row| {
+    let matching_routes = load_stored_routes(tx, organisation_id).await?.into_iter().filter(|row| {
         row.route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
     });
-    Ok(matching.map(|row| (row.id, row.route.name)).collect())
+    Ok(matching_routes.map(|row| (row.id, row.route.name)).collect())
 }
 
 /// Deletes a route. Returns whether it existed.
@@ -68,7 +68,7 @@ pub async fn delete(
     id: RouteId,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM routes WHERE organisation_id = $1 AND id = $2";
-    super::alerts::marks::mark_all_open(tx, organisation_id).await?;
+    super::alerts::marks::enqueue_open_incidents(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
 }
 

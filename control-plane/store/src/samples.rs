@@ -62,7 +62,7 @@ async fn sample_ids(
 
 /// Returns monitors that reveal a faulty agent sooner than a uniform sample would: a few from each
 /// agent, plus the latest failures.
-pub async fn draw_targeted(
+pub async fn draw_targeted_sample(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,

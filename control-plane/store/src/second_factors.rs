@@ -16,13 +16,13 @@ pub async fn set_secret(
     tx: &mut Tx,
     keys: &Keys,
     (organisation, user): (OrganisationId, UserId),
-    factor: &TotpSecret,
+    totp_secret: &TotpSecret,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET sealed_factor = $3, factor_step = NULL
         WHERE organisation_id = $1 AND id = $2";
-    let encrypted =
-        keys.encrypt(factor_encryption_context(organisation, user).as_bytes(), factor.as_bytes());
-    tx.execute(SQL, params![organisation, user, encrypted]).await.map(drop)
+    let ciphertext =
+        keys.encrypt(factor_encryption_context(organisation, user).as_bytes(), totp_secret.as_bytes());
+    tx.execute(SQL, params![organisation, user, ciphertext]).await.map(drop)
 }
 
 /// Returns the user's 2FA secret and the time step of the last code used. The step is `None` until
@@ -38,10 +38,10 @@ pub async fn get(
         return Ok(None);
     };
 
-    let encrypted: Vec<u8> = row.get("sealed_factor")?;
+    let ciphertext: Vec<u8> = row.get("sealed_factor")?;
     let context = factor_encryption_context(organisation, user);
     let secret = keys
-        .decrypt(context.as_bytes(), &encrypted)
+        .decrypt(context.as_bytes(), &ciphertext)
         .map_err(|error| StoreError::Column { column: "sealed_factor", source: Box::new(error) })?;
     Ok(Some((TotpSecret::from_bytes(secret), row.get("factor_step")?)))
 }

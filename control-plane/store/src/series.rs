@@ -56,9 +56,9 @@ pub async fn find_id(
     monitor_id: MonitorId,
     region_id: RegionId,
 ) -> Result<Option<i64>, StoreError> {
-    let by_monitor =
+    let series_by_monitor =
         load_existing(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
-    Ok(by_monitor.get(&monitor_id).map(|series| series.id))
+    Ok(series_by_monitor.get(&monitor_id).map(|series| series.id))
 }
 
 /// Returns the series ID for a monitor and region, creating the series if necessary.
@@ -77,7 +77,7 @@ pub async fn get_or_insert(
 #[derive(Debug)]
 pub(super) struct SeriesInfo {
     pub(super) id: i64,
-    pub(super) limit: Option<Micros>,
+    pub(super) latency_limit: Option<Micros>,
     pub(super) certificate_expires_s: Option<i64>,
 }
 
@@ -89,10 +89,10 @@ pub(super) async fn get_or_insert_many(
 ) -> Result<HashMap<MonitorId, SeriesInfo>, StoreError> {
     let mut series = load_existing(tx, organisation_id, region_id, &monitor_ids).await?;
     if series.len() < monitor_ids.len() {
-        let missing: BTreeSet<MonitorId> =
+        let missing_ids: BTreeSet<MonitorId> =
             monitor_ids.into_iter().filter(|id| !series.contains_key(id)).collect();
-        insert_missing(tx, organisation_id, region_id, &missing).await?;
-        series.extend(load_existing(tx, organisation_id, region_id, &missing).await?);
+        insert_missing(tx, organisation_id, region_id, &missing_ids).await?;
+        series.extend(load_existing(tx, organisation_id, region_id, &missing_ids).await?);
     }
     Ok(series)
 }
@@ -108,8 +108,8 @@ async fn load_existing(
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
     let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();
     let rows = fetch_json_rows(tx, sql, params![organisation_id, region_id, ids]).await?;
-    let to_entry = |(id, limit, certificate_expires_s, monitor_id)| {
-        (monitor_id, SeriesInfo { id, limit, certificate_expires_s })
+    let to_entry = |(id, latency_limit, certificate_expires_s, monitor_id)| {
+        (monitor_id, SeriesInfo { id, latency_limit, certificate_expires_s })
     };
     Ok(rows.into_iter().map(to_entry).collect())
 }

@@ -43,7 +43,7 @@ pub async fn measure(tx: &mut Tx, file: Option<&Path>) -> Result<DatabaseSize, S
     };
     let row = tx.fetch_optional(sql, params![]).await?.ok_or(StoreError::Conflict)?;
     let database_bytes: i64 = row.get("bytes")?;
-    let unused: i64 = row.get("unused")?;
+    let unused_bytes: i64 = row.get("unused")?;
 
     let count = tx.fetch_optional("SELECT COUNT(*) AS n FROM series", params![]).await?;
     let series_count: i64 = count.map_or(Ok(0), |row| row.get("n"))?;
@@ -55,13 +55,13 @@ pub async fn measure(tx: &mut Tx, file: Option<&Path>) -> Result<DatabaseSize, S
     let days = row.get::<i64>("distinct_days")?.max(1) as f64;
     let bytes_per_day = |bytes: i64| bytes as f64 * stride as f64 / days;
 
-    let oldest = tx.fetch_optional(SELECT_OLDEST_DAY, params![stride]).await?;
-    let oldest_day: Option<i64> = oldest.map_or(Ok(None), |row| row.get("day"))?;
+    let oldest_row = tx.fetch_optional(SELECT_OLDEST_DAY, params![stride]).await?;
+    let oldest_day: Option<i64> = oldest_row.map_or(Ok(None), |row| row.get("day"))?;
     let usage = StorageUsage {
         result_bytes_per_day: bytes_per_day(row.get("results")?),
         summary_bytes_per_day: bytes_per_day(row.get("summaries")?),
         stored_days: oldest_day.map_or(0, |day| today - day),
-        free_bytes: file.and_then(free_disk_space).map(|free| free + unused),
+        free_bytes: file.and_then(free_disk_space).map(|free| free + unused_bytes),
     };
     Ok(DatabaseSize { database_bytes, usage })
 }

@@ -137,11 +137,11 @@ pub async fn count_by_source(
 pub async fn rename(
     tx: &mut Tx,
     organisation: OrganisationId,
-    from: &str,
-    to: &str,
+    old_name: &str,
+    new_name: &str,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE sources SET source = $3 WHERE organisation_id = $1 AND source = $2";
-    tx.execute(SQL, params![organisation, from, to]).await.map(drop)
+    tx.execute(SQL, params![organisation, old_name, new_name]).await.map(drop)
 }
 
 /// Removes the ownership records of deleted resources.

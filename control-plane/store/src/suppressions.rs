@@ -20,7 +20,7 @@ use std::ops::Range;
 pub struct StoredSuppression {
     /// The suppression itself, or its first occurrence if it recurs.
     pub suppression: Suppression,
-    pub repeats: Option<Recurrence>,
+    pub recurrence: Option<Recurrence>,
     pub name_changes: NameChanges,
     /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
@@ -31,39 +31,39 @@ pub struct StoredSuppression {
 impl StoredSuppression {
     /// Returns when the last occurrence ends.
     pub fn expires_at(&self) -> Timestamp {
-        self.repeats.as_ref().map_or(self.suppression.ends_at, |repeats| repeats.until)
+        self.recurrence.as_ref().map_or(self.suppression.ends_at, |recurrence| recurrence.until)
     }
 
     /// Ends the suppression, including any future occurrences, at the given time.
-    pub fn expire(&mut self, at: Timestamp) {
-        match &mut self.repeats {
-            Some(repeats) => repeats.until = at,
-            None => self.suppression.ends_at = at,
+    pub fn expire(&mut self, expires_at: Timestamp) {
+        match &mut self.recurrence {
+            Some(recurrence) => recurrence.until = expires_at,
+            None => self.suppression.ends_at = expires_at,
         }
     }
 
     /// Replaces the list of monitor names that this suppression matches, as of `changed_at`.
-    pub fn set_monitors(&mut self, names: Vec<String>, at: Timestamp) {
-        self.name_changes.record(&self.suppression.matchers.monitors, &names, at);
+    pub fn set_monitors(&mut self, names: Vec<String>, changed_at: Timestamp) {
+        self.name_changes.record(&self.suppression.matchers.monitors, &names, changed_at);
         self.suppression.matchers.monitors = names;
     }
 
     /// Returns the time range of each occurrence within `range`, in chronological order.
     pub fn occurrences(&self, range: &Range<Timestamp>) -> Vec<Range<Timestamp>> {
-        let first = self.suppression.starts_at..self.suppression.ends_at;
-        let Some(repeats) = &self.repeats else { return Vec::from([first]) };
+        let first_occurrence = self.suppression.starts_at..self.suppression.ends_at;
+        let Some(recurrence) = &self.recurrence else { return Vec::from([first_occurrence]) };
         // Clamp to the creation time, so that an occurrence already in progress doesn't apply
         // retroactively.
-        let times = repeats.occurrences(&first, range).into_iter();
-        let times = times.map(|time| time.start.max(self.created_at)..time.end);
-        times.filter(|time| time.start < time.end.min(range.end)).collect()
+        let periods = recurrence.occurrences(&first_occurrence, range).into_iter();
+        let clamped_periods = periods.map(|period| period.start.max(self.created_at)..period.end);
+        clamped_periods.filter(|period| period.start < period.end.min(range.end)).collect()
     }
 
     /// Expands this into one `Suppression` per occurrence within `range`.
     fn expand(self, range: &Range<Timestamp>) -> Vec<Suppression> {
-        let to_suppression = |time: Range<Timestamp>| Suppression {
-            starts_at: time.start,
-            ends_at: time.end,
+        let to_suppression = |period: Range<Timestamp>| Suppression {
+            starts_at: period.start,
+            ends_at: period.end,
             ..self.suppression.clone()
         };
         self.occurrences(range).into_iter().map(to_suppression).collect()
@@ -180,8 +180,8 @@ pub async fn incident_silence_periods(
         params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
     let mut periods: BTreeMap<IncidentId, Vec<Range<Timestamp>>> = BTreeMap::new();
     for row in &tx.fetch_all(SQL, values).await? {
-        let time = row.get("starts_at")?..row.get("ends_at")?;
-        periods.entry(row.get("incident_id")?).or_default().push(time);
+        let period = row.get("starts_at")?..row.get("ends_at")?;
+        periods.entry(row.get("incident_id")?).or_default().push(period);
     }
     Ok(periods)
 }
@@ -225,12 +225,12 @@ async fn load_matching_periods(
         params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
     let mut coverage = Vec::new();
     for row in &tx.fetch_all(sql, values).await? {
-        let stored = read(row)?;
-        let matchers = &stored.suppression.matchers;
+        let stored_suppression = read(row)?;
+        let matchers = &stored_suppression.suppression.matchers;
         coverage.extend(Coverage::from_suppression(
             matchers,
-            &stored.name_changes,
-            &stored.occurrences(range),
+            &stored_suppression.name_changes,
+            &stored_suppression.occurrences(range),
             range,
         ));
     }
@@ -238,16 +238,16 @@ async fn load_matching_periods(
     if coverage.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let identities = monitor_names::load_history(tx, organisation, monitors, range).await?;
-    Ok(identities
+    let name_histories = monitor_names::load_history(tx, organisation, monitors, range).await?;
+    Ok(name_histories
         .iter()
-        .map(|(id, identities)| (*id, covered_periods(&coverage, identities)))
+        .map(|(id, name_history)| (*id, covered_periods(&coverage, name_history)))
         .collect())
 }
 
 fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
     let expires_at: Timestamp = row.get("ends_at")?;
-    let repeats = match row.get::<Option<String>>("repeats")? {
+    let recurrence = match row.get::<Option<String>>("repeats")? {
         Some(_) => Some(Recurrence { until: expires_at, ..row.json("repeats")? }),
         None => None,
     };
@@ -262,7 +262,7 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
             starts_at: row.get("starts_at")?,
             ends_at: row.get::<Option<Timestamp>>("first_ends_at")?.unwrap_or(expires_at),
         },
-        repeats,
+        recurrence,
         name_changes: row.json("name_changes")?,
         revision: row.get("revision")?,
         created_by: row.get("created_by")?,
@@ -291,9 +291,9 @@ impl Record for StoredSuppression {
         let Suppression { id, kind, text, matchers, incident_id, starts_at, ends_at } =
             &self.suppression;
         let matchers = to_json_column("matchers", matchers)?;
-        let repeats =
-            self.repeats.as_ref().map(|rule| to_json_column("repeats", rule)).transpose()?;
-        let first_ends_at = self.repeats.as_ref().map(|_| *ends_at);
+        let recurrence_json =
+            self.recurrence.as_ref().map(|rule| to_json_column("repeats", rule)).transpose()?;
+        let first_ends_at = self.recurrence.as_ref().map(|_| *ends_at);
 
         Ok(params![
             id,
@@ -303,7 +303,7 @@ impl Record for StoredSuppression {
             *starts_at,
             self.expires_at(),
             first_ends_at,
-            repeats,
+            recurrence_json,
             self.revision,
             self.created_by,
             self.created_at,

@@ -87,12 +87,12 @@ impl<R: Record> Table<R> {
         &self,
         tx: &mut Tx,
         organisation: OrganisationId,
-        after: Option<R::Id>,
+        cursor: Option<R::Id>,
         limit: i64,
         filter: Vec<Value>,
     ) -> Result<Vec<R>, StoreError> {
         let initial_cursor = if self.newest_first { Uuid::max() } else { Uuid::nil() };
-        let mut values = params![organisation, after.map_or(initial_cursor, Id::as_uuid), limit];
+        let mut values = params![organisation, cursor.map_or(initial_cursor, Id::as_uuid), limit];
         values.extend(filter);
         tx.fetch_all(self.list, values).await?.iter().map(self.read).collect()
     }
@@ -142,7 +142,7 @@ impl<R: Record> Table<R> {
         values.extend(row.column_values()?);
         tx.execute(sql, values).await?;
         if R::AFFECTS_ALERT_ROUTING {
-            super::alerts::marks::mark_all_open(tx, organisation).await?;
+            super::alerts::marks::enqueue_open_incidents(tx, organisation).await?;
         }
         Ok(())
     }

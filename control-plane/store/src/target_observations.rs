@@ -28,13 +28,13 @@ pub async fn latest_addresses(
     let rows: Vec<(MonitorId, Option<String>)> =
         tx.fetch_as(sql, params![organisation_id, since, monitor_ids], parse_row).await?;
 
-    let mut by_monitor: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
+    let mut addresses_by_monitor: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
     for (monitor_id, address) in rows {
         if let Some(address) = address {
-            by_monitor.entry(monitor_id).or_default().insert(address);
+            addresses_by_monitor.entry(monitor_id).or_default().insert(address);
         }
     }
-    Ok(by_monitor)
+    Ok(addresses_by_monitor)
 }
 
 /// Returns each monitor's latest non-empty Protobuf-encoded `Details`, ignoring checks scheduled
@@ -72,7 +72,7 @@ pub async fn latest_details(
 const MAX_CONFIRMATION_AGE: TimeDelta = TimeDelta::from_mins(5);
 
 /// Returns the assigned agent and current state for each region of the given monitors.
-pub async fn load_agent_regions(
+pub async fn load_assignment_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -89,7 +89,7 @@ pub async fn load_agent_regions(
         rows.into_iter().map(|(monitor, region, row)| ((monitor, region), row)).collect();
     let successes = load_confirmation_successes(tx, organisation_id).await?;
     tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
-        agent_region_from_row(row, &mut states, &successes)
+        assignment_state_from_row(row, &mut states, &successes)
     })
     .await
 }
@@ -120,7 +120,7 @@ async fn load_confirmation_successes(
         .collect()
 }
 
-fn agent_region_from_row(
+fn assignment_state_from_row(
     row: &Row,
     states: &mut BTreeMap<(MonitorId, RegionId), StateRow>,
     successes: &ConfirmationSuccesses,
@@ -156,7 +156,7 @@ pub async fn needs_trust_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     cause: &str,
-    min_failing: i64,
+    min_failing_monitors: i64,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n WHERE EXISTS (SELECT 1 FROM agents
                 WHERE organisation_id = $1 AND discredited_at IS NOT NULL AND state = 'enrolled')
@@ -171,6 +171,6 @@ pub async fn needs_trust_evaluation(
                 GROUP BY a.agent_id HAVING COUNT(*) >= $3)";
 
     let values =
-        params![organisation_id, cause, min_failing, crate::limits::MASS_FAILURE_THRESHOLD];
+        params![organisation_id, cause, min_failing_monitors, crate::limits::MASS_FAILURE_THRESHOLD];
     Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }

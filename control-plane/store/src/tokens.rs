@@ -138,11 +138,11 @@ macro_rules! select {
 pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
-    before: EnrollmentTokenId,
+    before_id: EnrollmentTokenId,
     limit: i64,
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
     const SQL: &str = select!("t.id < $2 ORDER BY t.id DESC LIMIT $3");
-    let rows = tx.fetch_all(SQL, params![organisation, before, limit]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation, before_id, limit]).await?;
     rows.iter().map(token_from_row).collect()
 }
 

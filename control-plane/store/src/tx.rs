@@ -132,10 +132,10 @@ impl Tx {
     ///
     /// Returns `locking_sql` on PostgreSQL. Returns `plain_sql` on SQLite, where the single writer
     /// already has exclusive access.
-    pub fn for_update<'a>(&self, plain: &'a str, locking: &'a str) -> &'a str {
+    pub fn for_update<'a>(&self, plain_sql: &'a str, locking_sql: &'a str) -> &'a str {
         match self.dialect() {
-            Dialect::Sqlite => plain,
-            Dialect::Postgres => locking,
+            Dialect::Sqlite => plain_sql,
+            Dialect::Postgres => locking_sql,
         }
     }
 

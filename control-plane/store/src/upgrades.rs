@@ -5,7 +5,7 @@ use crate::params;
 use hyperverge_control_core::time::Timestamp;
 
 /// The upgrade that added notifications for monitors that are degraded or have no data.
-pub const DEGRADED_AND_UNKNOWN: &str = "degraded-and-unknown";
+pub const DEGRADED_AND_UNKNOWN_ALERTS: &str = "degraded-and-unknown";
 /// The upgrade that added certificate expiry warnings. New installations have no such entry.
 pub const CERTIFICATE_WARNINGS: &str = "certificate-warnings";
 

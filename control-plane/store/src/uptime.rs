@@ -56,12 +56,12 @@ pub async fn load_changes(
     let values = params![organisation_id, range.start, range.end, monitor_ids];
     let rows: Vec<(Timestamp, String, MonitorId)> = fetch_json_rows(tx, sql, values).await?;
 
-    let mut by_monitor: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
+    let mut changes_by_monitor: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
     for (since, stored_verdict, monitor_id) in rows {
-        by_monitor.entry(monitor_id).or_default().push((since, parse_verdict(&stored_verdict)?));
+        changes_by_monitor.entry(monitor_id).or_default().push((since, parse_verdict(&stored_verdict)?));
     }
-    by_monitor.values_mut().for_each(|changes| changes.sort_unstable_by_key(|(since, _)| *since));
-    Ok(by_monitor)
+    changes_by_monitor.values_mut().for_each(|changes| changes.sort_unstable_by_key(|(since, _)| *since));
+    Ok(changes_by_monitor)
 }
 
 /// Returns when each of the given monitors was first checked.
@@ -107,12 +107,12 @@ pub async fn replace(
     organisation_id: OrganisationId,
     replacements: &[(MonitorSpan, &[VerdictChange])],
 ) -> Result<(), StoreError> {
-    let delete = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
+    let delete_sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "DELETE FROM verdicts WHERE (organisation_id, monitor_id, since) IN (
             SELECT v.organisation_id, v.monitor_id, v.since FROM listed l CROSS JOIN verdicts v
             WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
                 AND v.since BETWEEN l.from_at AND l.until_at)");
-    let insert = crate::listed!(tx, "$2", [id uuid, since bigint, verdict text],
+    let insert_sql = crate::listed!(tx, "$2", [id uuid, since bigint, verdict text],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.id, l.since, l.verdict FROM listed l");
 
@@ -120,8 +120,8 @@ pub async fn replace(
     let rows = encode_json_rows(
         replacements.iter().flat_map(|(span, changes)| changes_to_json(span.monitor_id, changes)),
     );
-    tx.execute(delete, params![organisation_id, spans_to_json(&spans)]).await?;
-    tx.execute(insert, params![organisation_id, rows]).await.map(drop)
+    tx.execute(delete_sql, params![organisation_id, spans_to_json(&spans)]).await?;
+    tx.execute(insert_sql, params![organisation_id, rows]).await.map(drop)
 }
 
 fn changes_to_json(
@@ -164,12 +164,12 @@ pub async fn past_incidents(
     Ok(incidents.into_iter().map(|(_, incident)| incident).collect())
 }
 
-fn parse_verdict(stored: &str) -> Result<Option<Verdict>, StoreError> {
+fn parse_verdict(stored_value: &str) -> Result<Option<Verdict>, StoreError> {
     let parse = |text: &str| {
         text.parse().map_err(|error| StoreError::Column {
             column: "verdict",
             source: Box::new(error) as Box<dyn std::error::Error + Send + Sync>,
         })
     };
-    if stored == UNMONITORED { Ok(None) } else { parse(stored).map(Some) }
+    if stored_value == UNMONITORED { Ok(None) } else { parse(stored_value).map(Some) }
 }

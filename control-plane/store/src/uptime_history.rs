@@ -37,11 +37,11 @@ pub async fn load(
 
     let corrections =
         manual_corrections::list_for_monitors(tx, organisation, ids.to_vec(), range).await?;
-    let labelled = corrections.iter().filter(|(.., labels)| !labels.is_empty());
-    let since = labelled.clone().map(|(_, correction, _)| correction.time.start).min();
-    let identities = match since {
+    let label_corrections = corrections.iter().filter(|(.., labels)| !labels.is_empty());
+    let earliest_start = label_corrections.clone().map(|(_, correction, _)| correction.time.start).min();
+    let name_histories = match earliest_start {
         Some(since) => {
-            let ids = labelled.map(|(id, ..)| *id).collect();
+            let ids = label_corrections.map(|(id, ..)| *id).collect();
             monitor_names::load_history(tx, organisation, ids, &(since..Timestamp::MAX)).await?
         }
         None => BTreeMap::new(),
@@ -49,9 +49,9 @@ pub async fn load(
 
     for (id, correction, labels) in corrections {
         let monitor_corrections = &mut histories.entry(id).or_default().corrections;
-        match identities.get(&id) {
-            Some(identities) if !labels.is_empty() => {
-                monitor_corrections.extend(correction.restrict_to_labels(&labels, identities));
+        match name_histories.get(&id) {
+            Some(name_history) if !labels.is_empty() => {
+                monitor_corrections.extend(correction.restrict_to_labels(&labels, name_history));
             }
             _ => monitor_corrections.push(correction),
         }
@@ -82,10 +82,10 @@ pub async fn load_known_monitors(
 
     for batch in monitors.chunks_mut(NAME_HISTORY_BATCH_SIZE) {
         let ids = batch.iter().map(|monitor| monitor.id).collect();
-        let mut identities =
+        let mut name_histories =
             monitor_names::load_history(tx, organisation, ids, &(since..Timestamp::MAX)).await?;
         batch.iter_mut().for_each(|monitor| {
-            monitor.identities = identities.remove(&monitor.id).unwrap_or_default()
+            monitor.identities = name_histories.remove(&monitor.id).unwrap_or_default()
         });
     }
     Ok(monitors)
@@ -104,8 +104,8 @@ pub async fn specs_before(
         " GROUP BY monitor_id) n CROSS JOIN monitor_revisions r
         WHERE r.organisation_id = $1 AND r.monitor_id = n.monitor_id AND r.revision = n.revision");
     let rows = tx.fetch_all(sql, params![organisation, until, ids.to_vec()]).await?;
-    let parsed = rows.iter().filter_map(|row| Some((row, specs::redacted_from_row(row).ok()?)));
-    parsed.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
+    let parsed_specs = rows.iter().filter_map(|row| Some((row, specs::redacted_from_row(row).ok()?)));
+    parsed_specs.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
 }
 
 /// Returns the incidents overlapping `range` in which each monitor was down, oldest first.
@@ -130,18 +130,18 @@ pub async fn outage_incidents(
             AND i.subject_id ", texts "$4", " ORDER BY i.subject_id, i.id");
 
     let subjects = Vec::from_iter(ids.iter().map(MonitorId::to_string));
-    let mut by_monitor: BTreeMap<MonitorId, Vec<OutageIncident>> = BTreeMap::new();
+    let mut incidents_by_monitor: BTreeMap<MonitorId, Vec<OutageIncident>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation, range.start, range.end, subjects]).await? {
         let time = row.get("started_at")?
             ..row.get::<Option<Timestamp>>("ended_at")?.unwrap_or(Timestamp::MAX);
         let is_unrecovered =
             incidents::details_from_row(row)?.end.is_some_and(|end| end.reason.is_some());
-        by_monitor.entry(row.parse("subject_id")?).or_default().push(
+        incidents_by_monitor.entry(row.parse("subject_id")?).or_default().push(
             from_row!(row => OutageIncident {
                 get: id, acknowledged_at, cause, is_notified, is_open;
                 .. time: time, is_unrecovered: is_unrecovered
             }),
         );
     }
-    Ok(by_monitor)
+    Ok(incidents_by_monitor)
 }

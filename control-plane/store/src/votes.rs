@@ -60,11 +60,11 @@ pub async fn load_eligibility(
             AND a.monitor_id = m.id AND a.revision >= m.target_revision
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " GROUP BY a.monitor_id, a.region_id");
     let parse_row = |row: &Row| {
-        let ability = from_row!(row => VoteEligibility {
+        let eligibility = from_row!(row => VoteEligibility {
             get: able_at, assigned_at;
             .. has_refused: row.get::<i64>("refusals")? > 0, is_revoked: false,
         });
-        Ok(((row.get("monitor_id")?, row.get("region_id")?), ability))
+        Ok(((row.get("monitor_id")?, row.get("region_id")?), eligibility))
     };
 
     tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(parse_row).collect()
@@ -136,6 +136,6 @@ pub async fn revoked_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<BTreeSet<RegionId>, StoreError> {
-    let ongoing = list_revocations(tx, organisation_id, Timestamp::MAX).await?;
-    Ok(ongoing.into_iter().map(|revocation| revocation.region_id).collect())
+    let active_revocations = list_revocations(tx, organisation_id, Timestamp::MAX).await?;
+    Ok(active_revocations.into_iter().map(|revocation| revocation.region_id).collect())
 }

@@ -21,14 +21,14 @@ async fn sqlite_does_not_create_temporary_files() {
     let descriptors = std::fs::read_dir("/proc/self/fd").unwrap();
     let open_files: Vec<_> =
         descriptors.filter_map(|file| std::fs::read_link(file.ok()?.path()).ok()).collect();
-    let temporary = open_files.iter().find(|file| file.to_string_lossy().contains("etilqs_"));
-    assert_eq!(temporary, None);
+    let temp_file = open_files.iter().find(|file| file.to_string_lossy().contains("etilqs_"));
+    assert_eq!(temp_file, None);
     tx.commit().await.unwrap();
     store.close().await;
 }
 
 #[tokio::test]
-async fn process_is_stuck_only_if_new_connection_succeeds() {
+async fn failing_writes_require_restart_only_if_new_connection_works() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(&format!("sqlite://{}/a.db", dir.path().display())).await.unwrap();
     let detector = server::StuckDetector::default();

@@ -47,9 +47,9 @@ async fn converted_uploads_can_be_applied() {
         let result = app.post(IMPORTS_PATH, &owner, body).await.assert_status(200).json();
         assert_eq!(result["resources"][0]["target"], "https://a.example/x", "{result}");
         let apply_request = json!({ "source": "import", "resources": result["resources"] });
-        let applied =
+        let apply_result =
             app.post("/api/v1/apply", &owner, apply_request).await.assert_status(200).json();
-        assert_eq!(applied["items"][0]["action"], "created", "{applied}");
+        assert_eq!(apply_result["items"][0]["action"], "created", "{apply_result}");
     }
 }
 
@@ -88,13 +88,13 @@ async fn malformed_and_oversized_files_are_rejected() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
     // Inflate the report, which repeats the monitor's name for every unknown option.
-    let mut inflating_monitor: Value = (0..2_000).map(|key| (format!("x{key}"), "a")).collect();
-    inflating_monitor["name"] = json!("a".repeat(20_000));
-    inflating_monitor["url"] = json!("https://a.example");
-    inflating_monitor["type"] = json!("http");
+    let mut oversized_monitor: Value = (0..2_000).map(|key| (format!("x{key}"), "a")).collect();
+    oversized_monitor["name"] = json!("a".repeat(20_000));
+    oversized_monitor["url"] = json!("https://a.example");
+    oversized_monitor["type"] = json!("http");
 
     for body in [
-        upload_request("uptime-kuma", inflating_monitor.to_string()),
+        upload_request("uptime-kuma", oversized_monitor.to_string()),
         upload_request("gatus", "a: ["),
         upload_request("gatus", format!("[{}0]", "0,".repeat(500_000))),
         upload_request("openapi", "{}"),

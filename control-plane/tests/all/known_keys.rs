@@ -21,7 +21,7 @@ async fn key_mismatch_error_identifies_key() {
 }
 
 #[tokio::test]
-async fn concurrent_startup_with_different_keys_rejects_one() {
+async fn only_one_of_two_concurrent_startups_with_different_keys_succeeds() {
     on_both_databases(async |store| {
         let [a, b] = [(); 2].map(|()| Keys::generate(&mut clock::rng()));
         let (first, second) = tokio::join!(

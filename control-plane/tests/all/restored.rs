@@ -22,7 +22,7 @@ async fn pending_notifications(fixture: &MultiRegionFixture) -> Vec<(NoticeKind,
 
 async fn run_correlator_rounds(fixture: &mut MultiRegionFixture) {
     for _ in 0..3 {
-        fixture.make_all_due().await;
+        fixture.make_notifications_due().await;
         fixture.run_correlator().await;
     }
 }
@@ -35,43 +35,43 @@ async fn simulate_restore(fixture: &MultiRegionFixture) -> CleanupSummary {
 }
 
 #[tokio::test]
-async fn pending_alert_is_resent_only_if_still_failing() {
+async fn restore_resends_pending_alert_only_if_monitor_is_still_down() {
     on_both_databases(async |store| {
         let mut fixture = MultiRegionFixture::new(store, 3).await;
         // One alert is already in the outbox, while the other hasn't been queued yet.
-        let queued = fixture.create_monitor("sent", "a.example", json!({})).await;
-        fixture.set_failing_regions(&[queued], &[0, 1]).await;
-        fixture.make_all_due().await;
+        let queued_monitor = fixture.create_monitor("sent", "a.example", json!({})).await;
+        fixture.set_failing_regions(&[queued_monitor], &[0, 1]).await;
+        fixture.make_notifications_due().await;
         fixture.run_correlator().await;
-        let unqueued = fixture.create_monitor("soon", "b.example", json!({})).await;
-        fixture.set_failing_regions(&[unqueued], &[0, 1]).await;
+        let unqueued_monitor = fixture.create_monitor("soon", "b.example", json!({})).await;
+        fixture.set_failing_regions(&[unqueued_monitor], &[0, 1]).await;
 
         let cleanup = simulate_restore(&fixture).await;
         let unsent_subjects: Vec<_> =
-            cleanup.unsent.iter().map(|notification| notification.subject.as_str()).collect();
+            cleanup.unsent_messages.iter().map(|notification| notification.subject.as_str()).collect();
         assert_eq!((cleanup.unsent_count, unsent_subjects), (2, vec!["sent", "soon"]));
-        assert_eq!(cleanup.unsent[0].destination, Some(("hook".into(), String::new())));
-        assert_eq!(cleanup.unsent[1].destination, None);
+        assert_eq!(cleanup.unsent_messages[0].destination, Some(("hook".into(), String::new())));
+        assert_eq!(cleanup.unsent_messages[1].destination, None);
         assert!(fixture.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
         run_correlator_rounds(&mut fixture).await;
         assert_eq!(pending_notifications(&fixture).await, []);
 
-        fixture.set_failing_regions(&[queued], &[]).await;
-        fixture.set_failing_regions(&[unqueued], &[0, 1]).await;
+        fixture.set_failing_regions(&[queued_monitor], &[]).await;
+        fixture.set_failing_regions(&[unqueued_monitor], &[0, 1]).await;
         run_correlator_rounds(&mut fixture).await;
         assert_eq!(pending_notifications(&fixture).await, [(Opened, "soon".to_owned())]);
         let mut tx = fixture.begin().await;
-        let dead =
+        let dead_letters =
             deliveries::list_dead_letters(&mut tx, fixture.organisation(), None, 9).await.unwrap();
-        assert_eq!(dead.len(), 1);
-        let error = dead[0].last_error.as_deref().unwrap();
+        assert_eq!(dead_letters.len(), 1);
+        let error = dead_letters[0].last_error.as_deref().unwrap();
         assert!(error.starts_with("not sent: it waited in a backup"), "{error}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn notified_incident_resolves_with_one_notification() {
+async fn incident_alerted_before_restore_sends_one_recovery_notification() {
     on_both_databases(async |store| {
         let mut fixture = MultiRegionFixture::new(store, 3).await;
         let shop = fixture.create_monitor("shop", "a.example", json!({})).await;
@@ -93,7 +93,7 @@ async fn notified_incident_resolves_with_one_notification() {
 }
 
 #[tokio::test]
-async fn unnotified_group_resolves_silently() {
+async fn restore_silently_resolves_incident_group_with_unsent_alert() {
     on_both_databases(async |store| {
         let mut fixture = MultiRegionFixture::new(store, 3).await;
         let first = fixture.create_monitor("one", "edge.example", json!({})).await;
@@ -139,7 +139,7 @@ async fn restore_invalidates_sessions_and_enrolment_tokens() {
 }
 
 #[tokio::test]
-async fn pending_updates_and_reports_are_listed_but_not_sent() {
+async fn restore_lists_pending_status_updates_and_reports_without_sending_them() {
     const SETUP_SQL: [&str; 5] = [
         "INSERT INTO status_pages (organisation_id, id, name, title, published, parts, revision, created_at, updated_at)
             VALUES ($1, $1, 'store', '', TRUE, '[]', 1, 1, 1)",
@@ -163,10 +163,10 @@ async fn pending_updates_and_reports_are_listed_but_not_sent() {
         tx.execute("UPDATE report_schedules SET due_at = $1", params![due_at]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let mut listed = simulate_restore(&fixture).await.unsent;
-        listed.dedup_by_key(|entry| entry.kind.clone());
-        let listed: Vec<_> = listed.iter().map(|entry| (&*entry.kind, &*entry.subject)).collect();
-        assert_eq!(listed, [("update", "Cards fail"), ("report", "acme")]);
+        let mut unsent_messages = simulate_restore(&fixture).await.unsent_messages;
+        unsent_messages.dedup_by_key(|entry| entry.kind.clone());
+        let unsent_summaries: Vec<_> = unsent_messages.iter().map(|entry| (&*entry.kind, &*entry.subject)).collect();
+        assert_eq!(unsent_summaries, [("update", "Cards fail"), ("report", "acme")]);
         assert!(fixture.begin().await.fetch_all(PENDING_SQL, params![]).await.unwrap().is_empty());
     })
     .await;

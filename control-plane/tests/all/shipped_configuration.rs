@@ -40,13 +40,13 @@ fn commented_settings_match_defaults() {
 
 #[test]
 fn released_configs_match_current_defaults() {
-    let mut released = RELEASED_CONFIGS
+    let mut released_settings = RELEASED_CONFIGS
         .map(|file| layered::<Settings>(Some(&uncomment_all_settings(file)), &[]).unwrap());
     // The oldest release had a shorter default retention, because its results took 60 times more
     // space.
-    assert_eq!(released[0].retention.results_days, 30);
-    released[0].retention = Settings::default().retention;
-    for settings in released {
+    assert_eq!(released_settings[0].retention.results_days, 30);
+    released_settings[0].retention = Settings::default().retention;
+    for settings in released_settings {
         assert_eq!(settings, Settings::default());
     }
 }

@@ -32,7 +32,7 @@ async fn every_route_enforces_roles_and_tenant_isolation() {
         }
 
         if !signs_caller_out(&case) {
-            let (response, resource_id) = fixture.run_case(&case, &fixture.other_org_owner).await;
+            let (response, resource_id) = fixture.run_case(&case, &fixture.other_org_owner_token).await;
             let expected = match case.path {
                 path if path.contains('{') => 404,
                 // The post refers to a status page that belongs to a different organisation.
@@ -47,9 +47,9 @@ async fn every_route_enforces_roles_and_tenant_isolation() {
         }
 
         let callers = [
-            (Role::Viewer, &fixture.viewer),
-            (Role::Editor, &fixture.editor),
-            (Role::Admin, &fixture.admin),
+            (Role::Viewer, &fixture.viewer_token),
+            (Role::Editor, &fixture.editor_token),
+            (Role::Admin, &fixture.admin_token),
         ];
         for (role, token) in callers {
             if signs_caller_out(&case) {
@@ -74,11 +74,11 @@ fn every_route_has_test_case() {
         }
     }
 
-    let covered: BTreeSet<String> =
+    let covered_routes: BTreeSet<String> =
         route_cases().iter().map(|row| format!("{} {}", row.method, row.path)).collect();
-    let missing: Vec<_> = routes.difference(&covered).collect();
-    assert!(missing.is_empty(), "routes without a row: {missing:?}");
-    let stale: Vec<_> =
-        covered.difference(&routes).filter(|row| row.contains("/api/v1/")).collect();
-    assert!(stale.is_empty(), "rows without a route: {stale:?}");
+    let untested_routes: Vec<_> = routes.difference(&covered_routes).collect();
+    assert!(untested_routes.is_empty(), "routes without a row: {untested_routes:?}");
+    let stale_cases: Vec<_> =
+        covered_routes.difference(&routes).filter(|row| row.contains("/api/v1/")).collect();
+    assert!(stale_cases.is_empty(), "rows without a route: {stale_cases:?}");
 }

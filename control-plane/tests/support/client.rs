@@ -127,9 +127,9 @@ impl TestSite {
     /// Creates an organisation and returns a client signed in as its owner.
     pub(crate) fn create_organisation(&self, server: &ServerProcess, name: &str) -> Client {
         let email = format!("owner@{name}.example");
-        let create = ["organisation", "create", "--name", name, "--owner-email", &email];
-        let created = self.installation.run(&create, &[], PASSWORD);
-        assert_eq!(created.code, Some(0), "{created:?}");
+        let create_args = ["organisation", "create", "--name", name, "--owner-email", &email];
+        let output = self.installation.run(&create_args, &[], PASSWORD);
+        assert_eq!(output.code, Some(0), "{output:?}");
         server.client().sign_in(&email)
     }
 }

@@ -441,33 +441,33 @@ pub(crate) fn signs_caller_out(case: &RouteCase) -> bool {
         || case.path.ends_with("/me/sessions") && case.method == Method::DELETE
 }
 
-async fn create_invalid_tokens(app: &TestApp, admin: &str) -> [String; 2] {
+async fn create_invalid_tokens(app: &TestApp, admin_token: &str) -> [String; 2] {
     let create_token = async || {
         let created =
-            app.post("/api/v1/api-tokens", admin, api_token_body()).await.assert_status(201).json();
+            app.post("/api/v1/api-tokens", admin_token, api_token_body()).await.assert_status(201).json();
         (created["id"].as_str().unwrap().to_owned(), created["token"].as_str().unwrap().to_owned())
     };
-    let revoked = create_token().await;
-    let expired = create_token().await;
+    let revoked_token = create_token().await;
+    let expired_token = create_token().await;
 
-    let path = format!("/api/v1/api-tokens/{}", revoked.0);
-    app.request(Method::DELETE, &path, admin, Value::Null).await.assert_status(204);
+    let path = format!("/api/v1/api-tokens/{}", revoked_token.0);
+    app.request(Method::DELETE, &path, admin_token, Value::Null).await.assert_status(204);
 
     let mut tx = app.shared.store.begin().await.unwrap();
-    let id: ApiTokenId = expired.0.parse().unwrap();
+    let id: ApiTokenId = expired_token.0.parse().unwrap();
     tx.execute("UPDATE api_tokens SET expires_at = 1 WHERE id = $1", params![id]).await.unwrap();
     tx.commit().await.unwrap();
-    [revoked.1, expired.1]
+    [revoked_token.1, expired_token.1]
 }
 
 /// Two organisations, with access tokens for each role in the first and for an owner of the second.
 pub(crate) struct TenancyFixture {
     pub(crate) app: TestApp,
     pub(crate) organisation: OrganisationId,
-    pub(crate) admin: String,
-    pub(crate) editor: String,
-    pub(crate) viewer: String,
-    pub(crate) other_org_owner: String,
+    pub(crate) admin_token: String,
+    pub(crate) editor_token: String,
+    pub(crate) viewer_token: String,
+    pub(crate) other_org_owner_token: String,
     /// One revoked API token and one expired API token.
     pub(crate) invalid_tokens: [String; 2],
 }
@@ -492,10 +492,10 @@ impl TenancyFixture {
         Self {
             organisation,
             invalid_tokens: create_invalid_tokens(&app, &admin).await,
-            admin: app.create_member_token(organisation, Role::Admin).await,
-            editor: app.create_member_token(organisation, Role::Editor).await,
-            viewer: app.create_member_token(organisation, Role::Viewer).await,
-            other_org_owner: app.create_member_token(other_organisation, Role::Owner).await,
+            admin_token: app.create_member_token(organisation, Role::Admin).await,
+            editor_token: app.create_member_token(organisation, Role::Editor).await,
+            viewer_token: app.create_member_token(organisation, Role::Viewer).await,
+            other_org_owner_token: app.create_member_token(other_organisation, Role::Owner).await,
             app,
         }
     }
@@ -520,9 +520,9 @@ impl TenancyFixture {
             "status-pages" => ("/api/v1/status-pages", status_page_body()),
             "status-posts" => ("/api/v1/status-posts", status_post_body()),
             "dead-letters" => {
-                let created =
-                    self.app.post("/api/v1/channels", &self.admin, channel_body()).await.json();
-                let channel = created["id"].as_str().unwrap();
+                let created_channel =
+                    self.app.post("/api/v1/channels", &self.admin_token, channel_body()).await.json();
+                let channel = created_channel["id"].as_str().unwrap();
                 return insert_dead_letter(&self.app, self.organisation, channel).await.to_string();
             }
             "api-tokens" => ("/api/v1/api-tokens", api_token_body()),
@@ -533,7 +533,7 @@ impl TenancyFixture {
             "people" if path.contains("{email}") => {
                 let email = format!("{}@example.com", unique_name("u"));
                 let body = json!({ "email": email, "role": "viewer" });
-                self.app.post("/api/v1/people", &self.admin, body).await.assert_status(201);
+                self.app.post("/api/v1/people", &self.admin_token, body).await.assert_status(201);
                 return email;
             }
             "people" => {
@@ -558,8 +558,8 @@ impl TenancyFixture {
             }
             _ => return String::new(),
         };
-        let created = self.app.post(path, &self.admin, body).await.assert_status(201).json();
-        created["id"].as_str().unwrap().to_owned()
+        let created_resource = self.app.post(path, &self.admin_token, body).await.assert_status(201).json();
+        created_resource["id"].as_str().unwrap().to_owned()
     }
 
     /// Sends the case's request for a newly created resource, and returns the response and the

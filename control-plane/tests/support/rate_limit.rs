@@ -16,6 +16,6 @@ pub(crate) fn send_until_rate_limited(send: impl Fn(u32) -> RawResponse) -> RawR
 }
 
 pub(crate) fn create_api_token(owner: &Client, name: &str) -> String {
-    let created = owner.post("/api/v1/api-tokens", &json!({ "name": name, "role": "editor" }));
-    created.json()["token"].as_str().unwrap().to_owned()
+    let response = owner.post("/api/v1/api-tokens", &json!({ "name": name, "role": "editor" }));
+    response.json()["token"].as_str().unwrap().to_owned()
 }

@@ -25,14 +25,14 @@ fn extract_command(output: &str) -> &str {
 
 #[tokio::test]
 async fn printed_postgres_commands_dump_and_restore_database() {
-    let old = fresh_postgres().await;
-    let new = fresh_postgres().await;
-    let password = url::Url::parse(&old).unwrap().password().unwrap().to_owned();
+    let source_url = fresh_postgres().await;
+    let destination_url = fresh_postgres().await;
+    let password = url::Url::parse(&source_url).unwrap().password().unwrap().to_owned();
     let installation = TestInstallation::new();
-    let database = [("HYPERVERGE_DATABASE__URL", old.as_str()), PASSPHRASE_ENV];
-    let create = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
-    assert_eq!(installation.run(&create, &database, "a good long password\n").code, Some(0));
-    installation.generate_keys(&old).await;
+    let database = [("HYPERVERGE_DATABASE__URL", source_url.as_str()), PASSPHRASE_ENV];
+    let create_args = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
+    assert_eq!(installation.run(&create_args, &database, "a good long password\n").code, Some(0));
+    installation.generate_keys(&source_url).await;
 
     let keys = format!("keys.dir={}", installation.path_to("keys"));
     let file = installation.path_to("b");
@@ -42,19 +42,19 @@ async fn printed_postgres_commands_dump_and_restore_database() {
     run_in_shell(extract_command(&backup.stdout), &password);
 
     let destination = TestInstallation::new();
-    let database = [("HYPERVERGE_DATABASE__URL", new.as_str()), PASSPHRASE_ENV];
+    let database = [("HYPERVERGE_DATABASE__URL", destination_url.as_str()), PASSPHRASE_ENV];
     let keys = format!("keys.dir={}", destination.path_to("keys"));
-    let restore = ["restore", "--set", &keys, &file];
-    let stderr = destination.run_err(&restore, &database);
+    let restore_args = ["restore", "--set", &keys, &file];
+    let stderr = destination.run_err(&restore_args, &database);
     assert!(stderr.contains("the database is empty; load its dump first"), "{stderr}");
     run_in_shell(extract_command(&stderr), &password);
-    let restored = destination.run(&restore, &database, "");
-    assert_eq!(restored.code, Some(0), "{restored:?}");
+    let restore_output = destination.run(&restore_args, &database, "");
+    assert_eq!(restore_output.code, Some(0), "{restore_output:?}");
     assert_eq!(
         destination.read_key("wrapping.key").trim(),
         installation.read_key("wrapping.key").trim()
     );
-    assert_eq!(query_count(&new, "SELECT COUNT(*) AS n FROM organisations").await, 1);
+    assert_eq!(query_count(&destination_url, "SELECT COUNT(*) AS n FROM organisations").await, 1);
     let stderr = destination.run_err(&["restore", &file], &[PASSPHRASE_ENV]);
     assert!(stderr.contains("belongs to a PostgreSQL database"), "{stderr}");
 }

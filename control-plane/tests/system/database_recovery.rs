@@ -30,24 +30,24 @@ async fn wait_for_recovery(store: &Store) {
 
 #[tokio::test]
 async fn pool_fails_over_to_writable_server() {
-    let first = fresh_postgres().await;
-    let second = fresh_postgres().await;
+    let primary_url = fresh_postgres().await;
+    let standby_url = fresh_postgres().await;
     // Migrate the second database, so that it has the same tables as a real standby would.
-    Store::open(&second).await.unwrap().close().await;
-    let store = Store::open(&format!("{first},{second}")).await.unwrap();
+    Store::open(&standby_url).await.unwrap().close().await;
+    let store = Store::open(&format!("{primary_url},{standby_url}")).await.unwrap();
     write(&store).await.unwrap();
 
-    let name = first.rsplit('/').next().unwrap();
-    let mut admin = PgConnection::connect(&second).await.unwrap();
-    let fence = format!("ALTER DATABASE {name} SET default_transaction_read_only = on");
-    sqlx::raw_sql(AssertSqlSafe(fence)).execute(&mut admin).await.unwrap();
+    let name = primary_url.rsplit('/').next().unwrap();
+    let mut admin = PgConnection::connect(&standby_url).await.unwrap();
+    let read_only_sql = format!("ALTER DATABASE {name} SET default_transaction_read_only = on");
+    sqlx::raw_sql(AssertSqlSafe(read_only_sql)).execute(&mut admin).await.unwrap();
     let terminate_sql = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1";
     sqlx::query(terminate_sql).bind(name).execute(&mut admin).await.unwrap();
 
     wait_for_recovery(&store).await;
     let count_sql = "SELECT count(*) FROM leases WHERE name = 'test'";
-    let written: i64 = sqlx::query_scalar(count_sql).fetch_one(&mut admin).await.unwrap();
-    assert_eq!(written, 1, "in the second database");
+    let lease_count: i64 = sqlx::query_scalar(count_sql).fetch_one(&mut admin).await.unwrap();
+    assert_eq!(lease_count, 1, "in the second database");
     store.close().await;
 }
 

@@ -53,8 +53,8 @@ fn assert_proxy_behaviour(configure: fn(&Path, SocketAddr, SocketAddr) -> Comman
     // A maximum-size body must reach the control plane, which rejects its first byte as invalid
     // JSON.
     let body = format!("x{}", " ".repeat((32 << 20) - 1));
-    let rejected = owner.send("POST", "/api/v1/apply", body.as_bytes());
-    assert!(rejected.body.contains("the body must be JSON"), "{rejected:?}");
+    let response = owner.send("POST", "/api/v1/apply", body.as_bytes());
+    assert!(response.body.contains("the body must be JSON"), "{response:?}");
 
     let monitor = json!({ "kind": "Monitor", "name": "shop", "target": "https://shop.example" });
     let body = json!({ "source": "files", "resources": [monitor] });

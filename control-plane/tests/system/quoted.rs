@@ -76,18 +76,18 @@ impl LeakDetector {
             .method(method)
             .uri(path)
             .header(CONTENT_TYPE, "application/json")
-            .header(AUTHORIZATION, format!("Bearer {}", self.fixture.admin));
+            .header(AUTHORIZATION, format!("Bearer {}", self.fixture.admin_token));
         let response = self.fixture.app.send(request.body(Body::from(body.clone())).unwrap()).await;
         self.record_leaks(&response, &format!("{method} {path} {body}"));
     }
 
     fn record_leaks(&self, response: &TestResponse, request: &str) {
         let log = self.log.take();
-        let logged = log.lines().find(|line| line.contains(self.secret));
+        let leaked_log_line = log.lines().find(|line| line.contains(self.secret));
         let is_error = !response.status.is_success();
-        let echoed =
+        let leaked_response =
             Some(response.text.as_str()).filter(|text| is_error && text.contains(self.secret));
-        let leaks = logged.into_iter().chain(echoed).map(|text| format!("{request}\n  {text}"));
+        let leaks = leaked_log_line.into_iter().chain(leaked_response).map(|text| format!("{request}\n  {text}"));
         self.leaks.lock().unwrap().extend(leaks);
     }
 
@@ -190,12 +190,12 @@ async fn assert_no_route_leaks(secret: &'static str) {
 }
 
 #[tokio::test]
-async fn misplaced_token_is_not_echoed_or_logged() {
+async fn token_in_wrong_field_is_not_echoed_or_logged() {
     assert_no_route_leaks(TOKEN_LIKE_SECRET).await;
 }
 
 #[tokio::test]
-async fn misplaced_name_is_not_echoed_or_logged() {
+async fn secret_resembling_resource_name_is_not_echoed_or_logged() {
     assert_no_route_leaks(NAME_LIKE_SECRET).await;
 }
 
@@ -208,7 +208,7 @@ async fn header_values_are_not_echoed_or_logged() {
         "/api/v1/monitors/{}",
         detector.fixture.create_resource("/api/v1/monitors/{id}").await
     );
-    let bearer = format!("Bearer {}", detector.fixture.admin);
+    let bearer = format!("Bearer {}", detector.fixture.admin_token);
     for (name, value, status) in [
         (AUTHORIZATION, secret, 401),
         (AUTHORIZATION, &format!("Bearer {secret}"), 401),

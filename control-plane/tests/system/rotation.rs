@@ -139,7 +139,7 @@ async fn startup_succeeds_after_killed_rotation() {
     let fixture = RotationFixture::new(None).await;
     let next_path = fixture.installation.path().join("keys/wrapping.key.next");
     let args = fixture.rotate_args();
-    for yields in [0, 1, 10, 100, 1_000] {
+    for yield_count in [0, 1, 10, 100, 1_000] {
         let args = args.each_ref().map(String::as_str);
         // Remove the previous iteration's key file, which would trigger the kill immediately.
         fs::remove_file(&next_path).ok();
@@ -147,7 +147,7 @@ async fn startup_succeeds_after_killed_rotation() {
         while !next_path.exists() && child.try_wait().unwrap().is_none() {
             std::thread::yield_now();
         }
-        (0..yields).for_each(|_| std::thread::yield_now());
+        (0..yield_count).for_each(|_| std::thread::yield_now());
         child.kill().ok();
         child.wait().unwrap();
         fixture.assert_credential_readable().await;
@@ -178,7 +178,7 @@ async fn rotation_fails_while_database_is_in_use() {
 }
 
 #[tokio::test]
-async fn inline_key_must_be_updated_manually() {
+async fn rotating_key_set_in_config_requires_manual_update() {
     let fixture = RotationFixture::new(None).await;
     let dir = fixture.installation.path().join("keys");
     let old_key = fixture.installation.read_key("wrapping.key");
@@ -187,14 +187,14 @@ async fn inline_key_must_be_updated_manually() {
     let output = fixture.run_rotation(&environment);
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.stdout.contains("Put it in the place of keys.wrapping"), "{output:?}");
-    let with_old_key = fixture.run_rotation(&environment);
+    let old_key_output = fixture.run_rotation(&environment);
     assert!(
-        with_old_key.stderr.contains("the wrapping key is not this installation's"),
-        "{with_old_key:?}"
+        old_key_output.stderr.contains("the wrapping key is not this installation's"),
+        "{old_key_output:?}"
     );
     let new_key = fixture.installation.read_key("wrapping.key.next");
-    let with_new_key = fixture.run_rotation(&[("HYPERVERGE_KEYS__WRAPPING", &new_key)]);
-    assert_eq!(with_new_key.code, Some(0), "{with_new_key:?}");
+    let new_key_output = fixture.run_rotation(&[("HYPERVERGE_KEYS__WRAPPING", &new_key)]);
+    assert_eq!(new_key_output.code, Some(0), "{new_key_output:?}");
 }
 
 #[tokio::test]
@@ -267,10 +267,10 @@ async fn rotation_preserves_refresh_tokens() {
     assert_eq!(fixture.run_rotation(&[]).code, Some(0));
     let keys = fixture.assert_credential_readable().await;
     let mut tx = Store::open(url).await.unwrap().read().await.unwrap();
-    let stored =
+    let stored_identity =
         identities::find_by_subject(&mut tx, &identity.issuer, "1").await.unwrap().unwrap();
     assert_eq!(
-        keys.decrypt(context.as_bytes(), &stored.sealed_refresh.unwrap()).unwrap(),
+        keys.decrypt(context.as_bytes(), &stored_identity.sealed_refresh.unwrap()).unwrap(),
         b"the-token"
     );
 }

@@ -35,8 +35,8 @@ fn create_channels(server: &ServerProcess, webhook_port: u16) -> ([String; 2], S
         json!({ "name": "mail", "kind": "email", "config": { "to": ["ben@example.com"] } }),
     ]
     .map(|channel| {
-        let created = server.post("/api/v1/channels", &token, &channel);
-        format!("/api/v1/channels/{}/test", created["id"].as_str().unwrap())
+        let created_channel = server.post("/api/v1/channels", &token, &channel);
+        format!("/api/v1/channels/{}/test", created_channel["id"].as_str().unwrap())
     });
     (test_paths, token)
 }
@@ -68,8 +68,8 @@ async fn private_ca_trusted_via_file_or_system_store() {
 
         let (test_paths, token) = create_channels(&server, receiver.port);
         for path in &test_paths {
-            let rejected: Value = server.post(path, &token, &json!({}));
-            let error = rejected["results"][0]["error"].as_str().unwrap();
+            let test_result: Value = server.post(path, &token, &json!({}));
+            let error = test_result["results"][0]["error"].as_str().unwrap();
             assert!(error.contains("add the authority to [tls] ca_file"), "{variable}: {error}");
         }
 

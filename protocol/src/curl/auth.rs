@@ -22,11 +22,11 @@ impl Credentials<'_> {
         &self,
         url: &Url,
         headers: &mut Headers,
-        omitted: &mut Vec<String>,
+        omissions: &mut Vec<String>,
     ) -> Option<Auth> {
         if let Some(header) = headers.take("authorization") {
             if self.user.is_some() || self.bearer.is_some() || !url.username().is_empty() {
-                record_omission(omitted, "other credentials than the header `Authorization`");
+                record_omission(omissions, "other credentials than the header `Authorization`");
             }
             return auth_from_header(&header, headers);
         }
@@ -34,14 +34,14 @@ impl Credentials<'_> {
             return auth_from_header(&format!("Bearer {token}"), headers);
         }
 
-        let login = self.basic_credentials(url, omitted);
+        let login = self.basic_credentials(url, omissions);
         match self.aws_sigv4 {
             Some(providers) => {
                 let auth = login.and_then(|login| sigv4_auth(providers, login, url, headers));
                 if auth.is_none() {
                     let requirement = "`--user` and the form aws:amz:REGION:SERVICE";
                     record_omission(
-                        omitted,
+                        omissions,
                         format!("the option `--aws-sigv4`: it needs {requirement}"),
                     );
                 }
@@ -52,7 +52,7 @@ impl Credentials<'_> {
         }
     }
 
-    fn basic_credentials(&self, url: &Url, omitted: &mut Vec<String>) -> Option<Basic> {
+    fn basic_credentials(&self, url: &Url, omissions: &mut Vec<String>) -> Option<Basic> {
         let Some(user) = self.user else {
             let decode = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
             let username = url.username();
@@ -64,7 +64,7 @@ impl Credentials<'_> {
 
         let (username, password) = user.split_once(':').unwrap_or_else(|| {
             record_omission(
-                omitted,
+                omissions,
                 "the password, for which curl would ask: the monitor's is empty",
             );
             (user, "")
@@ -91,7 +91,7 @@ fn sigv4_auth(providers: &str, login: Basic, url: &Url, headers: &mut Headers) -
     let mut parts = providers.split(':');
     // Only AWS is supported, because other providers use different algorithm and header names.
     let is_aws = parts.next()?.eq_ignore_ascii_case("aws")
-        && parts.next().is_none_or(|second| second.eq_ignore_ascii_case("amz"));
+        && parts.next().is_none_or(|second_provider| second_provider.eq_ignore_ascii_case("amz"));
     if !is_aws {
         return None;
     }

@@ -32,13 +32,13 @@ pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
             // backslashes are often lost when pasting.
             '\n' if lexer.chars.as_str().trim_start().starts_with("curl ") => break,
             _ if c.is_whitespace() => lexer.end_word(),
-            _ => lexer.push_expandable(c),
+            _ => lexer.push_checking_expansion(c),
         }
     }
 
     lexer.end_word();
     if !lexer.chars.as_str().trim().is_empty() {
-        record_omission(&mut lexer.output.omitted, TRAILING_INPUT_WARNING);
+        record_omission(&mut lexer.output.omissions, TRAILING_INPUT_WARNING);
     }
     Ok(lexer.output)
 }
@@ -55,10 +55,10 @@ impl Lexer<'_> {
     }
 
     /// Appends `c` to the current word, recording a warning if bash would start an expansion there.
-    fn push_expandable(&mut self, c: char) {
+    fn push_checking_expansion(&mut self, c: char) {
         let starts_expansion = |c: char| c.is_ascii_alphabetic() || "_{(".contains(c);
         if c == '`' || (c == '$' && self.chars.as_str().starts_with(starts_expansion)) {
-            record_omission(&mut self.output.omitted, VARIABLE_WARNING);
+            record_omission(&mut self.output.omissions, VARIABLE_WARNING);
         }
         self.push(c);
     }
@@ -72,7 +72,7 @@ impl Lexer<'_> {
             word.extend(chunk.invalid().iter().copied().map(char::from));
         }
         if word.len() != bytes.len() {
-            record_omission(&mut self.output.omitted, INVALID_UTF8_WARNING);
+            record_omission(&mut self.output.omissions, INVALID_UTF8_WARNING);
         }
         self.output.words.push(word);
     }
@@ -105,7 +105,7 @@ impl Lexer<'_> {
                 '\\' if self.chars.as_str().starts_with(['$', '`', '"', '\\']) => {
                     self.read_escape()
                 }
-                c => self.push_expandable(c),
+                c => self.push_checking_expansion(c),
             }
         }
     }
@@ -130,9 +130,9 @@ impl Lexer<'_> {
         {
             // Browsers encode emoji as UTF-16 surrogate pairs.
             if (0xd800..0xdc00).contains(&code)
-                && let Some(low) = self.read_number("\\u", 16, 4)
+                && let Some(low_surrogate) = self.read_number("\\u", 16, 4)
             {
-                code = 0x10000 + ((code & 0x3ff) << 10) + (low & 0x3ff);
+                code = 0x10000 + ((code & 0x3ff) << 10) + (low_surrogate & 0x3ff);
             }
             return self.push(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER));
         }
@@ -179,12 +179,12 @@ mod tests {
         ] {
             let parsed = split(command).expect(command);
             assert_eq!(parsed.words, words, "{command}");
-            assert!(parsed.omitted.is_empty(), "{command}");
+            assert!(parsed.omissions.is_empty(), "{command}");
         }
     }
 
     #[test]
-    fn variables_invalid_utf8_and_extra_commands_are_reported() {
+    fn unsupported_shell_features_produce_warnings() {
         for (command, word, warning) in [
             (r#""$(cat key) $KEY""#, "$(cat key) $KEY", VARIABLE_WARNING),
             (r"$'K\xe4se'", "Käse", INVALID_UTF8_WARNING),
@@ -194,7 +194,7 @@ mod tests {
         ] {
             let parsed = split(command).expect(command);
             assert_eq!(parsed.words, [word]);
-            assert_eq!(parsed.omitted, [warning]);
+            assert_eq!(parsed.omissions, [warning]);
         }
     }
 

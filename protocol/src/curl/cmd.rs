@@ -9,9 +9,9 @@ use super::shell::{SplitCommand, TRAILING_INPUT_WARNING};
 pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
     let command = command.replace("\r\n", "\n");
     let (line, rest) = unescape_carets(&command);
-    let omitted =
+    let omissions =
         Vec::from_iter((!rest.trim().is_empty()).then(|| TRAILING_INPUT_WARNING.to_owned()));
-    Ok(SplitCommand { words: split_words(&line)?, omitted })
+    Ok(SplitCommand { words: split_words(&line)?, omissions })
 }
 
 /// Removes caret escapes from the first command. Returns that command and the remaining input.
@@ -73,14 +73,14 @@ mod tests {
         ] {
             let parsed = split(command).expect(command);
             assert_eq!(parsed.words, expected, "{command}");
-            assert!(parsed.omitted.is_empty(), "{command}");
+            assert!(parsed.omissions.is_empty(), "{command}");
         }
     }
 
     #[test]
-    fn extra_command_is_reported_and_unterminated_quote_rejected() {
+    fn second_command_warns_and_unterminated_quote_fails() {
         assert_eq!(
-            split("^\"a^\" &\ncurl ^\"b^\"").expect("words").omitted,
+            split("^\"a^\" &\ncurl ^\"b^\"").expect("words").omissions,
             [TRAILING_INPUT_WARNING]
         );
         assert_eq!(split("^\"a").err(), Some(CurlError::Quote));

@@ -33,10 +33,10 @@ impl Headers {
     /// Adds a header. Repeated headers are joined, because a monitor stores one value per name.
     pub(super) fn add(&mut self, name: &str, value: &str) {
         let separator = if name.eq_ignore_ascii_case("cookie") { "; " } else { ", " };
-        let existing = self.explicit.iter_mut().find(|(key, _)| key.eq_ignore_ascii_case(name));
-        match existing {
-            Some((_, Some(current))) => current.extend([separator, value]),
-            Some((_, removed)) => *removed = Some(value.to_owned()),
+        let existing_header = self.explicit.iter_mut().find(|(key, _)| key.eq_ignore_ascii_case(name));
+        match existing_header {
+            Some((_, Some(current_value))) => current_value.extend([separator, value]),
+            Some((_, unset_value)) => *unset_value = Some(value.to_owned()),
             None => self.explicit.push((name.to_owned(), Some(value.to_owned()))),
         }
     }
@@ -55,7 +55,7 @@ impl Headers {
     }
 
     /// Adds the supported headers to `monitor`, and records the rest in `omissions`.
-    pub(super) fn apply_to(mut self, monitor: &mut MonitorSpec, omitted: &mut Vec<String>) {
+    pub(super) fn apply_to(mut self, monitor: &mut MonitorSpec, omissions: &mut Vec<String>) {
         // Replace `Accept-Encoding` with `http.compression`, so that checks only request encodings
         // they can decode.
         let encodings = self.take("accept-encoding");
@@ -72,7 +72,7 @@ impl Headers {
             let Some(value) = value else { continue };
             match rejection_reason(&base_monitor, &name, &value) {
                 Some(reason) => record_omission(
-                    omitted,
+                    omissions,
                     format!("the header `{}`: {reason}", display_header_name(&name)),
                 ),
                 None => drop(monitor.http.headers.insert(name, value)),

@@ -70,8 +70,8 @@ pub fn convert(command: &str) -> Result<Conversion, CurlError> {
     if command.len() > COMMAND_BYTES {
         return Err(CurlError::Length);
     }
-    let shell::SplitCommand { words, omitted } = shell::split(command)?;
-    let mut request = Request { omitted, ..Request::default() };
+    let shell::SplitCommand { words, omissions } = shell::split(command)?;
+    let mut request = Request { omissions, ..Request::default() };
     for argument in options::parse(&words)? {
         request.apply_argument(argument)?;
     }
@@ -79,10 +79,10 @@ pub fn convert(command: &str) -> Result<Conversion, CurlError> {
 }
 
 /// Adds `description` to the list of omitted items, unless it is already present.
-fn record_omission(omitted: &mut Vec<String>, description: impl Into<String>) {
+fn record_omission(omissions: &mut Vec<String>, description: impl Into<String>) {
     let description = description.into();
-    if !omitted.contains(&description) {
-        omitted.push(description);
+    if !omissions.contains(&description) {
+        omissions.push(description);
     }
 }
 

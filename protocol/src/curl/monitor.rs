@@ -17,7 +17,7 @@ pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlError> {
         request.query.extend(request.body.text.take());
     }
     let mut url = build_url(&mut request)?;
-    let auth = request.credentials.to_auth(&url, &mut request.headers, &mut request.omitted);
+    let auth = request.credentials.to_auth(&url, &mut request.headers, &mut request.omissions);
     url.set_username("").and_then(|()| url.set_password(None)).map_err(|()| CurlError::Url)?;
 
     let minimal_spec = json!({ "name": monitor_name(&url), "target": url.as_str() });
@@ -33,29 +33,29 @@ pub(super) fn build(mut request: Request<'_>) -> Result<Conversion, CurlError> {
     monitor.http.proxy = request.proxy.as_deref().map(|text| proxy_url(text, request.proxy_user));
     monitor.network.family = request.family;
 
-    let Request { headers, mut omitted, .. } = request;
-    headers.apply_to(&mut monitor, &mut omitted);
+    let Request { headers, mut omissions, .. } = request;
+    headers.apply_to(&mut monitor, &mut omissions);
 
     let errors: Vec<String> =
         monitor.check().iter().map(|error| format!("`{}` {}", error.field, error.rule)).collect();
     if !errors.is_empty() {
         return Err(CurlError::Monitor(errors.join("; ")));
     }
-    Ok(Conversion { monitor, left_out: omitted })
+    Ok(Conversion { monitor, left_out: omissions })
 }
 
 fn build_url(request: &mut Request<'_>) -> Result<Url, CurlError> {
     // Prefer a URL with a scheme, because an unknown option's value is indistinguishable from a URL
     // without one.
-    let absolute = request.urls.iter().find(|url| url.contains("://"));
-    let mut text = match (absolute, request.urls.first()) {
+    let absolute_url = request.urls.iter().find(|url| url.contains("://"));
+    let mut text = match (absolute_url, request.urls.first()) {
         (Some(url), _) => (*url).to_owned(),
         (None, Some(url)) if !url.starts_with('/') => format!("http://{url}"),
         (None, _) => return Err(CurlError::Url),
     };
     if request.urls.len() > 1 {
         record_omission(
-            &mut request.omitted,
+            &mut request.omissions,
             "further URLs, or words that belong to no known option",
         );
     }
@@ -111,10 +111,10 @@ fn infer_method(request: &Request<'_>) -> Result<Method, CurlError> {
 }
 
 fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
-    let Request { body, headers, omitted, .. } = request;
+    let Request { body, headers, omissions, .. } = request;
     if body.is_incomplete || body.is_upload {
         monitor.enabled = false;
-        record_omission(omitted, "data without which the request is wrong. The monitor is paused");
+        record_omission(omissions, "data without which the request is wrong. The monitor is paused");
     }
     if body.is_json {
         headers.set_default("Accept", "application/json");
@@ -125,7 +125,7 @@ fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
         let method = monitor.http.method.as_str();
         monitor.enabled = false;
         return record_omission(
-            omitted,
+            omissions,
             format!("its body, because a {method} request has none. The monitor is paused"),
         );
     }
@@ -143,17 +143,17 @@ fn set_limits(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
         Some(_) => {
             monitor.http.redirects = MAX_REDIRECTS;
             record_omission(
-                &mut request.omitted,
+                &mut request.omissions,
                 format!("`--max-redirs`: it is {MAX_REDIRECTS} instead"),
             );
         }
     }
 
-    if let Some(requested) = request.timeout {
-        let clamped = requested.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
-        let timeout = Span::from_millis((clamped.as_secs_f64() * 1000.0).round() as u64);
-        if clamped != requested {
-            record_omission(&mut request.omitted, format!("`--max-time`: it is {timeout} instead"));
+    if let Some(requested_timeout) = request.timeout {
+        let clamped_timeout = requested_timeout.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
+        let timeout = Span::from_millis((clamped_timeout.as_secs_f64() * 1000.0).round() as u64);
+        if clamped_timeout != requested_timeout {
+            record_omission(&mut request.omissions, format!("`--max-time`: it is {timeout} instead"));
         }
         monitor.timeout = Some(timeout);
     }

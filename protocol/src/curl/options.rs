@@ -47,10 +47,10 @@ pub(super) fn parse(words: &[String]) -> Result<Vec<Argument<'_>>, CurlError> {
     while let Some(word) = words.next() {
         if word == "--" {
             arguments.extend(words.by_ref().map(|value| Argument { name: "url", value }));
-        } else if let Some(long) = word.strip_prefix("--") {
-            arguments.push(match long.split_once('=') {
+        } else if let Some(long_option) = word.strip_prefix("--") {
+            arguments.push(match long_option.split_once('=') {
                 Some((name, value)) => Argument { name, value },
-                None => parse_option(long, &mut words)?,
+                None => parse_option(long_option, &mut words)?,
             });
         } else if let Some(letters) = word.strip_prefix('-') {
             parse_short_options(letters, &mut words, &mut arguments)?;
@@ -74,9 +74,9 @@ fn parse_short_options<'a>(
     arguments: &mut Vec<Argument<'a>>,
 ) -> Result<(), CurlError> {
     for (index, letter) in letters.char_indices().take(MAX_ARGUMENTS + 1) {
-        let (short, value) = letters[index..].split_at(letter.len_utf8());
+        let (short_option, value) = letters[index..].split_at(letter.len_utf8());
         let name =
-            SHORT_OPTIONS.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short);
+            SHORT_OPTIONS.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short_option);
         if list_contains(OPTIONS_WITH_VALUE, name) && !value.is_empty() {
             arguments.push(Argument { name, value });
             break;

@@ -33,7 +33,7 @@ pub(super) struct Request<'a> {
     pub(super) version: HttpVersion,
     pub(super) family: Family,
     pub(super) timeout: Option<Duration>,
-    pub(super) omitted: Vec<String>,
+    pub(super) omissions: Vec<String>,
 }
 
 impl<'a> Request<'a> {
@@ -47,7 +47,7 @@ impl<'a> Request<'a> {
                 self.body.is_incomplete |= name == "json" || name.starts_with("data");
                 self.body.is_upload |= name == "upload-file";
                 record_omission(
-                    &mut self.omitted,
+                    &mut self.omissions,
                     format!("the file of `--{name}`: no file is read"),
                 );
             }
@@ -83,7 +83,7 @@ impl<'a> Request<'a> {
             "location-trusted" => {
                 self.follows_redirects = true;
                 record_omission(
-                    &mut self.omitted,
+                    &mut self.omissions,
                     "credentials after a redirect to another origin",
                 );
             }
@@ -108,7 +108,7 @@ impl<'a> Request<'a> {
 
     fn record_unsupported_option(&mut self, name: &str) {
         let hyphens = if name.chars().count() == 1 { "-" } else { "--" };
-        record_omission(&mut self.omitted, format!("the option `{hyphens}{}`", redact_path(name)));
+        record_omission(&mut self.omissions, format!("the option `{hyphens}{}`", redact_path(name)));
     }
 }
 

@@ -8,7 +8,7 @@ pub(super) const TRAILING_INPUT_WARNING: &str = "what follows the first command"
 #[derive(Debug, Default)]
 pub(super) struct SplitCommand {
     pub(super) words: Vec<String>,
-    pub(super) omitted: Vec<String>,
+    pub(super) omissions: Vec<String>,
 }
 
 /// Returns the words after `curl`.

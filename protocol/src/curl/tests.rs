@@ -8,20 +8,20 @@ use serde_json::{Value, json};
 /// `warnings` lists the expected prefix of each omission.
 #[track_caller]
 fn assert_converts(command: &str, fields: Value, warnings: &[&str]) {
-    let Conversion { monitor, left_out: omitted } = convert(command).expect(command);
+    let Conversion { monitor, left_out: omissions } = convert(command).expect(command);
     let monitor = json!(monitor);
     for (pointer, value) in fields.as_object().expect("fields") {
         assert_eq!(monitor.pointer(pointer).unwrap_or(&Value::Null), value, "{pointer}: {command}");
     }
-    assert_eq!(omitted.len(), warnings.len(), "{omitted:?}");
+    assert_eq!(omissions.len(), warnings.len(), "{omissions:?}");
     assert!(
-        omitted.iter().zip(warnings).all(|(line, prefix)| line.starts_with(prefix)),
-        "{omitted:?}"
+        omissions.iter().zip(warnings).all(|(line, prefix)| line.starts_with(prefix)),
+        "{omissions:?}"
     );
 }
 
 #[test]
-fn commands_from_all_browsers_convert_identically() {
+fn curl_commands_from_all_browsers_convert_identically() {
     let chrome = r#"curl 'https://shop.example/v1/cart?ids\[\]=1&q=%2F' \
   -H 'Content-Type: application/json' \
   -b 'a=1; b=2' \
@@ -96,10 +96,10 @@ fn data_options_set_method_body_and_content_type() {
 }
 
 #[test]
-fn file_options_are_reported_and_missing_body_pauses_monitor() {
-    let paused = json!({ "/enabled": false, "/http/method": "POST", "/http/body": null });
-    assert_converts("curl a.example -d @a.json", paused.clone(), &["the file of `--data`", "data"]);
-    assert_converts("curl a.example -F a=@b.png", paused, &["the option `--form`", "data"]);
+fn curl_body_read_from_file_yields_paused_monitor() {
+    let paused_fields = json!({ "/enabled": false, "/http/method": "POST", "/http/body": null });
+    assert_converts("curl a.example -d @a.json", paused_fields.clone(), &["the file of `--data`", "data"]);
+    assert_converts("curl a.example -F a=@b.png", paused_fields, &["the option `--form`", "data"]);
     let warnings = ["the file of `--cookie`", "the file of `--header`", "the file of `--config`"];
     let fields = json!({ "/enabled": true, "/http/headers": {} });
     assert_converts("curl a.example -b jar -H @list -K settings", fields, &warnings);
@@ -137,7 +137,7 @@ fn credentials_convert_to_auth_settings() {
 }
 
 #[test]
-fn connection_options_are_converted_and_clamped() {
+fn curl_connection_options_are_converted_within_monitor_limits() {
     let fields = json!({
         "/http/verify": false, "/http/redirects": 3, "/timeout": "2500ms",
         "/http/proxy": "http://ann:p%40@proxy.example:1080",
@@ -149,9 +149,9 @@ fn connection_options_are_converted_and_clamped() {
     );
     assert_converts("curl a.example", json!({ "/http/redirects": 0 }), &[]);
 
-    let clamped = json!({ "/http/redirects": 10, "/timeout": "1m" });
+    let clamped_fields = json!({ "/http/redirects": 10, "/timeout": "1m" });
     let warnings = ["the option `--retry`", "`--max-redirs`", "`--max-time`"];
-    assert_converts("curl -L --max-redirs -1 -m 600 --retry 3 a.example", clamped, &warnings);
+    assert_converts("curl -L --max-redirs -1 -m 600 --retry 3 a.example", clamped_fields, &warnings);
 }
 
 #[test]

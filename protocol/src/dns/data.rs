@@ -321,9 +321,9 @@ impl RecordParser {
             let number = if token.quoted { None } else { parameter_number(name) };
             let name =
                 number.map(parameter_name).ok_or(RecordDataError::Shape(self.record_type))?;
-            let quoted = token.text.ends_with('=').then(|| self.tokens.next()).flatten();
-            let value = match quoted {
-                Some(quoted) => String::from_utf8_lossy(&quoted.into_bytes()?).into_owned(),
+            let quoted_value = token.text.ends_with('=').then(|| self.tokens.next()).flatten();
+            let value = match quoted_value {
+                Some(quoted_value) => String::from_utf8_lossy(&quoted_value.into_bytes()?).into_owned(),
                 None => value.to_owned(),
             };
             parameters.push((name, value));
@@ -356,8 +356,8 @@ fn parameter_number(name: &str) -> Option<u16> {
 
 /// Returns the name of the SVCB parameter with the given key number.
 pub fn parameter_name(number: u16) -> String {
-    let known = SVCB_PARAMETER_NAMES.get(usize::from(number));
-    known.map_or_else(|| format!("key{number}"), |name| (*name).to_owned())
+    let known_name = SVCB_PARAMETER_NAMES.get(usize::from(number));
+    known_name.map_or_else(|| format!("key{number}"), |name| (*name).to_owned())
 }
 
 // Aliases that keep code written for earlier releases compiling.
@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_data_is_rejected_with_example() {
+    fn invalid_record_data_error_includes_valid_example() {
         for (record, text) in [
             (T::A, "2001:db8::1"),
             (T::A, "192.0.2.1 192.0.2.2"),

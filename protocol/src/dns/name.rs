@@ -212,12 +212,12 @@ mod tests {
         ] {
             assert_eq!(text.parse::<DomainName>(), Err(expected), "{text:?}");
         }
-        let longest = format!("{}.{}", ["a".repeat(63).as_str(); 3].join("."), "a".repeat(61));
-        assert!(longest.parse::<DomainName>().is_ok());
+        let longest_name = format!("{}.{}", ["a".repeat(63).as_str(); 3].join("."), "a".repeat(61));
+        assert!(longest_name.parse::<DomainName>().is_ok());
     }
 
     #[test]
-    fn reverse_builds_ptr_lookup_name() {
+    fn ip_address_converts_to_reverse_lookup_name() {
         let reverse = |text: &str| DomainName::reverse(text.parse().expect(text)).to_string();
         assert_eq!(reverse("192.0.2.7"), "7.2.0.192.in-addr.arpa.");
         assert_eq!(

@@ -23,7 +23,7 @@ const RCODES: [(u16, &str); 14] = [
 
 /// Returns the name of `code`, or `RCODE<number>` if it is unknown.
 pub fn rcode_name(code: u16) -> Cow<'static, str> {
-    match RCODES.iter().find(|(known, _)| *known == code) {
+    match RCODES.iter().find(|(known_code, _)| *known_code == code) {
         Some((_, name)) => Cow::Borrowed(name),
         None => Cow::Owned(format!("RCODE{code}")),
     }
@@ -31,5 +31,5 @@ pub fn rcode_name(code: u16) -> Cow<'static, str> {
 
 /// Returns `true` if `name` is a known response code. Only upper-case names match.
 pub fn is_rcode(name: &str) -> bool {
-    RCODES.iter().any(|(_, known)| *known == name)
+    RCODES.iter().any(|(_, known_name)| *known_name == name)
 }

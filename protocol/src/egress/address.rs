@@ -78,9 +78,9 @@ pub(super) fn is_metadata(address: IpAddr) -> bool {
     let is_listed = |ip: IpAddr| METADATA_ADDRESSES.contains(&ip);
     match address {
         IpAddr::V4(_) => is_listed(address),
-        IpAddr::V6(outer) => {
+        IpAddr::V6(ipv6) => {
             is_listed(address)
-                || embedded_ipv4_addresses(outer).any(|inner| is_listed(IpAddr::V4(inner)))
+                || embedded_ipv4_addresses(ipv6).any(|ipv4| is_listed(IpAddr::V4(ipv4)))
         }
     }
 }
@@ -93,17 +93,17 @@ pub(super) fn is_metadata_name(name: &str) -> bool {
 
 /// Returns `true` if `address` and any IPv4 addresses embedded in it are public.
 pub(super) fn is_public(address: IpAddr) -> bool {
-    let outer = match address {
+    let ipv6 = match address {
         IpAddr::V4(ipv4) => return is_public_v4(ipv4),
-        IpAddr::V6(outer) => outer,
+        IpAddr::V6(ipv6) => ipv6,
     };
 
     // IPv4-mapped and NAT64 (DNS64) addresses are routed to the IPv4 internet, so they can be
     // public too.
-    let routes_to_v4 = outer.to_ipv4_mapped().is_some() || NAT64.contains(address);
+    let routes_to_v4 = ipv6.to_ipv4_mapped().is_some() || NAT64.contains(address);
     let is_global_unicast =
         GLOBAL_V6.contains(address) && !SPECIAL_V6.iter().any(|network| network.contains(address));
-    (routes_to_v4 || is_global_unicast) && embedded_ipv4_addresses(outer).all(is_public_v4)
+    (routes_to_v4 || is_global_unicast) && embedded_ipv4_addresses(ipv6).all(is_public_v4)
 }
 
 fn is_public_v4(address: Ipv4Addr) -> bool {
@@ -117,14 +117,14 @@ const TEREDO: Cidr = Cidr::v6([0x2001, 0, 0, 0, 0, 0, 0, 0], 32);
 const IPV4_COMPATIBLE: Cidr = Cidr::v6([0; 8], 96);
 
 /// Returns the embedded IPv4 addresses that a packet sent to `ipv6` may reach.
-fn embedded_ipv4_addresses(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
-    let bits = outer.to_bits();
+fn embedded_ipv4_addresses(ipv6: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
+    let bits = ipv6.to_bits();
     let ipv4_at = |shift: u32| Ipv4Addr::from_bits(low32(bits >> shift));
-    let is_in = |network: Cidr| network.contains(IpAddr::V6(outer));
+    let is_in_network = |network: Cidr| network.contains(IpAddr::V6(ipv6));
     let is_isatap = matches!((bits >> 32) as u32, 0x0000_5efe | 0x0200_5efe);
     let embeds_in_low_bits =
-        outer.to_ipv4_mapped().is_some() || is_in(IPV4_COMPATIBLE) || is_in(NAT64) || is_isatap;
-    let is_local_nat64 = is_in(NAT64_LOCAL);
+        ipv6.to_ipv4_mapped().is_some() || is_in_network(IPV4_COMPATIBLE) || is_in_network(NAT64) || is_isatap;
+    let is_local_nat64 = is_in_network(NAT64_LOCAL);
 
     // RFC 6052 splits the IPv4 address around a zero octet. The position depends on the operator's
     // prefix length, so check every possible position.
@@ -139,9 +139,9 @@ fn embedded_ipv4_addresses(outer: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
         is_local_nat64.then(|| split_ipv4_at(64, 16, 40)),
         is_local_nat64.then(|| split_ipv4_at(64, 8, 32)),
         is_local_nat64.then(|| ipv4_at(24)),
-        is_in(SIX_TO_FOUR).then(|| ipv4_at(80)),
-        is_in(TEREDO).then(|| ipv4_at(64)),
-        is_in(TEREDO).then(|| Ipv4Addr::from_bits(!low32(bits))),
+        is_in_network(SIX_TO_FOUR).then(|| ipv4_at(80)),
+        is_in_network(TEREDO).then(|| ipv4_at(64)),
+        is_in_network(TEREDO).then(|| Ipv4Addr::from_bits(!low32(bits))),
     ]
     .into_iter()
     .flatten()

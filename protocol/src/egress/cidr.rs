@@ -187,9 +187,9 @@ mod tests {
     }
 
     #[test]
-    fn contains_respects_prefix_boundaries() {
+    fn network_contains_only_addresses_within_its_prefix() {
         let net: Cidr = "172.16.0.0/12".parse().expect("a network");
-        for (address, inside) in [
+        for (address, is_contained) in [
             ("172.16.0.0", true),
             ("172.31.255.255", true),
             ("172.15.255.255", false),
@@ -197,7 +197,7 @@ mod tests {
             ("::ffff:172.16.0.1", true),
             ("::ac10:1", false),
         ] {
-            assert_eq!(net.contains(address.parse().expect("an address")), inside, "{address}");
+            assert_eq!(net.contains(address.parse().expect("an address")), is_contained, "{address}");
         }
         let all_ipv6: Cidr = "::/0".parse().expect("a network");
         assert!(all_ipv6.contains("2001:db8::1".parse().expect("an address")));

@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entries_match_domains_and_networks() {
+    fn no_proxy_entries_match_domains_and_networks() {
         let entries = [" .Example.com", "10.0.0.0/8", "::1"].map(str::to_owned);
         for host in ["example.com", "a.EXAMPLE.com.", "10.1.2.3", "[::1]"] {
             assert!(matches_host(&entries, host, &[]), "{host}");

@@ -106,12 +106,12 @@ impl EgressPolicy {
     fn check_localhost(&self) -> Result<Destination, EgressViolation> {
         let v4 = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let loopbacks = [IpAddr::V6(Ipv6Addr::LOCALHOST), v4];
-        let allowed: Vec<IpAddr> =
+        let allowed_addresses: Vec<IpAddr> =
             loopbacks.into_iter().filter(|ip| self.check_address(*ip).is_ok()).collect();
-        if allowed.is_empty() {
+        if allowed_addresses.is_empty() {
             Err(EgressViolation::NotPublic(v4))
         } else {
-            Ok(Destination::Addresses(allowed))
+            Ok(Destination::Addresses(allowed_addresses))
         }
     }
 }

@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn redirect_must_stay_within_prefix_or_source_origin() {
+    fn redirect_must_stay_under_url_prefix_or_on_same_origin() {
         let prefix: UrlPrefix = " https://Shop.test:443/v2/ ".parse().unwrap();
         for (from, location, is_allowed) in [
             ("https://shop.test/v2/a", "b?c=d", true),

@@ -21,7 +21,7 @@ struct Evaluator<'a, 'f> {
 
 impl<'a> Evaluator<'a, '_> {
     fn eval(&mut self, node: &'a Node) -> Result<Value<'a>, Error> {
-        self.facts.charge(1)?;
+        self.facts.consume_steps(1)?;
         Ok(match node {
             Node::Null => Value::Null,
             Node::Bool(value) => Value::Bool(*value),
@@ -51,8 +51,8 @@ impl<'a> Evaluator<'a, '_> {
             Node::And(pair) => Value::Bool(!self.either_equals(pair, false)?),
             Node::Or(pair) => Value::Bool(self.either_equals(pair, true)?),
             Node::If(parts) => {
-                let [condition, then, otherwise] = &**parts;
-                let branch = if self.eval_bool(condition)? { then } else { otherwise };
+                let [condition, then_branch, else_branch] = &**parts;
+                let branch = if self.eval_bool(condition)? { then_branch } else { else_branch };
                 self.eval(branch)?
             }
             Node::Binary(operator, pair) => self.eval_binary(*operator, pair)?,
@@ -90,7 +90,7 @@ impl<'a> Evaluator<'a, '_> {
     ) -> Result<Text<'a>, Error> {
         match self.eval(operand)? {
             Value::Text(text) => {
-                self.facts.charge(pattern.steps(text.as_str().len())).map(|()| text)
+                self.facts.consume_steps(pattern.steps(text.as_str().len())).map(|()| text)
             }
             other => {
                 Err(Error::InvalidOperand { name: function_name, type_name: other.type_name() })
@@ -108,32 +108,32 @@ impl<'a> Evaluator<'a, '_> {
     /// Returns `true` if either operand evaluates to `expected`. As in CEL, one operand can
     /// determine the result even if the other fails to evaluate.
     fn either_equals(&mut self, operands: &'a [Node; 2], expected: bool) -> Result<bool, Error> {
-        let first = self.eval_bool(&operands[0]);
-        match first {
+        let first_result = self.eval_bool(&operands[0]);
+        match first_result {
             Ok(value) if value == expected => return Ok(true),
             Err(error) if !error.is_recoverable() => return Err(error),
             _ => {}
         }
-        if self.eval_bool(&operands[1])? == expected { Ok(true) } else { first.map(|_| false) }
+        if self.eval_bool(&operands[1])? == expected { Ok(true) } else { first_result.map(|_| false) }
     }
 
     fn eval_map(&mut self, entries: &'a [(Node, Node)]) -> Result<Value<'a>, Error> {
-        let mut evaluated: Vec<(Value<'a>, Value<'a>)> = Vec::with_capacity(entries.len());
+        let mut evaluated_entries: Vec<(Value<'a>, Value<'a>)> = Vec::with_capacity(entries.len());
         for (key, value) in entries {
             let key = self.eval(key)?;
             if matches!(key, Value::Null | Value::Double(_) | Value::List(_) | Value::Map(_)) {
                 return Err(Error::InvalidKeyType(key.type_name()));
             }
 
-            self.facts.charge(evaluated.len())?;
-            for (existing_key, _) in &evaluated {
-                if operators::equal(existing_key, &key, self.facts)? {
+            self.facts.consume_steps(evaluated_entries.len())?;
+            for (existing_key, _) in &evaluated_entries {
+                if operators::values_equal(existing_key, &key, self.facts)? {
                     return Err(Error::RepeatedKey);
                 }
             }
-            evaluated.push((key, self.eval(value)?));
+            evaluated_entries.push((key, self.eval(value)?));
         }
-        Ok(Value::Map(Map::Owned(evaluated.into())))
+        Ok(Value::Map(Map::Owned(evaluated_entries.into())))
     }
 
     /// Evaluates `object` to a map, and deducts the cost of looking up `field` from the step
@@ -141,7 +141,7 @@ impl<'a> Evaluator<'a, '_> {
     fn eval_object(&mut self, object: &'a Node, field: &str) -> Result<Map<'a>, Error> {
         match self.eval(object)? {
             Value::Map(map) => {
-                self.facts.charge(map.lookup_cost(field.len()))?;
+                self.facts.consume_steps(map.lookup_cost(field.len()))?;
                 Ok(map)
             }
             other => Err(Error::NoFields { path: object.path(), type_name: other.type_name() }),
@@ -178,12 +178,12 @@ impl<'a> Evaluator<'a, '_> {
                 })
             }
             (Value::Map(map), Value::Text(name)) => {
-                self.facts.charge(map.lookup_cost(name.as_str().len()))?;
+                self.facts.consume_steps(map.lookup_cost(name.as_str().len()))?;
                 map.get(name.as_str()).ok_or_else(|| Error::Missing(node.path()))
             }
             (Value::Map(Map::Owned(entries)), _) => {
                 for (entry_key, value) in entries.iter() {
-                    if operators::equal(entry_key, &key, self.facts)? {
+                    if operators::values_equal(entry_key, &key, self.facts)? {
                         return Ok(value.clone());
                     }
                 }
@@ -204,14 +204,14 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     fn eval_loop(&mut self, kind: LoopKind, loop_node: &'a LoopNode) -> Result<Value<'a>, Error> {
-        let list = match self.eval(&loop_node.range)? {
+        let list = match self.eval(&loop_node.collection)? {
             Value::List(list) => list,
             Value::Map(map) => {
-                self.facts.charge(1 + map.len())?;
+                self.facts.consume_steps(1 + map.len())?;
                 List::Owned(map.keys().into())
             }
             other => {
-                let path = loop_node.range.path();
+                let path = loop_node.collection.path();
                 return Err(Error::NotIterable { path, type_name: other.type_name() });
             }
         };
@@ -254,12 +254,12 @@ impl<'a> Evaluator<'a, '_> {
         &mut self,
         loop_node: &'a LoopNode,
     ) -> Result<(bool, Option<Value<'a>>), Error> {
-        self.facts.charge(1)?;
-        let passes =
+        self.facts.consume_steps(1)?;
+        let matches_predicate =
             loop_node.predicate.as_ref().map_or(Ok(true), |predicate| self.eval_bool(predicate))?;
         match &loop_node.transform {
-            Some(transform) if passes => Ok((passes, Some(self.eval(transform)?))),
-            _ => Ok((passes, None)),
+            Some(transform) if matches_predicate => Ok((matches_predicate, Some(self.eval(transform)?))),
+            _ => Ok((matches_predicate, None)),
         }
     }
 }

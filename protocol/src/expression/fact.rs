@@ -289,7 +289,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Deducts `steps` from the budget, or returns an error if the budget is exhausted.
-    pub(super) fn charge(&self, steps: usize) -> Result<(), Error> {
+    pub(super) fn consume_steps(&self, steps: usize) -> Result<(), Error> {
         let remaining = self.remaining_steps.get().checked_sub(steps as u64);
         self.remaining_steps.set(remaining.unwrap_or(0));
         remaining
@@ -325,7 +325,7 @@ impl<'a> Facts<'a> {
             Fact::Transfer => observation.phases.transfer.map(duration_to_millis),
             Fact::Total => Some(duration_to_millis(observation.phases.total())),
             Fact::DaysLeft => {
-                observation.certificate_expires_s.map(|expires| self.days_until(expires))
+                observation.certificate_expires_s.map(|expires_s| self.days_until(expires_s))
             }
             Fact::ChainDaysLeft => tls.map(|tls| self.days_until(tls.chain_expires_s)),
             Fact::LifetimeDays => tls
@@ -338,11 +338,11 @@ impl<'a> Facts<'a> {
             Fact::Cipher => tls.map(|tls| borrowed_text(&tls.cipher)),
             Fact::Rcode => dns.map(|dns| borrowed_text(&dns.rcode)),
             Fact::Answers => dns.map(|dns| Value::List(List::Strings(&dns.answers))),
-            Fact::Texts => dns.map(|dns| Value::List(List::Strings(&self.dns_texts(dns).joined))),
+            Fact::Texts => dns.map(|dns| Value::List(List::Strings(&self.dns_texts(dns).joined_answers))),
             Fact::TextParts => {
                 let Some(dns) = dns else { return Ok(None) };
                 let parts = &self.dns_texts(dns).parts;
-                self.charge(parts.len())?;
+                self.consume_steps(parts.len())?;
                 let lists = parts.iter().map(|parts| Value::List(List::Strings(parts)));
                 Some(Value::list(lists.collect()))
             }
@@ -391,9 +391,9 @@ impl<'a> Facts<'a> {
 
 /// Combines repeated headers into one comma-separated value (RFC 9110, section 5.3).
 fn join_headers(headers: &[(String, String)]) -> Vec<(&str, Cow<'_, str>)> {
-    let mut by_name: BTreeMap<&str, Cow<'_, str>> = BTreeMap::new();
+    let mut values_by_name: BTreeMap<&str, Cow<'_, str>> = BTreeMap::new();
     for (name, value) in headers {
-        match by_name.entry(name) {
+        match values_by_name.entry(name) {
             Entry::Vacant(entry) => {
                 entry.insert(Cow::Borrowed(value));
             }
@@ -404,7 +404,7 @@ fn join_headers(headers: &[(String, String)]) -> Vec<(&str, Cow<'_, str>)> {
             }
         }
     }
-    by_name.into_iter().collect()
+    values_by_name.into_iter().collect()
 }
 
 fn probe_fact_value<'a>(fact: &FactInfo, value: &'a FactValue) -> Value<'a> {
@@ -421,7 +421,7 @@ fn probe_fact_value<'a>(fact: &FactInfo, value: &'a FactValue) -> Value<'a> {
 #[derive(Debug)]
 struct DnsTexts {
     /// Each answer with its strings concatenated, as TXT clients do (RFC 7208, section 3.3).
-    joined: Vec<String>,
+    joined_answers: Vec<String>,
     /// The individual strings of each answer.
     parts: Vec<Vec<String>>,
 }
@@ -430,7 +430,7 @@ impl DnsTexts {
     fn from_answers(answers: &[String]) -> Self {
         let parts: Vec<Vec<String>> =
             answers.iter().map(|answer| split_txt_strings(answer)).collect();
-        Self { joined: parts.iter().map(|parts| parts.concat()).collect(), parts }
+        Self { joined_answers: parts.iter().map(|parts| parts.concat()).collect(), parts }
     }
 }
 
@@ -467,7 +467,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fact_names_round_trip() {
+    fn assertion_variable_names_round_trip() {
         for (fact, name) in all_facts() {
             assert_eq!(Fact::from_name(name), Some(fact));
             assert_eq!(fact.name(), name);

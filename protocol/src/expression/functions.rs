@@ -20,7 +20,7 @@ pub(super) fn call<'a>(
     };
     for arg in args {
         if let Value::Text(text) = arg {
-            facts.charge(text.as_str().len() / BYTES_PER_STEP)?;
+            facts.consume_steps(text.as_str().len() / BYTES_PER_STEP)?;
         }
     }
 
@@ -102,7 +102,7 @@ fn call_on_value<'a>(
 
     Some(match (function, value) {
         (Function::Size, Value::List(list)) => Ok(size(list.len())),
-        (Function::Size, Value::Map(map)) => facts.charge(1).map(|()| size(map.len())),
+        (Function::Size, Value::Map(map)) => facts.consume_steps(1).map(|()| size(map.len())),
         (Function::ToString, Value::Bool(value)) => Ok(Value::text(value.to_string())),
         (Function::ToString, Value::Double(value)) => Ok(Value::text(value.to_string())),
         (Function::ToString, Value::Time(ms)) => Ok(Value::text(rfc3339(*ms))),

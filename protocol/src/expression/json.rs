@@ -19,9 +19,9 @@ pub(super) fn parse(body: &[u8], max_values: usize) -> Result<serde_json::Value,
     serde_json::from_slice(body).or_else(|error| {
         // Retry without lone surrogates. They are valid JSON (RFC 8259, section 8.2), and many
         // servers produce them by truncating a string in the middle of an emoji.
-        let repaired =
+        let repaired_body =
             replace_lone_surrogates(body).ok_or_else(|| Error::NotJson(error.to_string()))?;
-        serde_json::from_slice(&repaired).map_err(|error| Error::NotJson(error.to_string()))
+        serde_json::from_slice(&repaired_body).map_err(|error| Error::NotJson(error.to_string()))
     })
 }
 
@@ -74,7 +74,7 @@ mod tests {
     use crate::limits::MAX_JSON_VALUES;
 
     #[test]
-    fn parse_handles_bom_lone_surrogates_and_limits() {
+    fn json_parser_tolerates_encoding_quirks_and_enforces_limits() {
         let parse_body = |body: &[u8]| parse(body, MAX_JSON_VALUES);
         assert_eq!(parse_body(br#"{"a": [1, "x,[{"]}"#), Ok(serde_json::json!({"a": [1, "x,[{"]})));
         assert_eq!(parse_body(b"\xef\xbb\xbf{}"), Ok(serde_json::json!({})));

@@ -163,7 +163,7 @@ impl Lowering {
 
         // Compile the collection being iterated first, because the loop variable is not in scope
         // there.
-        let range = self.lower_expr(range)?;
+        let collection = self.lower_expr(range)?;
         self.loop_depth += 1;
         if self.loop_depth > MAX_ASSERTION_LOOPS {
             return Err(CompileError::Loops);
@@ -174,7 +174,7 @@ impl Lowering {
         let transform = transform.map(|transform| self.lower_expr(transform)).transpose()?;
         self.scope.pop();
         self.loop_depth -= 1;
-        Ok(Node::Loop(kind, Box::new(LoopNode { range, predicate, transform })))
+        Ok(Node::Loop(kind, Box::new(LoopNode { collection, predicate, transform })))
     }
 
     fn lower_function(
@@ -250,11 +250,11 @@ fn resolve_method_fact(call: &CallExpr) -> Option<Fact> {
 }
 
 fn unknown_name_error(name: &str) -> CompileError {
-    let nearest = names()
+    let closest_name = names()
         .map(|fact| (strsim::levenshtein(fact, name), fact))
         .min()
         .filter(|(distance, fact)| *distance <= 1 + fact.len() / 6);
-    match nearest {
+    match closest_name {
         Some((_, fact)) => CompileError::Misspelt(redact_path(name), fact),
         None => CompileError::Unknown(redact_path(name)),
     }

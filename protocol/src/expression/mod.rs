@@ -312,11 +312,11 @@ impl Expression {
 
 /// Converts the parser's first error into a single-line syntax error.
 fn syntax_error(errors: cel::ParseErrors) -> CompileError {
-    let Some(first) = errors.errors.first() else { return CompileError::Syntax(String::new()) };
-    let (line, column) = first.pos;
+    let Some(first_error) = errors.errors.first() else { return CompileError::Syntax(String::new()) };
+    let (line, column) = first_error.pos;
     CompileError::Syntax(format!(
         " (line {line}, column {column}: {})",
-        strip_quoted_source(&first.msg)
+        strip_quoted_source(&first_error.msg)
     ))
 }
 

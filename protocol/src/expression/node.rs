@@ -47,7 +47,7 @@ impl Node {
 
 #[derive(Debug)]
 pub(super) struct LoopNode {
-    pub(super) range: Node,
+    pub(super) collection: Node,
     /// The predicate applied to each element. `None` for the two-argument form of `map`.
     pub(super) predicate: Option<Node>,
     /// The expression that `map` applies to each element.
@@ -238,8 +238,8 @@ impl Node {
             }
             Self::If(parts) => parts.iter().collect(),
             Self::Loop(_, loop_node) => {
-                let LoopNode { range, predicate, transform } = &**loop_node;
-                [Some(range), predicate.as_ref(), transform.as_ref()]
+                let LoopNode { collection, predicate, transform } = &**loop_node;
+                [Some(collection), predicate.as_ref(), transform.as_ref()]
                     .into_iter()
                     .flatten()
                     .collect()

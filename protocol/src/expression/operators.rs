@@ -24,8 +24,8 @@ pub(super) fn apply_binary<'a>(
     facts: &Facts<'_>,
 ) -> Result<Value<'a>, Error> {
     Ok(match operator {
-        Operator::Equal => Value::Bool(equal(&left, &right, facts)?),
-        Operator::NotEqual => Value::Bool(!equal(&left, &right, facts)?),
+        Operator::Equal => Value::Bool(values_equal(&left, &right, facts)?),
+        Operator::NotEqual => Value::Bool(!values_equal(&left, &right, facts)?),
         Operator::In => Value::Bool(is_member(&left, &right, facts)?),
         Operator::Add => add(left, right, facts)?,
         Operator::Subtract | Operator::Multiply | Operator::Divide | Operator::Modulo => {
@@ -102,11 +102,11 @@ fn add<'a>(left: Value<'a>, right: Value<'a>, facts: &Facts<'_>) -> Result<Value
         (Value::Text(a), Value::Text(b)) => {
             let a = a.as_str();
             let b = b.as_str();
-            facts.charge(COPY_COST_FACTOR * (a.len() + b.len()) / BYTES_PER_STEP)?;
+            facts.consume_steps(COPY_COST_FACTOR * (a.len() + b.len()) / BYTES_PER_STEP)?;
             Ok(Value::text([a, b].concat()))
         }
         (Value::List(a), Value::List(b)) => {
-            facts.charge(COPY_COST_FACTOR * (a.len() + b.len()))?;
+            facts.consume_steps(COPY_COST_FACTOR * (a.len() + b.len()))?;
             Ok(Value::list(elements(a).chain(elements(b)).collect()))
         }
         _ => apply_arithmetic(Operator::Add, &left, &right),
@@ -119,8 +119,8 @@ fn elements<'a>(list: &List<'a>) -> impl Iterator<Item = Value<'a>> {
 
 /// Tests two values for equality. Values of different types compare as unequal rather than causing
 /// an error.
-pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> Result<bool, Error> {
-    facts.charge(1)?;
+pub(super) fn values_equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> Result<bool, Error> {
+    facts.consume_steps(1)?;
     Ok(match (left, right) {
         (Value::Null, Value::Null) => true,
         (Value::Bool(a), Value::Bool(b)) => a == b,
@@ -128,7 +128,7 @@ pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> R
         (Value::Text(a), Value::Text(b)) => {
             let a = a.as_str();
             let b = b.as_str();
-            facts.charge(a.len().min(b.len()) / BYTES_PER_STEP)?;
+            facts.consume_steps(a.len().min(b.len()) / BYTES_PER_STEP)?;
             a == b
         }
         (Value::List(a), Value::List(b)) => {
@@ -136,7 +136,7 @@ pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> R
                 return Ok(false);
             }
             for (a, b) in elements(a).zip(elements(b)) {
-                if !equal(&a, &b, facts)? {
+                if !values_equal(&a, &b, facts)? {
                     return Ok(false);
                 }
             }
@@ -148,7 +148,7 @@ pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> R
 }
 
 fn equal_maps(a: &Map<'_>, b: &Map<'_>, facts: &Facts<'_>) -> Result<bool, Error> {
-    facts.charge(1 + a.len())?;
+    facts.consume_steps(1 + a.len())?;
     if a.len() != b.len() {
         return Ok(false);
     }
@@ -157,7 +157,7 @@ fn equal_maps(a: &Map<'_>, b: &Map<'_>, facts: &Facts<'_>) -> Result<bool, Error
         let (Some(a), Some(b)) = (lookup(a, &key, facts)?, lookup(b, &key, facts)?) else {
             return Ok(false);
         };
-        if !equal(&a, &b, facts)? {
+        if !values_equal(&a, &b, facts)? {
             return Ok(false);
         }
     }
@@ -170,14 +170,14 @@ fn lookup<'a>(
     facts: &Facts<'_>,
 ) -> Result<Option<Value<'a>>, Error> {
     if let Value::Text(name) = key {
-        facts.charge(map.lookup_cost(name.as_str().len()))?;
+        facts.consume_steps(map.lookup_cost(name.as_str().len()))?;
         return Ok(map.get(name.as_str()));
     }
 
-    facts.charge(map.lookup_cost(0))?;
+    facts.consume_steps(map.lookup_cost(0))?;
     let Map::Owned(entries) = map else { return Ok(None) };
     for (entry_key, value) in entries.iter() {
-        if equal(entry_key, key, facts)? {
+        if values_equal(entry_key, key, facts)? {
             return Ok(Some(value.clone()));
         }
     }
@@ -188,7 +188,7 @@ fn is_member(element: &Value<'_>, container: &Value<'_>, facts: &Facts<'_>) -> R
     match container {
         Value::List(list) => {
             for other in elements(list) {
-                if equal(element, &other, facts)? {
+                if values_equal(element, &other, facts)? {
                     return Ok(true);
                 }
             }
@@ -209,7 +209,7 @@ fn compare(
         (Value::Text(a), Value::Text(b)) => {
             let a = a.as_str();
             let b = b.as_str();
-            facts.charge(a.len().min(b.len()) / BYTES_PER_STEP)?;
+            facts.consume_steps(a.len().min(b.len()) / BYTES_PER_STEP)?;
             Some(a.cmp(b))
         }
         (Value::Bool(a), Value::Bool(b)) => Some(a.cmp(b)),

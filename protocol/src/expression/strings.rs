@@ -14,7 +14,7 @@ pub(super) fn split<'a>(
     if separator.is_empty() {
         return Err(Error::InvalidOperand { name: "split", type_name: "an empty separator" });
     }
-    let parts = text.split(separator).map(|part| facts.charge(4).map(|()| Value::text(part)));
+    let parts = text.split(separator).map(|part| facts.consume_steps(4).map(|()| Value::text(part)));
     Ok(Value::list(parts.collect::<Result<_, _>>()?))
 }
 
@@ -43,6 +43,6 @@ pub(super) fn replace<'a>(
     facts: &Facts<'_>,
 ) -> Result<Value<'a>, Error> {
     let count = text.matches(old).count();
-    facts.charge(count.saturating_add(count.saturating_mul(new.len()) / BYTES_PER_STEP))?;
+    facts.consume_steps(count.saturating_add(count.saturating_mul(new.len()) / BYTES_PER_STEP))?;
     Ok(Value::text(text.replace(old, new)))
 }

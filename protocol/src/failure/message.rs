@@ -22,19 +22,19 @@ pub struct MessageMetadata {
     pub details: FailureDetails,
     /// The parts of the message that may contain secrets. Never sent to the control plane, because
     /// the agent redacts the message itself.
-    pub(crate) quotes: Quotes,
+    pub(crate) untrusted_parts: UntrustedParts,
 }
 
 /// The parts of a message that came from the target, and so may contain secrets.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) enum Quotes {
+pub(crate) enum UntrustedParts {
     /// Any part of the message. This is the default so that new messages are redacted too.
     #[default]
     Anywhere,
     /// Everything from this byte offset onwards.
-    From(usize),
+    FromOffset(usize),
     /// The strings that an assertion read, in message order.
-    Values(Vec<QuotedValue>),
+    AssertionValues(Vec<QuotedValue>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,13 +44,13 @@ pub(crate) struct QuotedValue {
     pub(crate) range: Range<usize>,
 }
 
-impl Quotes {
+impl UntrustedParts {
     /// Updates the offsets after the text has been edited.
     pub(crate) fn map_offsets(&mut self, map: impl Fn(usize) -> usize) {
         match self {
             Self::Anywhere => {}
-            Self::From(start) => *start = map(*start),
-            Self::Values(values) => {
+            Self::FromOffset(start) => *start = map(*start),
+            Self::AssertionValues(values) => {
                 for value in values {
                     value.range = map(value.range.start)..map(value.range.end);
                 }
@@ -69,7 +69,7 @@ impl FailureMessage {
     /// and the monitor's known secrets are masked everywhere.
     pub fn trusted(text: impl Into<String>) -> Self {
         let mut message = Self::from(text.into());
-        message.metadata.quotes = Quotes::From(message.text.len());
+        message.metadata.untrusted_parts = UntrustedParts::FromOffset(message.text.len());
         message
     }
 
@@ -79,7 +79,7 @@ impl FailureMessage {
     #[must_use]
     pub fn quoting(mut self, data: &str) -> Self {
         let separator = [": ", " ("].iter().filter_map(|separator| data.find(separator)).min();
-        if let (Quotes::From(start), Some(separator)) = (&mut self.metadata.quotes, separator) {
+        if let (UntrustedParts::FromOffset(start), Some(separator)) = (&mut self.metadata.untrusted_parts, separator) {
             *start = self.text.find(data).map_or(0, |offset| offset + separator).min(*start);
         }
         self
@@ -89,14 +89,14 @@ impl FailureMessage {
     /// [`Self::append_value`].
     pub fn assertion(text: impl Into<String>) -> Self {
         let mut message = Self::from(text.into());
-        message.metadata.quotes = Quotes::Values(Vec::new());
+        message.metadata.untrusted_parts = UntrustedParts::AssertionValues(Vec::new());
         message
     }
 
     /// Appends the string that an assertion read from `path`.
     #[must_use]
     pub fn append_value(mut self, path: &str, value: &str) -> Self {
-        if let Quotes::Values(values) = &mut self.metadata.quotes {
+        if let UntrustedParts::AssertionValues(values) = &mut self.metadata.untrusted_parts {
             let start = self.text.len();
             values.push(QuotedValue { path: path.to_owned(), range: start..start + value.len() });
         }
@@ -118,9 +118,9 @@ impl FailureMessage {
     #[must_use]
     pub fn prepend(mut self, prefix: &str) -> Self {
         self.text.insert_str(0, prefix);
-        match &mut self.metadata.quotes {
-            quotes @ Quotes::Values(_) => quotes.map_offsets(|offset| offset + prefix.len()),
-            quotes => *quotes = Quotes::From(prefix.len()),
+        match &mut self.metadata.untrusted_parts {
+            parts @ UntrustedParts::AssertionValues(_) => parts.map_offsets(|offset| offset + prefix.len()),
+            parts => *parts = UntrustedParts::FromOffset(prefix.len()),
         }
         self
     }
@@ -154,7 +154,7 @@ impl FailureMessage {
     #[must_use]
     pub fn truncated(mut self) -> Self {
         self.text.truncate(self.text.floor_char_boundary(MAX_MESSAGE_BYTES));
-        self.metadata.quotes.map_offsets(|offset| self.text.floor_char_boundary(offset));
+        self.metadata.untrusted_parts.map_offsets(|offset| self.text.floor_char_boundary(offset));
         self
     }
 }
@@ -180,9 +180,9 @@ impl From<Observed> for FailureMessage {
 }
 
 impl From<&EgressViolation> for FailureMessage {
-    fn from(rule: &EgressViolation) -> Self {
-        let message = Self::from(rule.to_string());
-        match rule {
+    fn from(violation: &EgressViolation) -> Self {
+        let message = Self::from(violation.to_string());
+        match violation {
             EgressViolation::NotPublic(address) => message.with_blocked_destination(address),
             // Metadata services can never be allowed, so don't record a destination for the user to
             // allow.

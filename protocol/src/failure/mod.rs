@@ -8,7 +8,7 @@ mod message;
 mod observed;
 
 pub use message::{FailureMessage, MessageMetadata};
-pub(crate) use message::{QuotedValue, Quotes};
+pub(crate) use message::{QuotedValue, UntrustedParts};
 pub use observed::{Context, Observed, SlowPhase};
 
 use crate::limits::FAILURE_DETAILS_BYTES;
@@ -93,11 +93,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn invalid_details_are_empty_rather_than_missing() {
+    fn invalid_failure_details_decode_as_empty() {
         assert_eq!(FailureDetails::from_wire(&wire::Details::default()), None);
 
-        let oversized = format!(r#"{{"node":"{}"}}"#, "n".repeat(FAILURE_DETAILS_BYTES));
-        for json in ["[", r#"{"node":"\u0000"}"#, r#"{"observed":"newer"}"#, &oversized] {
+        let oversized_json = format!(r#"{{"node":"{}"}}"#, "n".repeat(FAILURE_DETAILS_BYTES));
+        for json in ["[", r#"{"node":"\u0000"}"#, r#"{"observed":"newer"}"#, &oversized_json] {
             let details =
                 wire::Details { failure_json: json.to_owned().into(), ..Default::default() };
             assert_eq!(FailureDetails::from_wire(&details), Some(FailureDetails::default()));

@@ -88,9 +88,9 @@ impl fmt::Display for Observed {
             }
             Self::Jitter { us } => write!(f, "round trips varied by {:.1} ms", millis(*us)),
             Self::ClockOffset { us } => {
-                let side = if *us < 0 { "behind" } else { "ahead of" };
+                let direction = if *us < 0 { "behind" } else { "ahead of" };
                 let ms = millis(us.unsigned_abs());
-                write!(f, "the server's clock is {ms:.1} ms {side} the agent's")
+                write!(f, "the server's clock is {ms:.1} ms {direction} the agent's")
             }
             Self::Stratum(stratum) => write!(f, "the server has stratum {stratum}"),
             Self::FailedAddresses { failed, total, examples } => {
@@ -98,7 +98,7 @@ impl fmt::Display for Observed {
                 write!(f, "{failed} of {total} addresses {verb} ({}", examples.join(", "))?;
                 match failed.saturating_sub(examples.len()) {
                     0 => write!(f, ")"),
-                    more => write!(f, " and {more} more)"),
+                    unlisted_count => write!(f, " and {unlisted_count} more)"),
                 }
             }
         }

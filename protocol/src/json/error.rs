@@ -52,9 +52,9 @@ impl DeserializeError {
 
     /// Converts the error into a field path and a user-facing message.
     pub(super) fn to_problem(&self) -> FieldProblem {
-        let last = self.field.iter().map(|(_, name)| PathSegment::Field(name.clone()));
+        let last_segment = self.field.iter().map(|(_, name)| PathSegment::Field(name.clone()));
         let mut field_path = String::new();
-        for segment in self.path().into_iter().chain(last) {
+        for segment in self.path().into_iter().chain(last_segment) {
             match segment {
                 // Quote an empty name, because an empty path refers to the whole document.
                 PathSegment::Field(name) if name.is_empty() => field_path.push_str("\"\""),
@@ -81,8 +81,8 @@ impl de::Error for DeserializeError {
         if message.starts_with("must ") {
             return Self::new(message);
         }
-        let known = EXTERNAL_ERROR_MESSAGES.iter().find(|(prefix, _)| message.starts_with(prefix));
-        Self::new(known.map_or("must be valid", |(_, replacement)| replacement))
+        let known_error = EXTERNAL_ERROR_MESSAGES.iter().find(|(prefix, _)| message.starts_with(prefix));
+        Self::new(known_error.map_or("must be valid", |(_, replacement)| replacement))
     }
 
     fn invalid_type(found: Unexpected, expected: &dyn Expected) -> Self {
@@ -102,12 +102,12 @@ impl de::Error for DeserializeError {
         Self::new(format!("must be {}", describe_expected(&expected.to_string())))
     }
 
-    fn unknown_variant(_: &str, known: &'static [&'static str]) -> Self {
-        Self::new(format!("must be {}", format_alternatives(known)))
+    fn unknown_variant(_: &str, known_variants: &'static [&'static str]) -> Self {
+        Self::new(format!("must be {}", format_alternatives(known_variants)))
     }
 
-    fn unknown_field(name: &str, known: &'static [&'static str]) -> Self {
-        Self::for_field(FieldErrorKind::Unknown, name, unknown::unknown_field_message(name, known))
+    fn unknown_field(name: &str, known_fields: &'static [&'static str]) -> Self {
+        Self::for_field(FieldErrorKind::Unknown, name, unknown::unknown_field_message(name, known_fields))
     }
 
     fn missing_field(name: &'static str) -> Self {

@@ -97,20 +97,20 @@ impl Document {
     pub fn move_text(
         &mut self,
         section: &str,
-        (from, into): (&str, &str),
+        (source_field, destination_field): (&str, &str),
         should_move: impl Fn(&str) -> bool,
     ) {
         let Some(section) = self.node.get_mut(&[PathSegment::Field(section.to_owned())]) else {
             return;
         };
-        let source = section.get_mut(&[PathSegment::Field(from.to_owned())]);
+        let source = section.get_mut(&[PathSegment::Field(source_field.to_owned())]);
         if let Some(value) =
             source.filter(|value| matches!(value, Node::Text(text) if should_move(text)))
         {
             let value = std::mem::replace(value, Node::Null);
-            section.take(into);
+            section.take(destination_field);
             if let Node::Object(fields) = section {
-                fields.push((into.to_owned(), value));
+                fields.push((destination_field.to_owned(), value));
             }
         }
     }
@@ -148,8 +148,8 @@ impl Document {
             path.extend(error.field.iter().map(|(_, name)| PathSegment::Field(name.clone())));
 
             // Don't report errors caused by an earlier error or by its repair.
-            let overlaps = |reported: &Vec<PathSegment>| {
-                path.starts_with(reported) || reported.starts_with(&path)
+            let overlaps = |reported_path: &Vec<PathSegment>| {
+                path.starts_with(reported_path) || reported_path.starts_with(&path)
             };
             if !reported_paths.iter().any(overlaps) {
                 problems.push(error.to_problem());
@@ -185,17 +185,17 @@ fn repair(document: &mut Node, error: &DeserializeError) -> bool {
     }
 
     loop {
-        let Some((last, parent_path)) = path.split_last() else { return false };
+        let Some((last_segment, parent_path)) = path.split_last() else { return false };
         match document.get_mut(&path) {
-            Some(Node::Placeholder(sample)) if reader::has_next_placeholder(*sample) => {
-                *sample += 1
+            Some(Node::Placeholder(placeholder_index)) if reader::has_next_placeholder(*placeholder_index) => {
+                *placeholder_index += 1
             }
             // No placeholder value is valid here, so repair the parent instead.
             Some(Node::Placeholder(_)) | None => {
                 path.pop();
                 continue;
             }
-            Some(value) => match last {
+            Some(value) => match last_segment {
                 PathSegment::Index(_) => *value = Node::Placeholder(0),
                 PathSegment::Field(name) => {
                     return document
@@ -229,7 +229,7 @@ impl<T> Draft<T> {
 /// Appends `new_problems` to `problems`, skipping fields that already have a problem.
 pub fn merge_problems(
     mut problems: Vec<FieldProblem>,
-    additional: Vec<FieldProblem>,
+    new_problems: Vec<FieldProblem>,
 ) -> Vec<FieldProblem> {
     let is_within = |field: &str, parent: &str| {
         field
@@ -244,7 +244,7 @@ pub fn merge_problems(
             .iter()
             .any(|field| is_within(&problem.field, field) || is_within(field, &problem.field))
     };
-    problems.extend(additional.into_iter().filter(is_unreported));
+    problems.extend(new_problems.into_iter().filter(is_unreported));
     problems
 }
 
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn accepts_bom_and_case_insensitive_variants() {
+    fn parser_accepts_bom_and_case_insensitive_enum_values() {
         let parse_order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
         let expected =
             parse_order(r#"{"name": "a", "count": 3, "steps": [{"send": "A"}, "hang_up"]}"#);
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn coerces_numeric_strings_nulls_and_single_values() {
+    fn parser_coerces_loosely_typed_json_values() {
         let parse_order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
         let expected = parse_order(r#"{"name": "a", "count": 3, "steps": ["hang_up"]}"#);
         let lenient_json =
@@ -380,11 +380,11 @@ mod tests {
             Document::from_query_pairs(pairs).draft::<Query>().expect("a draft")
         };
 
-        let valid = parse_query(&[("limit", "5"), ("active", "true")]);
-        assert_eq!((valid.value.limit, valid.value.active), (Some(5), Some(true)));
+        let valid_query = parse_query(&[("limit", "5"), ("active", "true")]);
+        assert_eq!((valid_query.value.limit, valid_query.value.active), (Some(5), Some(true)));
 
-        let invalid = parse_query(&[("limit", "abc"), ("active", "yes"), ("page", "2")]);
-        let problems: Vec<_> = invalid.problems.iter().map(ToString::to_string).collect();
+        let invalid_query = parse_query(&[("limit", "abc"), ("active", "yes"), ("page", "2")]);
+        let problems: Vec<_> = invalid_query.problems.iter().map(ToString::to_string).collect();
         assert_eq!(
             problems,
             [

@@ -98,8 +98,8 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
             Node::Object(fields) => {
                 visitor.visit_map(ObjectAccess { parent: self, fields, next_index: 0 })
             }
-            Node::Placeholder(sample) => {
-                visitor.visit_borrowed_str(PLACEHOLDER_STRINGS.get(*sample).unwrap_or(&""))
+            Node::Placeholder(placeholder_index) => {
+                visitor.visit_borrowed_str(PLACEHOLDER_STRINGS.get(*placeholder_index).unwrap_or(&""))
             }
         }
     }
@@ -192,9 +192,9 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
                 }
             },
             _ => {
-                let found = describe_unexpected(self.unexpected());
+                let found_type = describe_unexpected(self.unexpected());
                 return Err(DeserializeError::new(format!(
-                    "must be {}, not {found}",
+                    "must be {}, not {found_type}",
                     format_alternatives(variants)
                 )));
             }

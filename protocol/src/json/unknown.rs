@@ -28,26 +28,26 @@ const MAX_LISTED_FIELDS: usize = 40;
 
 /// Returns the error message for the unknown field `name`, suggesting an alternative from
 /// `known_fields` if possible.
-pub(super) fn unknown_field_message(name: &str, known: &[&str]) -> String {
+pub(super) fn unknown_field_message(name: &str, known_fields: &[&str]) -> String {
     const MESSAGE_PREFIX: &str = "is not a known field";
-    let normalised = normalise_name(name);
-    let is_applicable = |hint: &str| known.contains(&hint.split('.').next().unwrap_or(hint));
-    let synonym = SYNONYMS.iter().find(|(alias, hint)| *alias == normalised && is_applicable(hint));
+    let normalised_name = normalise_name(name);
+    let is_applicable = |hint: &str| known_fields.contains(&hint.split('.').next().unwrap_or(hint));
+    let synonym = SYNONYMS.iter().find(|(alias, hint)| *alias == normalised_name && is_applicable(hint));
 
-    match synonym.map(|(_, hint)| *hint).or_else(|| closest_match(name, known)) {
+    match synonym.map(|(_, hint)| *hint).or_else(|| closest_match(name, known_fields)) {
         Some(hint) => format!("{MESSAGE_PREFIX}; did you mean `{hint}`?"),
-        None if (1..=MAX_LISTED_FIELDS).contains(&known.len()) => {
-            format!("{MESSAGE_PREFIX}; the known ones are `{}`", known.join("`, `"))
+        None if (1..=MAX_LISTED_FIELDS).contains(&known_fields.len()) => {
+            format!("{MESSAGE_PREFIX}; the known ones are `{}`", known_fields.join("`, `"))
         }
         None => MESSAGE_PREFIX.to_owned(),
     }
 }
 
 /// Returns the entry in `candidates` that `name` is most likely a misspelling of.
-pub(crate) fn closest_match<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
-    let normalised = normalise_name(name);
-    let distances = known.iter().map(|candidate| {
-        (strsim::damerau_levenshtein(&normalise_name(candidate), &normalised), *candidate)
+pub(crate) fn closest_match<'a>(name: &str, candidates: &[&'a str]) -> Option<&'a str> {
+    let normalised_name = normalise_name(name);
+    let distances = candidates.iter().map(|candidate| {
+        (strsim::damerau_levenshtein(&normalise_name(candidate), &normalised_name), *candidate)
     });
     let (distance, closest) = distances.min()?;
     // Scale the allowed edit distance with the name's length, because two edits can turn a short
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn suggests_closest_field_or_synonym() {
+    fn unknown_field_error_suggests_closest_field_or_synonym() {
         let monitor_fields =
             ["name", "kind", "target", "interval", "labels", "http", "assert", "depends_on"];
         for (input, hint) in [

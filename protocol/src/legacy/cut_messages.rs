@@ -14,17 +14,17 @@ use crate::redaction::fields::{MARKER, names};
 use crate::redaction::{AssertionValue, ELLIPSIS};
 
 /// Phrases that introduce a server's reply in an agent's message.
-const WORDS: [&str; 2] = [" refuses the login: ", " answered: "];
+const REPLY_PREFIXES: [&str; 2] = [" refuses the login: ", " answered: "];
 /// Length at which a reply may have been truncated. Agents keep 200 characters and then trim
 /// whitespace.
-const CUT_WORDS_CHARS: usize = 190;
+const MIN_TRUNCATED_REPLY_CHARS: usize = 190;
 
 /// Returns `message` with possible secrets redacted, or `None` if nothing needs redacting.
 pub fn redact_cut_message(message: &str) -> Option<String> {
-    flow(message).or_else(|| login(message)).filter(|shown| shown != message)
+    redact_flow_values(message).or_else(|| redact_login_reply(message)).filter(|redacted_message| redacted_message != message)
 }
 
-fn flow(message: &str) -> Option<String> {
+fn redact_flow_values(message: &str) -> Option<String> {
     message.split_once("` is false: ").filter(|(step, _)| step.contains("step "))?;
     replace_values(message, |AssertionValue { path, text, is_cut }| {
         let is_redacted = text == ELLIPSIS || text.trim_matches('*').is_empty();
@@ -32,11 +32,11 @@ fn flow(message: &str) -> Option<String> {
     })
 }
 
-fn login(message: &str) -> Option<String> {
-    let start = WORDS.iter().filter_map(|lead| Some(message.find(lead)? + lead.len())).min()?;
-    let (lead, words) = message.split_at(start);
-    let is_cut = words.chars().count() >= CUT_WORDS_CHARS && !words.ends_with(ELLIPSIS);
-    is_cut.then(|| format!("{lead}{MARKER}"))
+fn redact_login_reply(message: &str) -> Option<String> {
+    let start = REPLY_PREFIXES.iter().filter_map(|prefix| Some(message.find(prefix)? + prefix.len())).min()?;
+    let (prefix, reply) = message.split_at(start);
+    let is_truncated = reply.chars().count() >= MIN_TRUNCATED_REPLY_CHARS && !reply.ends_with(ELLIPSIS);
+    is_truncated.then(|| format!("{prefix}{MARKER}"))
 }
 
 #[cfg(test)]
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cut_and_named_values_of_a_flow_are_redacted() {
+    fn truncated_or_sensitive_flow_values_are_redacted() {
         let message = |values: &str| format!("step 2, out: `a == b` is false: {values}");
         for (values, expected) in [
             ("a.id is \"7f3a9c1e…\"", Some("a.id is \"#\"")),
@@ -56,14 +56,14 @@ mod tests {
         ] {
             let expected = expected.map(|values| message(&values.replace('#', MARKER)));
             assert_eq!(redact_cut_message(&message(values)), expected);
-            assert_eq!(expected.and_then(|shown| redact_cut_message(&shown)), None, "{values}");
+            assert_eq!(expected.and_then(|redacted_message| redact_cut_message(&redacted_message)), None, "{values}");
         }
         assert_eq!(redact_cut_message("`a == b` is false: a is \"a long text…\""), None);
     }
 
     #[test]
-    fn cut_words_of_a_server_are_redacted() {
-        let message = |words: &str| format!("db.test:6379 refuses the login: {words}");
+    fn truncated_server_reply_is_redacted() {
+        let message = |reply: &str| format!("db.test:6379 refuses the login: {reply}");
         assert_eq!(redact_cut_message(&message(&"x".repeat(200))), Some(message(MARKER)));
         assert_eq!(redact_cut_message(&message("WRONGPASS invalid password")), None);
     }

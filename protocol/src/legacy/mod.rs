@@ -15,12 +15,12 @@ use crate::redaction::excerpt;
 use std::net::IpAddr;
 
 /// The longest server name that released agents report.
-const NODE_BYTES: usize = 80;
+const MAX_NODE_NAME_BYTES: usize = 80;
 
 /// Returns the server in a message such as `answered 502, expected 200; answered by web-3`.
 pub fn node_of(message: &str) -> Option<&str> {
     let (_, node) = message.rsplit_once("; answered by ")?;
-    (1..=NODE_BYTES).contains(&node.len()).then_some(node)
+    (1..=MAX_NODE_NAME_BYTES).contains(&node.len()).then_some(node)
 }
 
 /// Extracts a short summary, such as `answers 500`, from a failure message. Values over `max_chars`
@@ -49,7 +49,7 @@ pub fn summary(reason: &str, message: &str, max_chars: usize) -> Option<String> 
     }
     let value = [("answered ", "answers "), ("took ", "takes ")]
         .iter()
-        .find_map(|(past, present)| Some(format!("{present}{}", value.strip_prefix(past)?)))
+        .find_map(|(past_tense, present_tense)| Some(format!("{present_tense}{}", value.strip_prefix(past_tense)?)))
         .unwrap_or_else(|| value.to_owned());
 
     // Example message: `took 950 ms, expected at most 500ms; mostly connecting (880 ms)`
@@ -88,14 +88,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_blocked_address() {
+    fn blocked_address_is_extracted_from_legacy_message() {
         let address = IpAddr::from([10, 0, 0, 7]);
         let message = "10.0.0.7 is not a public address and no [egress] allow entry lists it";
         assert_eq!(blocked_address(message), Some(address));
     }
 
     #[test]
-    fn finds_blocked_host_name() {
+    fn blocked_host_name_is_extracted_from_legacy_message() {
         let message = "step 1, a: db.test resolves to an address that this agent's host does not allow ([egress])";
         assert_eq!(blocked_destination(message).as_deref(), Some("db.test"));
         assert_eq!(blocked_destination("answered 500, expected 200"), None);

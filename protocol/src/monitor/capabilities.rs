@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 const CAP_CERTIFICATE_PERCENTAGE: &str = "certificate:share";
 const CAP_DNS_SERVICE_RECORDS: &str = "dns:services";
 const CAP_DIGEST_AUTH: &str = "http:digest";
-const CAP_FACTS_V2: &str = "assert:facts-2";
+const CAP_ASSERTION_VARIABLES_V2: &str = "assert:facts-2";
 const CAP_BODY_HASH: &str = "http:body-hash";
 const CAP_NODE_HEADER: &str = "http:node-header";
 const CAP_REDIRECTS_WITHIN: &str = "http:redirects-within";
@@ -30,7 +30,7 @@ const CAP_APIS_V2: &str = "apis:2";
 pub const FEATURES: [&str; 11] = [
     CAP_APIS_V1,
     CAP_APIS_V2,
-    CAP_FACTS_V2,
+    CAP_ASSERTION_VARIABLES_V2,
     CAP_CERTIFICATE_PERCENTAGE,
     CAP_DNS_SERVICE_RECORDS,
     CAP_DIGEST_AUTH,
@@ -56,14 +56,14 @@ impl MonitorSpec {
             Expression::parse(source, self.kind)
                 .is_ok_and(|expression| expression.newer_variables().next().is_some())
         };
-        let uses_newer_facts = self.assert.iter().any(has_newer_variables);
+        let uses_newer_variables = self.assert.iter().any(has_newer_variables);
         let compares_bodies = self.agree.contains(&Aspect::Body);
 
         [
             (CAP_CERTIFICATE_PERCENTAGE, uses_percentages),
             (CAP_DNS_SERVICE_RECORDS, uses_service_records),
             (CAP_DIGEST_AUTH, uses_digest_auth),
-            (CAP_FACTS_V2, uses_newer_facts),
+            (CAP_ASSERTION_VARIABLES_V2, uses_newer_variables),
             (CAP_BODY_HASH, compares_bodies),
         ]
         .into_iter()
@@ -79,7 +79,7 @@ impl MonitorSpec {
             (CAP_REDIRECTS_WITHIN, self.http.redirects_within.is_some()),
             (CAP_APIS_V2, self.requires_apis_v2()),
         ])
-        .filter_map(|(capability, needed)| needed.then_some(capability))
+        .filter_map(|(capability, is_needed)| is_needed.then_some(capability))
         .collect()
     }
 
@@ -121,11 +121,11 @@ impl MonitorSpec {
     }
 
     fn flow_requires_apis_v1(&self) -> bool {
-        let mut captured = BTreeSet::new();
+        let mut captured_names = BTreeSet::new();
         self.flow.steps.iter().any(|step| {
-            let has_built_in = step.placeholders().any(|name| !captured.contains(name));
-            captured.extend(step.take.keys().map(String::as_str));
-            has_built_in
+            let uses_built_in_placeholder = step.placeholders().any(|name| !captured_names.contains(name));
+            captured_names.extend(step.take.keys().map(String::as_str));
+            uses_built_in_placeholder
                 || step.url.is_some()
                 || step.auth.is_some()
                 || step.until.is_some()

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connection_host_is_consistent_across_kinds() {
+    fn connection_host_is_same_for_all_monitor_kinds() {
         let host = |spec: &str| {
             let spec = format!(r#"{{"name": "a", {spec}}}"#);
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a good monitor");

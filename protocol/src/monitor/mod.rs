@@ -289,13 +289,13 @@ impl Quorum {
     ///
     /// The result is at least 1. A fixed count is not capped, so it may exceed `regions`.
     pub fn votes(self, regions: u32) -> u32 {
-        let required = match self {
+        let required_regions = match self {
             Self::Any => 1,
             Self::Majority => regions / 2 + 1,
             Self::All => regions,
             Self::Count(count) => count,
         };
-        required.max(1)
+        required_regions.max(1)
     }
 }
 

@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parses_valid_ranges_and_rejects_invalid() {
+    fn status_range_parser_accepts_only_valid_ranges() {
         assert_eq!("204".parse(), Ok(StatusRange { first: 204, last: 204 }));
         let range: StatusRange = "200-299".parse().expect("a range");
         assert!(range.contains(200) && range.contains(299) && !range.contains(300));

@@ -245,9 +245,9 @@ impl Details {
             measurements: Measurements::from_wire(&details.measurements),
             steps: StepResult::from_wire(&details.steps),
             failed_addresses: (details.failed_addresses.iter().take(MAX_ADDRESSES))
-                .map(|failed| FailedAddress {
-                    address: sanitise_detail(&failed.address),
-                    reason: sanitise_detail(&failed.reason),
+                .map(|failure| FailedAddress {
+                    address: sanitise_detail(&failure.address),
+                    reason: sanitise_detail(&failure.reason),
                 })
                 .collect(),
         }

@@ -21,20 +21,20 @@ impl ResponseHeader {
     /// Collects headers in order, up to the count and size limits. A header that does not fit is
     /// skipped, so that shorter headers after it are still included.
     pub fn bounded(headers: &mut dyn Iterator<Item = Self>) -> Vec<Self> {
-        let mut kept = Vec::new();
+        let mut kept_headers = Vec::new();
         let mut remaining_bytes = MAX_STORED_HEADER_BYTES;
         for header in headers {
-            if kept.len() == MAX_STORED_HEADERS {
+            if kept_headers.len() == MAX_STORED_HEADERS {
                 break;
             }
             if let Some(remaining) =
                 remaining_bytes.checked_sub(header.name.len() + header.value.len())
             {
                 remaining_bytes = remaining;
-                kept.push(header);
+                kept_headers.push(header);
             }
         }
-        kept
+        kept_headers
     }
 
     fn new(name: &str, value: &str) -> Self {
@@ -43,9 +43,9 @@ impl ResponseHeader {
 
     /// Converts headers to the wire format, enforcing the limits.
     pub fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
-        let kept =
+        let kept_headers =
             Self::bounded(&mut headers.iter().map(|header| Self::new(&header.name, &header.value)));
-        kept.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
+        kept_headers.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
     }
 
     /// Converts headers from the wire format, enforcing the limits.
@@ -64,17 +64,17 @@ mod tests {
 
     #[test]
     fn headers_are_limited_by_count_and_size() {
-        let short = ResponseHeader::new("via", "1.1 edge");
-        assert_eq!(ResponseHeader::to_wire(&vec![short.clone(); 100]).len(), MAX_STORED_HEADERS);
+        let short_header = ResponseHeader::new("via", "1.1 edge");
+        assert_eq!(ResponseHeader::to_wire(&vec![short_header.clone(); 100]).len(), MAX_STORED_HEADERS);
 
-        let long = ResponseHeader { name: "link".into(), value: "\u{e4}".repeat(5_000) };
-        let encoded = ResponseHeader::to_wire(&[vec![long; 20], vec![short.clone()]].concat());
+        let long_header = ResponseHeader { name: "link".into(), value: "\u{e4}".repeat(5_000) };
+        let encoded = ResponseHeader::to_wire(&[vec![long_header; 20], vec![short_header.clone()]].concat());
         let bytes: usize =
             encoded.iter().map(|header| header.name.len() + header.value.len()).sum();
         assert!(
             (MAX_STORED_HEADER_BYTES / 2..=MAX_STORED_HEADER_BYTES).contains(&bytes),
             "{bytes}"
         );
-        assert_eq!(ResponseHeader::from_wire(&encoded).last(), Some(&short));
+        assert_eq!(ResponseHeader::from_wire(&encoded).last(), Some(&short_header));
     }
 }

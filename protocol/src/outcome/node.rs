@@ -39,7 +39,7 @@ mod tests {
     use crate::limits::MAX_MESSAGE_BYTES;
 
     #[test]
-    fn node_name_survives_message_truncation() {
+    fn backend_name_is_kept_when_failure_message_is_truncated() {
         let message = with_node(&"é".repeat(MAX_MESSAGE_BYTES), " web-3\n");
         assert!(message.len() <= MAX_MESSAGE_BYTES);
         assert_eq!(node_of(&message), Some("web-3"));

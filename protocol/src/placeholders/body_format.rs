@@ -43,8 +43,8 @@ impl BodyFormat {
     pub fn escape(self, value: &str) -> String {
         match self {
             Self::Json => {
-                let quoted = serde_json::Value::from(value).to_string();
-                quoted[1..quoted.len() - 1].to_owned()
+                let json_string = serde_json::Value::from(value).to_string();
+                json_string[1..json_string.len() - 1].to_owned()
             }
             Self::UrlEncoded => byte_serialize(value.as_bytes()).collect(),
             Self::Xml => {
@@ -71,16 +71,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn escaping_follows_content_type() {
-        let escaped = |content_type: &str, body: &str| {
+    fn placeholder_values_are_escaped_according_to_content_type() {
+        let escape_for = |content_type: &str, body: &str| {
             let request = serde_json::json!({ "body": body,
                 "headers": { "Content-Type": content_type } });
             BodyFormat::detect(&serde_json::from_value(request).expect("options")).escape("a+b&<c")
         };
         let form = "application/x-www-form-urlencoded; charset=UTF-8";
-        assert_eq!(escaped(form, "{{v}}=1"), "a%2Bb%26%3Cc");
-        assert_eq!(escaped(form, "{{v}}"), "a+b&<c");
-        assert_eq!(escaped("application/soap+xml", "<v>{{v}}</v>"), "a+b&amp;&lt;c");
-        assert_eq!(escaped("text/plain", "v={{v}}"), "a+b&<c");
+        assert_eq!(escape_for(form, "{{v}}=1"), "a%2Bb%26%3Cc");
+        assert_eq!(escape_for(form, "{{v}}"), "a+b&<c");
+        assert_eq!(escape_for("application/soap+xml", "<v>{{v}}</v>"), "a+b&amp;&lt;c");
+        assert_eq!(escape_for("text/plain", "v={{v}}"), "a+b&<c");
     }
 }

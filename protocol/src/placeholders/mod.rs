@@ -20,13 +20,13 @@ pub fn split_template(text: &str) -> impl Iterator<Item = (&str, Option<&str>)> 
     let mut rest = Some(text);
     std::iter::from_fn(move || {
         let remaining = rest.take()?;
-        let placeholder = remaining.split_once("{{").and_then(|(before, after)| {
-            let (name, after) = after.split_once("}}")?;
-            Some((before, name.trim(), after))
+        let placeholder = remaining.split_once("{{").and_then(|(literal, tail)| {
+            let (name, tail) = tail.split_once("}}")?;
+            Some((literal, name.trim(), tail))
         });
-        let Some((before, name, after)) = placeholder else { return Some((remaining, None)) };
-        rest = Some(after);
-        Some((before, Some(name)))
+        let Some((literal, name, tail)) = placeholder else { return Some((remaining, None)) };
+        rest = Some(tail);
+        Some((literal, Some(name)))
     })
 }
 

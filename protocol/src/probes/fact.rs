@@ -106,11 +106,11 @@ impl KindFacts {
         if wire_facts.is_empty() {
             return Self::default();
         }
-        let known = super::facts().filter_map(|fact| {
+        let known_facts = super::facts().filter_map(|fact| {
             let encoded = wire_facts.iter().find(|encoded| encoded.name == fact.name)?;
             Some((fact, fact.decode_value(encoded)?))
         });
-        Self(known.collect())
+        Self(known_facts.collect())
     }
 }
 

@@ -90,7 +90,7 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         problems.require(span.0 <= MAX_DURATION, field, "must be at most 7d");
     }
     problems.require(
-        options.warn_after.is_none_or(|warn| warn < options.grace),
+        options.warn_after.is_none_or(|warn_after| warn_after < options.grace),
         "heartbeat.warn_after",
         format!("must be less than heartbeat.grace ({})", options.grace),
     );

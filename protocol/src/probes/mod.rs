@@ -168,7 +168,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn fact_and_reason_names_have_kind_prefix() {
+    fn result_field_and_reason_names_start_with_monitor_kind() {
         let mut names = BTreeSet::new();
         for kind in Kind::ALL {
             let prefix = kind.as_str();

@@ -47,28 +47,28 @@ fn percent_encode(secret: &[u8]) -> String {
 /// Converts percent escapes to lower case, for example `%2F` to `%2f`.
 fn lowercase_escapes(encoded: &str) -> String {
     let mut digits_left = 0;
-    let lower = |c: char| {
+    let lowercase_hex_digit = |c: char| {
         digits_left = if c == '%' { 2 } else { i32::max(digits_left - 1, -1) };
         if digits_left >= 0 { c.to_ascii_lowercase() } else { c }
     };
-    encoded.chars().map(lower).collect()
+    encoded.chars().map(lowercase_hex_digit).collect()
 }
 
 /// Returns `text` with the minimal JSON escaping required by RFC 8259, plus the variants that
 /// common encoders produce.
 fn json_encodings(text: &str) -> Vec<String> {
-    let quoted = serde_json::Value::from(text).to_string();
-    let minimal = &quoted[1..quoted.len() - 1];
-    let mut encodings = vec![minimal.to_owned()];
+    let json_string = serde_json::Value::from(text).to_string();
+    let minimal_encoding = &json_string[1..json_string.len() - 1];
+    let mut encodings = vec![minimal_encoding.to_owned()];
     // PHP escapes slashes.
-    encodings.push(minimal.replace('/', "\\/"));
+    encodings.push(minimal_encoding.replace('/', "\\/"));
     // Go escapes HTML metacharacters and Unicode line separators.
-    encodings.push(escape_unicode(minimal, |c| "<>&\u{2028}\u{2029}".contains(c), false));
+    encodings.push(escape_unicode(minimal_encoding, |c| "<>&\u{2028}\u{2029}".contains(c), false));
     // Python, PHP and .NET (in that order below) escape non-ASCII characters. .NET also uses
     // Unicode escapes for quotes.
-    encodings.push(escape_unicode(minimal, |c| !c.is_ascii(), false));
-    encodings.push(escape_unicode(&minimal.replace('/', "\\/"), |c| !c.is_ascii(), false));
-    let escaped_quotes = minimal.replace("\\\"", "\\u0022");
+    encodings.push(escape_unicode(minimal_encoding, |c| !c.is_ascii(), false));
+    encodings.push(escape_unicode(&minimal_encoding.replace('/', "\\/"), |c| !c.is_ascii(), false));
+    let escaped_quotes = minimal_encoding.replace("\\\"", "\\u0022");
     encodings.push(escape_unicode(
         &escaped_quotes,
         |c| !c.is_ascii() || "<>&'+`".contains(c),
@@ -85,9 +85,9 @@ fn escape_unicode(text: &str, should_escape: impl Fn(char) -> bool, uppercase: b
             return out;
         }
         for unit in c.encode_utf16(&mut [0; 2]) {
-            let written =
+            let write_result =
                 if uppercase { write!(out, "\\u{unit:04X}") } else { write!(out, "\\u{unit:04x}") };
-            written.unwrap_or_default();
+            write_result.unwrap_or_default();
         }
         out
     })
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn encodings_cover_common_json_and_html_encoders() {
+    fn secret_variants_include_common_json_and_html_escapes() {
         let secret = "a/b+c&<\"'\u{e9}\u{1f600}";
         let encodings: Vec<_> = all_encodings(secret.as_bytes())
             .into_iter()
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn individual_encoders_produce_expected_output() {
+    fn percent_json_and_html_encoders_escape_special_characters() {
         assert_eq!(percent_encode(b"a b/\xff~"), "a%20b%2F%FF~");
         assert_eq!(lowercase_escapes("A%2FB%20C%C3%A4Z"), "A%2fB%20C%c3%a4Z");
         assert_eq!(json_encodings("a\"b\\\n")[0], "a\\\"b\\\\\\n");

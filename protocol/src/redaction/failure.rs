@@ -3,7 +3,7 @@
 use super::fields::text::spans;
 use super::message::{AssertionValue, redact_prose, redact_value};
 use super::{ELLIPSIS, Redactor};
-use crate::failure::{FailureDetails, FailureMessage, QuotedValue, Quotes};
+use crate::failure::{FailureDetails, FailureMessage, QuotedValue, UntrustedParts};
 use crate::limits::MAX_MESSAGE_BYTES;
 
 impl Redactor {
@@ -18,10 +18,10 @@ impl Redactor {
             let prefix = text.get(..end).unwrap_or(text);
             String::from_utf8_lossy(&self.mask_ranges(prefix, &secrets)).into_owned()
         };
-        message.metadata.quotes.map_offsets(|offset| masked_prefix(offset).len());
+        message.metadata.untrusted_parts.map_offsets(|offset| masked_prefix(offset).len());
         message.text = masked_prefix(text.len());
 
-        if let Quotes::Values(values) = &mut message.metadata.quotes {
+        if let UntrustedParts::AssertionValues(values) = &mut message.metadata.untrusted_parts {
             for value in values {
                 value.path = self.redact(&value.path, &[]);
             }
@@ -42,10 +42,10 @@ fn truncation_points(text: &str) -> Vec<usize> {
 /// Masks anything from the target that looks like a credential, and returns the text and details.
 pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDetails) {
     let FailureMessage { mut text, mut metadata } = message.truncated();
-    match metadata.quotes {
-        Quotes::Anywhere => text = redact_unmarked(&text),
-        Quotes::From(start) => text.replace_range(start.., &redact_prose(&text[start..])),
-        Quotes::Values(values) => {
+    match metadata.untrusted_parts {
+        UntrustedParts::Anywhere => text = redact_whole_text(&text),
+        UntrustedParts::FromOffset(start) => text.replace_range(start.., &redact_prose(&text[start..])),
+        UntrustedParts::AssertionValues(values) => {
             // Iterate in reverse, so that a replacement doesn't shift the remaining ranges.
             for QuotedValue { path, range } in values.into_iter().rev() {
                 let value =
@@ -56,7 +56,7 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
     }
 
     for text in metadata.details.strings_mut() {
-        *text = redact_unmarked(text);
+        *text = redact_whole_text(text);
         text.truncate(text.floor_char_boundary(MAX_MESSAGE_BYTES));
     }
     (text, metadata.details)
@@ -66,7 +66,7 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
 ///
 /// The text before and after the first port number is searched separately, because an address such
 /// as `auth.example:25` would otherwise look like the name of a secret followed by its value.
-fn redact_unmarked(text: &str) -> String {
+fn redact_whole_text(text: &str) -> String {
     let secrets = spans(text, 0, false);
     let port_end = text.match_indices(':').find_map(|(colon, _)| {
         let port = text[colon + 1..].split([' ', '/', ':', ',', ')']).next()?;
@@ -74,8 +74,8 @@ fn redact_unmarked(text: &str) -> String {
         let is_in_secret = secrets.iter().any(|span| span.range.contains(&colon));
         (port.parse::<u16>().is_ok() && !is_in_secret).then_some(colon + 1 + port.len())
     });
-    let (before, after) = text.split_at(port_end.unwrap_or(0));
-    redact_prose(before) + &redact_prose(after)
+    let (head, tail) = text.split_at(port_end.unwrap_or(0));
+    redact_prose(head) + &redact_prose(tail)
 }
 
 #[cfg(test)]
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quoted_data_is_searched_after_its_first_separator() {
+    fn record_data_is_redacted_only_after_first_colon() {
         for (data, expected) in
             [("é: token=k4Jq81LmZ", "é: token=***"), ("token=k4Jq81LmZ", "token=k4Jq81LmZ")]
         {
@@ -95,8 +95,8 @@ mod tests {
     }
 
     #[test]
-    fn port_inside_secret_value_does_not_end_it() {
-        let text = redact_unmarked(r#"it said: token="db:80 k4Jq81LmZ""#);
+    fn secret_containing_port_number_is_fully_redacted() {
+        let text = redact_whole_text(r#"it said: token="db:80 k4Jq81LmZ""#);
         assert!(!text.contains("k4Jq81LmZ"), "{text}");
     }
 }

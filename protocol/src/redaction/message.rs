@@ -48,9 +48,9 @@ fn redact_cookie(part: &str) -> String {
 /// as `token:` may be followed by an ordinary sentence.
 pub(crate) fn redact_prose(prose: &str) -> String {
     let mask_word = |word: &str| {
-        let trimmed = word.trim_matches(|c: char| !c.is_alphanumeric());
-        if is_credential(trimmed) && !trimmed.contains(':') {
-            word.replacen(trimmed, MASK, 1)
+        let trimmed_word = word.trim_matches(|c: char| !c.is_alphanumeric());
+        if is_credential(trimmed_word) && !trimmed_word.contains(':') {
+            word.replacen(trimmed_word, MASK, 1)
         } else {
             word.to_owned()
         }
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn server_message_redacts_only_credentials() {
+    fn only_credentials_are_redacted_from_server_reply() {
         let message = |reply: &str| format!("auth.example:25 refuses the login: {reply}");
         for (reply, expected) in [
             ("retry with token=k4Jq81LmZ soon", "retry with token=*** soon"),

@@ -71,11 +71,11 @@ pub fn is_non_sensitive_header(name: &str) -> bool {
 /// truncated.
 pub fn excerpt(text: &str, limit: usize) -> String {
     let replace_control = |c: char| if c.is_control() { ' ' } else { c };
-    let mut truncated: String = text.chars().take(limit).map(replace_control).collect();
+    let mut excerpt_text: String = text.chars().take(limit).map(replace_control).collect();
     if text.chars().nth(limit).is_some() {
-        truncated.push_str(ELLIPSIS);
+        excerpt_text.push_str(ELLIPSIS);
     }
-    truncated
+    excerpt_text
 }
 
 /// Replaces a set of known secrets with a mask, in any of their common encodings.
@@ -122,10 +122,10 @@ impl Redactor {
     }
 
     /// Returns the ranges that contain secrets, sorted by start. The ranges may overlap.
-    fn find_secrets(&self, text: &[u8], cuts: &[usize]) -> Vec<Range<usize>> {
+    fn find_secrets(&self, text: &[u8], truncation_points: &[usize]) -> Vec<Range<usize>> {
         let mut matches = self.find_fragments(text);
         for secret in &self.encoded_secrets {
-            find_secret(secret, text, cuts, &mut matches);
+            find_secret(secret, text, truncation_points, &mut matches);
         }
         matches.sort_unstable_by_key(|range| range.start);
 
@@ -134,10 +134,10 @@ impl Redactor {
 
     /// Replaces each of the sorted `secret_ranges` with the mask. The ranges may extend beyond
     /// `text`.
-    fn mask_ranges(&self, text: &[u8], found: &[Range<usize>]) -> Vec<u8> {
+    fn mask_ranges(&self, text: &[u8], secret_ranges: &[Range<usize>]) -> Vec<u8> {
         let mut out = Vec::with_capacity(text.len());
         let mut cursor = 0;
-        for range in found.iter().take_while(|range| range.start < text.len()) {
+        for range in secret_ranges.iter().take_while(|range| range.start < text.len()) {
             if range.start >= cursor {
                 out.extend_from_slice(&text[cursor..range.start]);
                 out.extend_from_slice(self.mask.as_bytes());
@@ -188,11 +188,11 @@ fn find_secret(
 ) {
     let Some(prefix) = secret.get(..MIN_SECRET_BYTES) else { return };
     let finder = memmem::Finder::new(prefix);
-    let mut from = 0;
-    while let Some(start) = finder.find(&text[from..]).map(|offset| from + offset) {
+    let mut search_start = 0;
+    while let Some(start) = finder.find(&text[search_start..]).map(|offset| search_start + offset) {
         if text[start..].starts_with(secret) {
             matches.push(start..start + secret.len());
-            from = start + secret.len();
+            search_start = start + secret.len();
             continue;
         }
 
@@ -209,7 +209,7 @@ fn find_secret(
                 return;
             }
         }
-        from = start + 1;
+        search_start = start + 1;
     }
 }
 

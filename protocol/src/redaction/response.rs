@@ -29,10 +29,10 @@ pub(super) fn redact_jwts(text: &str) -> String {
     let is_jwt_char = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     let mut output = String::new();
     let mut rest = text;
-    while let Some((before, tail)) = rest.find(JWT_PREFIX).map(|index| rest.split_at(index)) {
+    while let Some((preceding_text, tail)) = rest.find(JWT_PREFIX).map(|index| rest.split_at(index)) {
         let token;
         (token, rest) = tail.split_at(tail.find(|c| !is_jwt_char(c)).unwrap_or(tail.len()));
-        output.extend([before, if token.len() < MIN_JWT_BYTES { token } else { MASK }]);
+        output.extend([preceding_text, if token.len() < MIN_JWT_BYTES { token } else { MASK }]);
     }
     output + rest
 }
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn labelled_credential_is_redacted_in_any_markup() {
+    fn credential_after_sensitive_name_is_redacted_in_any_markup() {
         for template in [
             "<input type=hidden name=csrfmiddlewaretoken value=@>",
             "<pre>{&quot;access_token&quot;:&quot;@&quot;}</pre>",

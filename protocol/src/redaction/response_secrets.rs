@@ -80,7 +80,7 @@ pub(super) fn find_secrets(body: &str) -> Vec<Span> {
 
 /// Returns how many leading bytes of the value in `span` are secret.
 fn secret_prefix_len(body: &str, span: &Span) -> usize {
-    let before = &body[..span.range.start];
+    let preceding_text = &body[..span.range.start];
     let mut value = &body[span.range.clone()];
     if span.json && value.starts_with(['{', '[']) {
         let status = serde_json::from_str(value).map(|json: Value| json["status"].to_string());
@@ -91,14 +91,14 @@ fn secret_prefix_len(body: &str, span: &Span) -> usize {
         };
     }
 
-    if !before.ends_with('>') && !value.starts_with(['"', '\'', '\\']) {
+    if !preceding_text.ends_with('>') && !value.starts_with(['"', '\'', '\\']) {
         let terminators =
             ["<", "\">", "'>", "\" ", "\"}"].iter().filter_map(|terminator| value.find(terminator));
         value = &value[..terminators.min().unwrap_or(value.len())];
     }
 
-    let before = before.trim_end_matches(|c: char| !c.is_alphanumeric());
-    let name = before.rsplit([' ', '"', '\n', '<', '>']).next().unwrap_or(before).to_lowercase();
+    let preceding_text = preceding_text.trim_end_matches(|c: char| !c.is_alphanumeric());
+    let name = preceding_text.rsplit([' ', '"', '\n', '<', '>']).next().unwrap_or(preceding_text).to_lowercase();
     let is_sentence = value.trim().contains(' ') && !value.contains('=') && !name.contains("pass");
     let is_explanation =
         is_sentence || ERROR_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
@@ -137,9 +137,9 @@ fn find_undelimited_credentials(body: &str) -> Vec<Span> {
 /// Returns `true` if `word` looks more like a credential than natural language.
 pub fn is_credential(word: &str) -> bool {
     let (min_with_digit, min_without_digit) = MIN_CREDENTIAL_BYTES;
-    let trimmed = word.trim_matches(|c: char| !c.is_alphanumeric());
-    trimmed.len()
-        >= if trimmed.contains(|c: char| c.is_ascii_digit()) {
+    let trimmed_word = word.trim_matches(|c: char| !c.is_alphanumeric());
+    trimmed_word.len()
+        >= if trimmed_word.contains(|c: char| c.is_ascii_digit()) {
             min_with_digit
         } else {
             min_without_digit

@@ -49,11 +49,11 @@ fn redact_fields(row: &mut ResultRow, failure: Option<&mut FailureMessage>) {
         }
     }
 
-    if let Some(redacted) = redact_sample(&row.sample) {
-        row.sample = redacted.into();
+    if let Some(redacted_sample) = redact_sample(&row.sample) {
+        row.sample = redacted_sample.into();
     }
-    if let Some(redacted) = redact_message(&row.message) {
-        row.message = truncate(redacted, MAX_MESSAGE_BYTES);
+    if let Some(redacted_message) = redact_message(&row.message) {
+        row.message = truncate(redacted_message, MAX_MESSAGE_BYTES);
     }
 
     for fact in row.details.iter_mut().flat_map(|details| &mut details.facts) {
@@ -68,8 +68,8 @@ fn redact_fields(row: &mut ResultRow, failure: Option<&mut FailureMessage>) {
 /// Returns the redacted response sample, or `None` if it contains no secrets.
 pub fn redact_sample(sample: &[u8]) -> Option<Vec<u8>> {
     let text = Some(String::from_utf8_lossy(sample)).filter(|text| !text.is_empty())?;
-    let redacted = redact_response(&text);
-    (redacted != text).then(|| truncate(redacted, MAX_SAMPLE_BYTES).into_bytes())
+    let redacted_text = redact_response(&text);
+    (redacted_text != text).then(|| truncate(redacted_text, MAX_SAMPLE_BYTES).into_bytes())
 }
 
 /// Builds a redactor for the secrets found in `sample`, so that they are also masked where they
@@ -84,8 +84,8 @@ fn redactor_for_sample(sample: &[u8]) -> Option<Redactor> {
 /// Extracts the part of a secret that may be repeated elsewhere. For a cookie, this is the value
 /// without its name or attributes.
 fn extract_token(value: &str) -> Option<&str> {
-    let first = value.trim_matches('"').split(';').next()?;
-    let token = first.trim_end_matches('=').rsplit('=').next()?;
+    let first_segment = value.trim_matches('"').split(';').next()?;
+    let token = first_segment.trim_end_matches('=').rsplit('=').next()?;
     (token.len() >= MIN_TOKEN_BYTES && !token.contains([' ', '"'])).then_some(token)
 }
 
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unlabelled_copies_of_secret_are_redacted() {
+    fn detected_secret_is_also_redacted_in_other_fields() {
         let mut row = ResultRow {
             message: r#"`a == b` is false: a is "k4Jq81LmZ""#.to_owned(),
             sample: r#"{"token":"k4Jq81LmZ","a":"k4Jq81LmZ"}"#.into(),

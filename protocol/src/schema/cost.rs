@@ -20,7 +20,7 @@ pub(super) const STACK_BYTES: usize = 2 * MAX_SCHEMA_DEPTH * STACK_FRAME_BYTES;
 const MAX_BOUND_DEPTH: usize = 32;
 
 /// Keywords whose subschemas apply to the same value as their parent.
-const IN_PLACE_KEYWORDS: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
+const SAME_VALUE_KEYWORDS: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
 /// Keywords whose subschemas apply to each property of an object.
 const PROPERTY_KEYWORDS: [&str; 2] = ["unevaluatedProperties", "propertyNames"];
 /// Keywords whose subschemas apply to each item of an array.
@@ -35,11 +35,11 @@ struct Node {
     base_steps: u64,
     /// Cost per 32 bytes of a string value or property name.
     text_steps: u64,
-    in_place: Vec<usize>,
+    same_value_schemas: Vec<usize>,
     properties: BTreeMap<String, usize>,
     additional_properties: Option<usize>,
-    per_property: Vec<usize>,
-    per_item: Vec<usize>,
+    per_property_schemas: Vec<usize>,
+    per_item_schemas: Vec<usize>,
 }
 
 /// All subschemas reachable from the root, which is at index 0.
@@ -57,8 +57,8 @@ pub(super) struct CostBound {
 impl CostBound {
     /// Returns the maximum validation depth, or `None` if `input_bytes` of JSON could exceed the
     /// step budget.
-    pub(super) fn depth_for(self, bytes: usize) -> Option<usize> {
-        (self.steps_per_byte.saturating_mul(bytes as u64) <= MAX_SCHEMA_STEPS).then_some(self.depth)
+    pub(super) fn depth_if_within_budget(self, input_bytes: usize) -> Option<usize> {
+        (self.steps_per_byte.saturating_mul(input_bytes as u64) <= MAX_SCHEMA_STEPS).then_some(self.depth)
     }
 }
 
@@ -91,9 +91,9 @@ impl SchemaGraph {
         // expensive even for the smallest response.
         let graph = Self(nodes);
         let mut counter = StepCounter::new(MAX_SCHEMA_STEPS);
-        let completed =
+        let walk_result =
             (0..graph.0.len()).try_for_each(|index| counter.visit(&graph, index, &Value::Null, 0));
-        completed.map(|()| graph).ok_or(SchemaError::TooMuchWork)
+        walk_result.map(|()| graph).ok_or(SchemaError::TooMuchWork)
     }
 
     /// Returns the nesting depth reached when validating `value`, or `None` if that could exceed
@@ -134,13 +134,13 @@ impl SchemaGraph {
         for child in node.properties.values().chain(&node.additional_properties) {
             property_cost = property_cost.max(total_cost(&[*child])?);
         }
-        property_cost = property_cost.checked_add(total_cost(&node.per_property)?)?;
+        property_cost = property_cost.checked_add(total_cost(&node.per_property_schemas)?)?;
 
         // Take the maximum, because each byte belongs to only one of: the value itself, a property
         // or an item.
         let max_cost =
-            (node.base_steps + node.text_steps).max(property_cost).max(total_cost(&node.per_item)?);
-        let steps_per_byte = max_cost.checked_add(total_cost(&node.in_place)?)?;
+            (node.base_steps + node.text_steps).max(property_cost).max(total_cost(&node.per_item_schemas)?);
+        let steps_per_byte = max_cost.checked_add(total_cost(&node.same_value_schemas)?)?;
         cache[index] = Some(CostBound { steps_per_byte, depth: max_depth + 1 });
         cache[index]
     }
@@ -175,27 +175,27 @@ impl<'a> GraphBuilder<'a> {
         let mut node = Node {
             base_steps: 2 + (array_len("enum") + array_len("required")) / 8,
             text_steps: 1,
-            in_place: self.intern_children(schema, &IN_PLACE_KEYWORDS),
+            same_value_schemas: self.intern_children(schema, &SAME_VALUE_KEYWORDS),
             properties: entries("properties")
                 .map(|(name, child)| (name.clone(), self.intern(child)))
                 .collect(),
             additional_properties: schema
                 .get("additionalProperties")
                 .map(|child| self.intern(child)),
-            per_property: self.intern_children(schema, &PROPERTY_KEYWORDS),
-            per_item: self.intern_children(schema, &ITEM_KEYWORDS),
+            per_property_schemas: self.intern_children(schema, &PROPERTY_KEYWORDS),
+            per_item_schemas: self.intern_children(schema, &ITEM_KEYWORDS),
         };
 
-        let dependent = entries("dependentSchemas").chain(entries("dependencies"));
-        node.in_place.extend(dependent.map(|(_, child)| self.intern(child)));
+        let dependent_schemas = entries("dependentSchemas").chain(entries("dependencies"));
+        node.same_value_schemas.extend(dependent_schemas.map(|(_, child)| self.intern(child)));
         if let Some(reference) = schema["$ref"].as_str() {
             let target = self.resolve(reference)?;
-            node.in_place.push(self.intern(target));
+            node.same_value_schemas.push(self.intern(target));
         }
 
         for (pattern, child) in entries("patternProperties") {
             node.text_steps += self.patterns.add(pattern)?;
-            node.per_property.push(self.intern(child));
+            node.per_property_schemas.push(self.intern(child));
         }
         if let Some(pattern) = schema["pattern"].as_str() {
             node.text_steps += self.patterns.add(pattern)?;
@@ -206,11 +206,11 @@ impl<'a> GraphBuilder<'a> {
         if schema["uniqueItems"] == true {
             static VISIT_ALL: Value = Value::Null;
             let index = self.intern(&VISIT_ALL);
-            node.per_item.push(index);
+            node.per_item_schemas.push(index);
         }
         if schema.is_null() {
             let index = self.intern(schema);
-            (node.per_property, node.per_item) = (vec![index], vec![index]);
+            (node.per_property_schemas, node.per_item_schemas) = (vec![index], vec![index]);
         }
         Ok(node)
     }
@@ -261,14 +261,14 @@ impl StepCounter {
             return None;
         }
 
-        node.in_place.iter().try_for_each(|child| self.visit(graph, *child, value, depth + 1))?;
+        node.same_value_schemas.iter().try_for_each(|child| self.visit(graph, *child, value, depth + 1))?;
         for (name, field) in value.as_object().into_iter().flatten() {
             self.steps += node.text_steps + string_cost(name);
             let property_schema = node.properties.get(name).or(node.additional_properties.as_ref());
-            let mut children = property_schema.into_iter().chain(&node.per_property);
+            let mut children = property_schema.into_iter().chain(&node.per_property_schemas);
             children.try_for_each(|child| self.visit(graph, *child, field, depth + 1))?;
         }
-        for child in &node.per_item {
+        for child in &node.per_item_schemas {
             let mut items = value.as_array().into_iter().flatten();
             items.try_for_each(|item| self.visit(graph, *child, item, depth + 1))?;
         }
@@ -282,24 +282,24 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn cost_bound_never_underestimates() {
-        let twice = |schema: Value| json!({ "allOf": [schema, schema] });
+    fn schema_cost_bound_is_never_below_actual_cost() {
+        let apply_twice = |schema: Value| json!({ "allOf": [schema, schema] });
         let pattern_schema = json!({ "pattern": "^(a|b){1,50}c$" });
         let schemas = [
             json!({}),
-            twice(twice(pattern_schema.clone())),
-            twice(json!({ "items": twice(json!({ "items": {}, "contains": twice(json!({})) })) })),
-            json!({ "properties": { "a": twice(pattern_schema.clone()) }, "additionalProperties": {} }),
-            json!({ "patternProperties": { "": twice(pattern_schema.clone()), "a{9}": pattern_schema } }),
+            apply_twice(apply_twice(pattern_schema.clone())),
+            apply_twice(json!({ "items": apply_twice(json!({ "items": {}, "contains": apply_twice(json!({})) })) })),
+            json!({ "properties": { "a": apply_twice(pattern_schema.clone()) }, "additionalProperties": {} }),
+            json!({ "patternProperties": { "": apply_twice(pattern_schema.clone()), "a{9}": pattern_schema } }),
         ];
-        let long = "a".repeat(1_000);
+        let long_string = "a".repeat(1_000);
         let instances = [
             json!(0),
-            json!(long),
+            json!(long_string),
             json!(vec![0; 100]),
             json!(vec![vec![0; 100]; 3]),
             json!({ "": 0, "a": 0 }),
-            json!({ "a": long, long.clone(): [] }),
+            json!({ "a": long_string, long_string.clone(): [] }),
         ];
 
         for schema in &schemas {
@@ -318,11 +318,11 @@ mod tests {
     }
 
     #[test]
-    fn cost_bound_excludes_large_inputs_and_recursive_schemas() {
+    fn cost_bound_is_unavailable_for_large_inputs_and_recursive_schemas() {
         let bound = |schema: Value| SchemaGraph::new(&schema).unwrap().cost_bound();
-        let list = bound(json!({ "items": { "type": "integer" } })).unwrap();
-        assert_eq!(list.depth_for(10_000), Some(2));
-        assert_eq!(list.depth_for(1_000_000), None);
+        let array_bound = bound(json!({ "items": { "type": "integer" } })).unwrap();
+        assert_eq!(array_bound.depth_if_within_budget(10_000), Some(2));
+        assert_eq!(array_bound.depth_if_within_budget(1_000_000), None);
         assert!(bound(json!({ "items": { "$ref": "#" } })).is_none());
         assert!(bound(json!({ "uniqueItems": true })).is_none());
     }

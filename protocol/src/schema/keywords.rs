@@ -25,7 +25,7 @@ const LEAF_KEYWORDS: &str = "$anchor $comment $dynamicAnchor $id $recursiveAncho
 pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
     let is_listed = |words: &str, keyword: &str| words.split(' ').any(|word| word == keyword);
     let mut stack = vec![(root, "#".to_owned())];
-    let mut unknown = BTreeMap::new();
+    let mut pointers_by_keyword = BTreeMap::new();
 
     while let Some((schema, pointer)) = stack.pop() {
         for (keyword, value) in schema.as_object().into_iter().flatten() {
@@ -43,12 +43,12 @@ pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
                         (subschema, format!("{pointer}/{keyword}/{name}"))
                     })),
                 _ if is_listed(LEAF_KEYWORDS, keyword) || keyword.starts_with("x-") => {}
-                _ => drop(unknown.entry(keyword.as_str()).or_insert_with(|| pointer.clone())),
+                _ => drop(pointers_by_keyword.entry(keyword.as_str()).or_insert_with(|| pointer.clone())),
             }
         }
     }
 
-    unknown
+    pointers_by_keyword
         .into_iter()
         .take(MAX_REPORTED_KEYWORDS)
         .map(|(keyword, pointer)| format_warning(keyword, &pointer))
@@ -58,12 +58,12 @@ pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
 fn format_warning(keyword: &str, pointer: &str) -> String {
     let name = excerpt(keyword, MAX_EXCERPT_CHARS);
     let pointer = excerpt(pointer, MAX_EXCERPT_CHARS);
-    let known: Vec<&str> = [SUBSCHEMA_KEYWORDS, SCHEMA_MAP_KEYWORDS, LEAF_KEYWORDS]
+    let known_keywords: Vec<&str> = [SUBSCHEMA_KEYWORDS, SCHEMA_MAP_KEYWORDS, LEAF_KEYWORDS]
         .iter()
         .flat_map(|keywords| keywords.split(' '))
         .collect();
     let hint =
-        crate::json::closest_match(&name, &known).map(|word| format!("; did you mean `{word}`?"));
+        crate::json::closest_match(&name, &known_keywords).map(|word| format!("; did you mean `{word}`?"));
     let hint = hint.unwrap_or_default();
     format!("has the unknown keyword `{name}` at {pointer}, which checks nothing{hint}")
 }

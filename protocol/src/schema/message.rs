@@ -53,7 +53,7 @@ fn most_specific_cause<'e, 's, 'v>(
 
     let distance = |child| if is_union { count_tag_mismatches(child, depth(error) + 1) } else { 0 };
     let min_distance = causes().map(distance).min();
-    let nearest = causes()
+    let closest_cause = causes()
         .filter(|child| Some(distance(child)) == min_distance)
         .map(most_specific_cause)
         .min_by_key(|child| {
@@ -67,7 +67,7 @@ fn most_specific_cause<'e, 's, 'v>(
     let is_more_informative = |child: &&ValidationError<'_, '_>| {
         !is_union || depth(child) > depth(error) || !matches!(child.kind, ErrorKind::Type { .. })
     };
-    nearest.filter(is_more_informative).unwrap_or(error)
+    closest_cause.filter(is_more_informative).unwrap_or(error)
 }
 
 /// Counts the discriminator fields at `depth`, such as `kind`, that differ from their only allowed

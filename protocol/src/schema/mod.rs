@@ -54,7 +54,7 @@ pub enum SchemaError {
 
 /// A compiled schema.
 pub struct Schema {
-    compiled: Schemas,
+    compiled_schemas: Schemas,
     root: SchemaIndex,
     graph: SchemaGraph,
     cost_bound: Option<CostBound>,
@@ -78,7 +78,7 @@ impl Schema {
         let graph = SchemaGraph::new(source)?;
 
         let mut compiler = Compiler::new();
-        let mut compiled = Schemas::new();
+        let mut compiled_schemas = Schemas::new();
         // Replace the default loader, which can read local files.
         compiler.use_loader(Box::new(SchemeUrlLoader::new()));
         if checks_formats(source) {
@@ -87,9 +87,9 @@ impl Schema {
 
         let root = stacker::grow(cost::STACK_BYTES, || {
             compiler.add_resource(SCHEMA_URI, source.clone()).map_err(map_compile_error)?;
-            compiler.compile(SCHEMA_URI, &mut compiled).map_err(map_compile_error)
+            compiler.compile(SCHEMA_URI, &mut compiled_schemas).map_err(map_compile_error)
         })?;
-        Ok(Self { compiled, root, cost_bound: graph.cost_bound(), graph })
+        Ok(Self { compiled_schemas, root, cost_bound: graph.cost_bound(), graph })
     }
 
     /// Validates `instance`. The error message includes the path and the violated keyword, but
@@ -127,15 +127,15 @@ impl Schema {
     }
 
     /// Like [`Self::validate_with_budget`], but returns a structured error.
-    pub fn verify(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), Observed> {
-        let depth = self.cost_bound.and_then(|bound| bound.depth_for(bytes));
-        let Some(depth) = depth.or_else(|| self.graph.validation_depth(answer, steps)) else {
-            let problem = format!("is too large for the schema: given up after {steps} steps");
+    pub fn verify(&self, instance: &Value, source_len: usize, max_steps: u64) -> Result<(), Observed> {
+        let depth = self.cost_bound.and_then(|bound| bound.depth_if_within_budget(source_len));
+        let Some(depth) = depth.or_else(|| self.graph.validation_depth(instance, max_steps)) else {
+            let problem = format!("is too large for the schema: given up after {max_steps} steps");
             return Err(Observed::SchemaViolation { problem });
         };
 
         stacker::maybe_grow(depth * cost::STACK_FRAME_BYTES, cost::STACK_BYTES, || {
-            match self.compiled.validate(answer, self.root) {
+            match self.compiled_schemas.validate(instance, self.root) {
                 Err(error) if !rounding::is_rounding_error(&error) => {
                     let problem = format!("breaks the schema: {}", message::describe_error(&error));
                     Err(Observed::SchemaViolation { problem })

@@ -20,10 +20,10 @@ impl PatternBudget {
     pub(super) fn add(&mut self, source: &str) -> Result<u64, SchemaError> {
         // Replace `\w`, `\d` and `\s` before measuring. They are ASCII-only in JSON Schema, and so
         // compile much smaller than their Unicode versions.
-        let ascii = ['w', 'd', 's', 'W', 'D', 'S']
+        let ascii_source = ['w', 'd', 's', 'W', 'D', 'S']
             .iter()
             .fold(source.to_owned(), |text, class| text.replace(&format!("\\{class}"), r"\x30"));
-        let pattern = match Pattern::parse(&ascii) {
+        let pattern = match Pattern::parse(&ascii_source) {
             Ok(pattern) => pattern,
             Err(PatternError::Length) if source.is_empty() => return Ok(1),
             Err(_) => return Err(SchemaError::Pattern(excerpt(source, MAX_EXCERPT_CHARS))),

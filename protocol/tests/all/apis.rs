@@ -23,7 +23,7 @@ fn flow_monitor(steps: Value) -> Value {
 }
 
 #[test]
-fn apis_capability_is_required_only_for_newer_options() {
+fn only_newer_api_options_require_agent_capability() {
     let oauth2 = json!({ "token_url": "https://b.example/", "client_id": "a", "client_secret": "b", "scopes": "x y" });
     let capture_step = json!({ "name": "a", "path": "/", "take": { "uuid": "response.body" } });
 
@@ -81,7 +81,7 @@ fn validation_errors_identify_field() {
 }
 
 #[test]
-fn expressions_support_times_values_and_string_functions() {
+fn expressions_support_timestamps_captured_values_and_string_functions() {
     let observation = Observation::new(Outcome::Ok, None, "");
     let values = json!({ "id": 7 });
     let body = br#"{"id": 7, "html": "<i name=\"csrf\" value=\"a/b\">"}"#;
@@ -141,26 +141,26 @@ fn schema_rejects_file_references() {
 #[test]
 fn schema_validation_cost_is_bounded() {
     let ref_twice = |target: String| json!({ "allOf": [{ "$ref": target }, { "$ref": target }] });
-    let mut exponential = json!({ "$ref": "#/$defs/0", "$defs": { "22": {} } });
+    let mut exponential_schema = json!({ "$ref": "#/$defs/0", "$defs": { "22": {} } });
     (0..22).for_each(|level| {
-        exponential["$defs"][level.to_string()] = ref_twice(format!("#/$defs/{}", level + 1))
+        exponential_schema["$defs"][level.to_string()] = ref_twice(format!("#/$defs/{}", level + 1))
     });
-    for schema in [exponential, json!({ "$ref": "#" })] {
+    for schema in [exponential_schema, json!({ "$ref": "#" })] {
         assert_eq!(Schema::compile(&schema).unwrap_err(), SchemaError::TooMuchWork);
     }
 
-    let nested = (0..120).fold(json!(1), |inner, _| json!([inner]));
+    let nested_array = (0..120).fold(json!(1), |inner, _| json!([inner]));
     let result =
-        Schema::compile(&json!({ "items": ref_twice("#".to_owned()) })).unwrap().validate(&nested);
+        Schema::compile(&json!({ "items": ref_twice("#".to_owned()) })).unwrap().validate(&nested_array);
     assert!(result.unwrap_err().contains("too large for the schema"));
     assert_eq!(
-        Schema::compile(&json!({ "items": { "$ref": "#" } })).unwrap().validate(&nested),
+        Schema::compile(&json!({ "items": { "$ref": "#" } })).unwrap().validate(&nested_array),
         Ok(())
     );
 }
 
 #[test]
-fn multiple_of_tolerates_float_rounding() {
+fn schema_multiple_of_keyword_tolerates_float_rounding() {
     let price = json!({ "anyOf": [{ "type": "null" }, { "type": "number", "multipleOf": 0.01 }] });
     let schema = Schema::compile(&json!({ "items": price })).unwrap();
     let cents: Vec<f64> = (0..5_000).map(|cents| f64::from(cents) / 100.0).collect();

@@ -86,11 +86,11 @@ fn target_must_be_valid_domain_name() {
 }
 
 #[test]
-fn server_must_match_transport() {
+fn dns_server_address_must_suit_transport() {
     let server = |server: &str, transport: &str| json!({ "dns": { "server": server, "transport": transport } });
-    let not_endpoint_error = "dns.server must be a host or address with a port where one is needed, such as db.example.com:5432 or [2001:db8::1]:443, not a URL";
+    let invalid_endpoint_message = "dns.server must be a host or address with a port where one is needed, such as db.example.com:5432 or [2001:db8::1]:443, not a URL";
     for transport in ["udp", "tcp", "tls", "quic"] {
-        assert_rejected(server("https://dns.example.net/q", transport), not_endpoint_error);
+        assert_rejected(server("https://dns.example.net/q", transport), invalid_endpoint_message);
     }
     assert_rejected(server("http://dns.example.net/q", "https"), "dns.server must be an https URL");
     for url in ["https://dns.example.net/q{?dns}", "https://dns.example.net/q?dns=1"] {

@@ -19,7 +19,7 @@ fn documented_monitors_are_valid() {
 }
 
 #[test]
-fn every_kind_is_documented() {
+fn every_monitor_kind_is_documented() {
     let text = read_doc_page("reference/checks");
     for kind in Kind::ALL.map(Kind::as_str) {
         assert!(text.contains(&format!("`{kind}`")), "{kind}");

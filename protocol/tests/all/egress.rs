@@ -287,7 +287,7 @@ fn allow_list_permits_only_listed_private_networks() {
 }
 
 #[test]
-fn one_private_address_rejects_whole_lookup() {
+fn lookup_is_rejected_if_any_address_is_private() {
     let addresses = [ip("8.8.8.8"), ip("10.0.0.1")];
     let expected = Err(EgressViolation::NotPublic(addresses[1]));
     assert_eq!(EgressPolicy::default().check_addresses(&addresses), expected);
@@ -319,8 +319,8 @@ fn policy_deserialises_from_toml() {
     let parsed: EgressPolicy =
         toml::from_str("allow = [\"10.0.0.0/8\", \"::1\"]").expect("a policy");
     assert_eq!(parsed, policy(&["10.0.0.0/8", "::1"]));
-    let host_bits: EgressPolicy = toml::from_str("allow = [\"10.0.0.1/8\"]").expect("a policy");
-    assert_eq!(host_bits, policy(&["10.0.0.0/8"]));
+    let policy_with_host_bits: EgressPolicy = toml::from_str("allow = [\"10.0.0.1/8\"]").expect("a policy");
+    assert_eq!(policy_with_host_bits, policy(&["10.0.0.0/8"]));
     let error = toml::from_str::<EgressPolicy>("allow = [\"10.0.0.1/33\"]").expect_err("too long");
     assert!(error.message().contains("must have a prefix length of at most 32"), "{error}");
     assert!(toml::from_str::<EgressPolicy>("alow = []").is_err());
@@ -330,7 +330,7 @@ fn policy_deserialises_from_toml() {
 proptest! {
     /// Cross-checks the IPv4 ranges against the standard library's classification.
     #[test]
-    fn std_special_purpose_addresses_are_rejected(bits: u32) {
+    fn special_purpose_ipv4_addresses_are_rejected(bits: u32) {
         let address = Ipv4Addr::from_bits(bits);
         let is_special = address.is_private() || address.is_loopback() || address.is_link_local()
             || address.is_multicast() || address.is_broadcast() || address.is_documentation()
@@ -352,23 +352,23 @@ proptest! {
 
     #[test]
     fn blocked_ipv4_stays_blocked_when_embedded_in_ipv6(bits: u32, prefix in any::<u64>()) {
-        let inner = u128::from(bits);
-        let strict = EgressPolicy::default();
-        let is_ipv4_allowed = strict.check_address(IpAddr::V4(Ipv4Addr::from_bits(bits))).is_ok();
-        for outer in [
-            0x0064_ff9b << 96 | inner,
-            0x2002 << 112 | inner << 80,
+        let ipv4_bits = u128::from(bits);
+        let default_policy = EgressPolicy::default();
+        let is_ipv4_allowed = default_policy.check_address(IpAddr::V4(Ipv4Addr::from_bits(bits))).is_ok();
+        for ipv6_bits in [
+            0x0064_ff9b << 96 | ipv4_bits,
+            0x2002 << 112 | ipv4_bits << 80,
             0x2001_0000 << 96 | u128::from(!bits),
-            u128::from(prefix) << 64 | 0x5efe << 32 | inner,
-            inner,
+            u128::from(prefix) << 64 | 0x5efe << 32 | ipv4_bits,
+            ipv4_bits,
         ] {
-            let outer = IpAddr::V6(Ipv6Addr::from_bits(outer));
-            prop_assert!(is_ipv4_allowed || strict.check_address(outer).is_err(), "{}", outer);
+            let ipv6_address = IpAddr::V6(Ipv6Addr::from_bits(ipv6_bits));
+            prop_assert!(is_ipv4_allowed || default_policy.check_address(ipv6_address).is_err(), "{}", ipv6_address);
         }
     }
 
     #[test]
-    fn listed_address_is_allowed_unless_metadata(address: IpAddr) {
+    fn allow_list_permits_any_address_except_cloud_metadata(address: IpAddr) {
         let single_address_policy = policy(&[&address.to_string()]);
         let is_metadata = matches!(permissive_policy().check_address(address), Err(EgressViolation::Metadata(_)));
         prop_assert_eq!(single_address_policy.check_address(address).is_ok(), !is_metadata);

@@ -267,7 +267,7 @@ fn invalid_assertions_are_rejected() {
 }
 
 #[test]
-fn expectations_for_other_kinds_are_rejected() {
+fn expectations_of_another_monitor_kind_are_rejected() {
     let fields = [
         ("expect", "status", json!(["204"]), Kind::Http),
         ("expect", "body", json!("x"), Kind::Http),
@@ -306,7 +306,7 @@ fn expectations_for_other_kinds_are_rejected() {
 }
 
 #[test]
-fn sections_for_other_kinds_are_rejected() {
+fn config_sections_of_another_monitor_kind_are_rejected() {
     let sections = [
         ("http", json!({ "redirects": 0 }), Kind::Http),
         ("tcp", json!({ "steps": [{ "expect": "x" }] }), Kind::Tcp),
@@ -455,7 +455,7 @@ fn certificate_expiry_thresholds_require_tls() {
 }
 
 #[test]
-fn patterns_share_one_budget_per_monitor() {
+fn regex_size_limit_applies_across_whole_monitor() {
     let expected = "must leave all regular expressions of the monitor within 64, 4096 bytes \
                 as written and 1 MiB compiled";
     let http_errors = |expect: Value, assert: Value| {
@@ -473,14 +473,14 @@ fn patterns_share_one_budget_per_monitor() {
         http_errors(json!({ "headers": headers(63, "a+"), "body_regex": "a" }), json!([]));
     assert_eq!(within_budget, Vec::<String>::new());
 
-    let matches = "response.body.matches('a') || response.body.matches('b')";
+    let regex_assertion = "response.body.matches('a') || response.body.matches('b')";
     for (expect, assert, field) in [
         (
             json!({ "headers": headers(64, "a+"), "body_regex": "a" }),
             json!([]),
             "expect.headers.x-63",
         ),
-        (json!({ "headers": headers(63, "a+") }), json!(["true", matches]), "assert[1]"),
+        (json!({ "headers": headers(63, "a+") }), json!(["true", regex_assertion]), "assert[1]"),
         (json!({ "headers": headers(9, &"a".repeat(500)) }), json!([]), "expect.headers.x-08"),
         (json!({ "headers": headers(60, r"\w{9}") }), json!([]), "expect.headers.x"),
     ] {

@@ -224,7 +224,7 @@ fn evaluation_errors_have_readable_messages() {
 }
 
 #[test]
-fn dns_icmp_and_tcp_facts_are_available() {
+fn assertions_can_read_dns_icmp_and_tcp_variables() {
     let assert_passes = |kind, source: &str, details: Details| {
         let mut observation = Observation::new(Outcome::Ok, None, "");
         *observation.details_mut() = details;
@@ -331,7 +331,7 @@ fn invalid_expressions_return_specific_errors() {
 }
 
 #[test]
-fn response_usage_reflects_referenced_facts() {
+fn expression_reports_whether_it_reads_body_or_headers() {
     let usage =
         |source: &str| Expression::parse(source, Kind::Http).expect(source).response_usage();
     assert_eq!(usage("response.status == 200 && response.size > 1"), ResponseUsage::default());
@@ -348,15 +348,15 @@ fn response_usage_reflects_referenced_facts() {
 fn pathological_expressions_are_rejected_without_stack_overflow() {
     let worker = std::thread::Builder::new().stack_size(2 * 1024 * 1024);
     let handle = worker.spawn(|| {
-        let repeated = |text: &str, wrap: fn(String) -> String| {
+        let repeat_to_max_length = |text: &str, wrap: fn(String) -> String| {
             wrap(text.repeat((limits::MAX_ASSERTION_BYTES - 12) / text.len()))
         };
-        let nested = |open: &str, inner: &str, close: &str| {
-            let times = (limits::MAX_ASSERTION_BYTES - inner.len()) / (open.len() + close.len());
-            format!("{}{inner}{}", open.repeat(times), close.repeat(times))
+        let nest_to_max_length = |prefix: &str, inner: &str, suffix: &str| {
+            let times = (limits::MAX_ASSERTION_BYTES - inner.len()) / (prefix.len() + suffix.len());
+            format!("{}{inner}{}", prefix.repeat(times), suffix.repeat(times))
         };
 
-        let bombs = [
+        let pathological_sources = [
             "(".repeat(1_000),
             "(".repeat(128),
             "[".repeat(128),
@@ -368,51 +368,51 @@ fn pathological_expressions_are_rejected_without_stack_overflow() {
             format!("{}1{}", "1?".repeat(128), ":1".repeat(128)),
             format!("{}1", "1?1:".repeat(128)),
             format!("{}1", "a.b(".repeat(128)),
-            nested("(", "1", ")"),
-            nested("[", "", "]"),
-            nested("{1:", "1", "}"),
-            nested("size(", "'a'", ")"),
-            nested("[1].all(x,", "true", ")"),
-            nested("true?", "true", ":1"),
-            repeated("1+", |chain| chain + "1 == 2"),
-            repeated("1-", |chain| chain + "1 == 2"),
-            repeated(".b", |chain| format!("a{chain}")),
-            repeated("[0]", |chain| format!("[0]{chain}")),
-            repeated("true?true:", |chain| chain + "true"),
-            repeated("1==", |chain| chain + "1"),
-            repeated("1<", |chain| chain + "1"),
-            repeated("1,", |chain| format!("[{chain}1]")),
-            repeated("9", |digits| digits + " == 1"),
-            repeated("9", |digits| format!("1e{digits} == 1.0")),
-            repeated("a", |name| name + " == 1"),
-            repeated("'", |quotes| quotes),
-            repeated("\"", |quotes| quotes),
-            repeated("\\u", |escapes| format!("'{escapes}'")),
-            repeated("}", |brackets| brackets),
-            repeated("@", |signs| signs),
-            repeated("\u{1f4a3}", |emoji| emoji),
+            nest_to_max_length("(", "1", ")"),
+            nest_to_max_length("[", "", "]"),
+            nest_to_max_length("{1:", "1", "}"),
+            nest_to_max_length("size(", "'a'", ")"),
+            nest_to_max_length("[1].all(x,", "true", ")"),
+            nest_to_max_length("true?", "true", ":1"),
+            repeat_to_max_length("1+", |chain| chain + "1 == 2"),
+            repeat_to_max_length("1-", |chain| chain + "1 == 2"),
+            repeat_to_max_length(".b", |chain| format!("a{chain}")),
+            repeat_to_max_length("[0]", |chain| format!("[0]{chain}")),
+            repeat_to_max_length("true?true:", |chain| chain + "true"),
+            repeat_to_max_length("1==", |chain| chain + "1"),
+            repeat_to_max_length("1<", |chain| chain + "1"),
+            repeat_to_max_length("1,", |chain| format!("[{chain}1]")),
+            repeat_to_max_length("9", |digits| digits + " == 1"),
+            repeat_to_max_length("9", |digits| format!("1e{digits} == 1.0")),
+            repeat_to_max_length("a", |name| name + " == 1"),
+            repeat_to_max_length("'", |quotes| quotes),
+            repeat_to_max_length("\"", |quotes| quotes),
+            repeat_to_max_length("\\u", |escapes| format!("'{escapes}'")),
+            repeat_to_max_length("}", |brackets| brackets),
+            repeat_to_max_length("@", |signs| signs),
+            repeat_to_max_length("\u{1f4a3}", |emoji| emoji),
             "[1].all(a, [1].all(b, [1].all(c, true)))".to_owned(),
             "[1].map(a, [1].filter(b, [1].exists(c, true)))".to_owned(),
         ];
-        for bomb in bombs {
-            assert!(bomb.len() <= limits::MAX_ASSERTION_BYTES, "{bomb}");
-            assert!(Expression::parse(&bomb, Kind::Http).is_err(), "{bomb}");
+        for source in pathological_sources {
+            assert!(source.len() <= limits::MAX_ASSERTION_BYTES, "{source}");
+            assert!(Expression::parse(&source, Kind::Http).is_err(), "{source}");
         }
 
         // These chains may compile, because the parser cancels out paired unary operators and
         // balances `&&` and `||` trees.
         for source in [
-            repeated("!", |chain| chain + "true"),
-            repeated("-", |chain| chain + "1==1"),
-            repeated("true&&", |chain| chain + "true"),
-            repeated("true||", |chain| chain + "true"),
+            repeat_to_max_length("!", |chain| chain + "true"),
+            repeat_to_max_length("-", |chain| chain + "1==1"),
+            repeat_to_max_length("true&&", |chain| chain + "true"),
+            repeat_to_max_length("true||", |chain| chain + "true"),
         ] {
             let parsed = Expression::parse(&source, Kind::Http);
             assert!(matches!(parsed, Ok(_) | Err(CompileError::Nodes)), "{parsed:?}");
         }
 
-        let deepest = format!("{}1{} == 1", "(".repeat(20), ")".repeat(20));
-        assert!(Expression::parse(&deepest, Kind::Http).is_ok());
+        let max_depth_source = format!("{}1{} == 1", "(".repeat(20), ")".repeat(20));
+        assert!(Expression::parse(&max_depth_source, Kind::Http).is_ok());
         let chain = format!("{}1 > 40", "1 + ".repeat(40));
         let observation = sample_observation();
         let sum = Expression::parse(&chain, Kind::Http).expect("short enough");

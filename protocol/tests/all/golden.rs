@@ -30,8 +30,8 @@ fn assert_golden<M: Message + Default + PartialEq + Debug>(name: &str, value: &M
 
     let golden = hex::decode(golden).unwrap();
     assert_eq!(&M::decode(golden.as_slice()).unwrap(), value, "{name}");
-    for unknown in UNKNOWN_FIELDS {
-        for bytes in [[unknown, &golden].concat(), [&golden, unknown].concat()] {
+    for unknown_field in UNKNOWN_FIELDS {
+        for bytes in [[unknown_field, &golden].concat(), [&golden, unknown_field].concat()] {
             assert_eq!(&M::decode(bytes.as_slice()).unwrap(), value, "{name} with unknown field");
         }
     }
@@ -115,7 +115,7 @@ fn assignment_set() -> AssignmentSet {
     }
 }
 
-fn burst_order() -> BurstOrder {
+fn sample_confirmation_request() -> BurstOrder {
     BurstOrder {
         agent_id: byte_sequence(0, 32),
         burst_id: byte_sequence(64, 16),
@@ -127,7 +127,7 @@ fn burst_order() -> BurstOrder {
     }
 }
 
-fn trial_order() -> TrialOrder {
+fn sample_test_run_request() -> TrialOrder {
     TrialOrder {
         agent_id: byte_sequence(0, 32),
         trial_id: byte_sequence(64, 16),
@@ -278,27 +278,27 @@ fn signed_payloads_match_golden_files() {
     let batch = envelope::seal(Purpose::ResultBatch, batch, &signing_key());
     assert_agent_frame("agent_result_batch", agent_frame::Body::ResultBatch(batch));
 
-    let set = assignment_set().encode_to_vec().into();
-    let set = envelope::seal(Purpose::AssignmentSet, set, &signing_key());
-    let manifest = SetManifest { envelope: Some(set) };
+    let encoded_assignments = assignment_set().encode_to_vec().into();
+    let signed_assignments = envelope::seal(Purpose::AssignmentSet, encoded_assignments, &signing_key());
+    let manifest = SetManifest { envelope: Some(signed_assignments) };
     assert_control_frame("control_set_manifest", control_frame::Body::SetManifest(manifest));
 
-    assert_golden("trial_order", &trial_order());
-    assert_golden("burst_order", &burst_order());
-    let burst = burst_order().encode_to_vec().into();
-    let burst = envelope::seal(Purpose::BurstOrder, burst, &signing_key());
-    assert_control_frame("control_burst", control_frame::Body::Burst(burst));
+    assert_golden("trial_order", &sample_test_run_request());
+    assert_golden("burst_order", &sample_confirmation_request());
+    let encoded_request = sample_confirmation_request().encode_to_vec().into();
+    let signed_request = envelope::seal(Purpose::BurstOrder, encoded_request, &signing_key());
+    assert_control_frame("control_burst", control_frame::Body::Burst(signed_request));
 }
 
 #[test]
 fn traceroute_messages_match_golden_files() {
-    let order = TraceOrder {
+    let request = TraceOrder {
         agent_id: byte_sequence(0, 2),
         trace_id: byte_sequence(64, 2),
         address: "[::1]:1".into(),
         expires_ms: 5,
     };
-    assert_golden("trace_order", &order);
+    assert_golden("trace_order", &request);
 
     let hops = vec![Hop::default(), Hop { address: "::1".into(), round_trip_us: Some(7) }];
     let end = TraceEnd::Refused.into();
@@ -320,8 +320,8 @@ fn every_golden_file_is_tested() {
     let test_source = include_str!("golden.rs");
     for file in std::fs::read_dir(dir).unwrap() {
         let name = file.unwrap().file_name().into_string().unwrap();
-        let quoted = format!("\"{}\"", name.trim_end_matches(".hex"));
-        assert!(test_source.contains(&quoted), "{name} is replayed by no test");
+        let quoted_name = format!("\"{}\"", name.trim_end_matches(".hex"));
+        assert!(test_source.contains(&quoted_name), "{name} is replayed by no test");
     }
 }
 

@@ -140,8 +140,8 @@ fn deserialisation_errors_include_field_path() {
 #[test]
 fn malformed_json_reports_syntax_error() {
     let first_error = |text: &[u8]| MonitorSpec::from_json(text).expect_err("refused").remove(0);
-    let duplicate = first_error(br#"{"name": "a", "name": "b", "target": "https://example.com"}"#);
-    assert_eq!((duplicate.field.as_str(), duplicate.rule.as_str()), ("name", "must be given once"));
+    let duplicate_key_error = first_error(br#"{"name": "a", "name": "b", "target": "https://example.com"}"#);
+    assert_eq!((duplicate_key_error.field.as_str(), duplicate_key_error.rule.as_str()), ("name", "must be given once"));
 
     let deeply_nested = [b"{\"labels\":".to_vec(), vec![b'['; 100_000]].concat();
     for (text, expected) in [
@@ -163,15 +163,15 @@ fn malformed_json_reports_syntax_error() {
 
 #[test]
 fn out_of_range_durations_are_rejected() {
-    let rule = "must be a duration such as 500ms, 30s, 5m or 1h30m";
+    let message = "must be a duration such as 500ms, 30s, 5m or 1h30m";
     for value in ["", "-1s", "NaN", "1e400s", "inf", "99999999999999999999s"] {
-        assert_rejected("interval", json!(value), &format!("interval {rule}"));
-        assert_rejected("timeout", json!(value), &format!("timeout {rule}"));
+        assert_rejected("interval", json!(value), &format!("interval {message}"));
+        assert_rejected("timeout", json!(value), &format!("timeout {message}"));
     }
 
-    let rule = "expect.latency must have a unit, such as 500ms, 30s or 5m";
-    assert_rejected("expect/latency", json!(300), rule);
-    assert_rejected("expect/latency", json!("300"), rule);
+    let message = "expect.latency must have a unit, such as 500ms, 30s or 5m";
+    assert_rejected("expect/latency", json!(300), message);
+    assert_rejected("expect/latency", json!("300"), message);
 
     assert_rejected("interval", json!("999ms"), "interval must be at least 1s");
     assert_rejected("interval", json!("0s"), "interval must be at least 1s");
@@ -221,8 +221,8 @@ fn target_port_requirement_depends_on_kind() {
 }
 
 #[test]
-fn invalid_and_metadata_targets_are_rejected() {
-    for (target, rule) in [
+fn invalid_urls_and_cloud_metadata_targets_are_rejected() {
+    for (target, message) in [
         ("not a url", "must not contain control characters, white space or %00"),
         (
             "example.com",
@@ -237,7 +237,7 @@ fn invalid_and_metadata_targets_are_rejected() {
         ("http://[::ffff:a9fe:a9fe]/", "must not be a cloud metadata service"),
         ("http://metadata.google.internal/", "must not be a cloud metadata service"),
     ] {
-        assert_rejected("target", json!(target), &format!("target {rule}"));
+        assert_rejected("target", json!(target), &format!("target {message}"));
     }
     assert_rejected(
         "target",
@@ -252,7 +252,7 @@ fn invalid_and_metadata_targets_are_rejected() {
 }
 
 #[test]
-fn names_lists_and_policy_are_validated() {
+fn invalid_name_regions_labels_and_policy_are_rejected() {
     let slug_error = "must be 1 to 63 letters, digits and hyphens, such as my-website";
     for name in ["", "-", "a/b", "é", "a\0b", &"a".repeat(64)] {
         assert_rejected("name", json!(name), &format!("name {slug_error}"));
@@ -299,8 +299,8 @@ fn names_lists_and_policy_are_validated() {
     assert_accepted("policy", json!({ "confirm": false, "flap": { "changes": 0 } }));
     assert_accepted("policy/flap", json!({ "changes": 32, "within": "24h", "settle": "1s" }));
     for changes in [1, 33] {
-        let rule = "policy.flap.changes must be 2 to 32, or 0 for never";
-        assert_rejected("policy/flap", json!({ "changes": changes }), rule);
+        let message = "policy.flap.changes must be 2 to 32, or 0 for never";
+        assert_rejected("policy/flap", json!({ "changes": changes }), message);
     }
     assert_rejected(
         "policy/flap",
@@ -334,11 +334,11 @@ fn names_lists_and_policy_are_validated() {
 #[test]
 fn framing_headers_and_header_injection_are_rejected() {
     for name in ["Host", "host"] {
-        let rule = "must not be set: put the name in target, and the server in network.addresses";
+        let message = "must not be set: put the name in target, and the server in network.addresses";
         assert_rejected(
             "http/headers",
             json!({ name: "x" }),
-            &format!("http.headers.{name} {rule}"),
+            &format!("http.headers.{name} {message}"),
         );
     }
     for name in [
@@ -402,16 +402,16 @@ fn framing_headers_and_header_injection_are_rejected() {
 #[test]
 fn invalid_bodies_and_expectations_are_rejected() {
     assert_rejected("http/body", json!("x"), "http.body must be absent with GET and HEAD");
-    let mut post = spec_with("http/body", json!("x".repeat(64 * 1024 + 1)));
-    post["http"]["method"] = json!("POST");
-    assert_eq!(validation_errors(&post), ["http.body must be at most 65536 bytes"]);
+    let mut post_spec = spec_with("http/body", json!("x".repeat(64 * 1024 + 1)));
+    post_spec["http"]["method"] = json!("POST");
+    assert_eq!(validation_errors(&post_spec), ["http.body must be at most 65536 bytes"]);
     assert_rejected("http/redirects", json!(11), "http.redirects must be at most 10");
     assert_rejected("expect/status", json!([]), "expect.status must hold 1 to 32 ranges");
     assert_rejected("expect/body", json!(""), "expect.body must be 1 to 1024 bytes");
-    let mut head = spec_with("expect/body", json!("ok"));
-    head["http"] = json!({ "method": "HEAD" });
+    let mut head_spec = spec_with("expect/body", json!("ok"));
+    head_spec["http"] = json!({ "method": "HEAD" });
     assert_eq!(
-        validation_errors(&head),
+        validation_errors(&head_spec),
         ["expect.body must be absent with HEAD, whose answer has no body"]
     );
     assert_rejected(
@@ -478,10 +478,10 @@ fn network_addresses_are_validated() {
         json!(["192.0.2.1", "192.0.2.1"]),
         "network.addresses[1] must not repeat",
     );
-    for metadata in ["169.254.169.254", "::ffff:169.254.169.254", "fd00:ec2::254"] {
+    for metadata_address in ["169.254.169.254", "::ffff:169.254.169.254", "fd00:ec2::254"] {
         assert_rejected(
             "network/addresses",
-            json!([metadata]),
+            json!([metadata_address]),
             "network.addresses[0] must not be a cloud metadata service",
         );
     }
@@ -608,16 +608,16 @@ fn out_of_range_icmp_options_are_rejected() {
     };
 
     let no_overrides = json!({});
-    for valid in [
+    for valid_options in [
         json!({}),
         json!({ "packets": 100, "spacing": "100ms" }),
         json!({ "packets": 1, "spacing": "10s", "size": 16, "ttl": 1, "dont_fragment": true }),
         json!({ "packets": 2, "spacing": "10ms", "size": 1472, "ttl": 255 }),
     ] {
         assert_eq!(
-            icmp_errors(valid.clone(), no_overrides.clone()),
+            icmp_errors(valid_options.clone(), no_overrides.clone()),
             Vec::<String>::new(),
-            "{valid}"
+            "{valid_options}"
         );
     }
 
@@ -670,9 +670,9 @@ fn errors_never_quote_invalid_values() {
         ("dns/record", json!("s3cret")),
     ] {
         for problem in validation_errors(&spec_with(pointer, value.clone())) {
-            let (_, rule) = problem.split_once(' ').expect("a field and its rule");
-            let leaks_secret = rule.contains("s3cret");
-            assert!(!leaks_secret && rule.starts_with("must "), "{pointer} = {value}: {problem:?}");
+            let (_, message) = problem.split_once(' ').expect("a field and its rule");
+            let leaks_secret = message.contains("s3cret");
+            assert!(!leaks_secret && message.starts_with("must "), "{pointer} = {value}: {problem:?}");
         }
     }
 }

@@ -58,8 +58,8 @@ fn tls_options_require_tls_connection() {
     for field in ["starttls", "alpn"] {
         let value = if field == "alpn" { json!(["h2"]) } else { json!("smtp") };
         assert_accepted("tls", json!({ "tls": { field: value } }));
-        let rule = format!("tls.{field} must be absent unless kind is tcp or tls");
-        assert_rejected("http", json!({ "tls": { field: value } }), &rule);
+        let message = format!("tls.{field} must be absent unless kind is tcp or tls");
+        assert_rejected("http", json!({ "tls": { field: value } }), &message);
     }
 }
 
@@ -71,28 +71,28 @@ fn certificates_and_keys_must_be_valid_pem() {
         assert_accepted("tls", json!({ "tls": { "certificate": CERTIFICATE, "key": key } }));
     }
 
-    let rule = "must hold 1 to 64 certificates in PEM form";
-    for invalid in ["", "nonsense", KEY, &CERTIFICATE.replace("AAAA", "A"), &CERTIFICATE.repeat(65)]
+    let message = "must hold 1 to 64 certificates in PEM form";
+    for invalid_pem in ["", "nonsense", KEY, &CERTIFICATE.replace("AAAA", "A"), &CERTIFICATE.repeat(65)]
     {
-        assert_rejected("tls", json!({ "tls": { "ca": invalid } }), &format!("tls.ca {rule}"));
-        let pair = json!({ "certificate": invalid, "key": KEY });
-        assert_rejected("tls", json!({ "tls": pair }), &format!("tls.certificate {rule}"));
+        assert_rejected("tls", json!({ "tls": { "ca": invalid_pem } }), &format!("tls.ca {message}"));
+        let pair = json!({ "certificate": invalid_pem, "key": KEY });
+        assert_rejected("tls", json!({ "tls": pair }), &format!("tls.certificate {message}"));
     }
-    let oversized = " ".repeat(65_537);
+    let oversized_pem = " ".repeat(65_537);
     assert_rejected(
         "tls",
-        json!({ "tls": { "ca": oversized } }),
+        json!({ "tls": { "ca": oversized_pem } }),
         "tls.ca must be at most 65536 bytes",
     );
 
-    let rule =
+    let message =
         "tls.key must be a private key in PEM form, without a password, of at most 65536 bytes";
     let encrypted_key = KEY.replace("PRIVATE", "ENCRYPTED PRIVATE");
-    for invalid in ["", CERTIFICATE, &encrypted_key, &KEY.repeat(2), &format!("{oversized}{KEY}")] {
+    for invalid_key in ["", CERTIFICATE, &encrypted_key, &KEY.repeat(2), &format!("{oversized_pem}{KEY}")] {
         assert_rejected(
             "tls",
-            json!({ "tls": { "certificate": CERTIFICATE, "key": invalid } }),
-            rule,
+            json!({ "tls": { "certificate": CERTIFICATE, "key": invalid_key } }),
+            message,
         );
     }
     assert_rejected(
@@ -108,7 +108,7 @@ fn certificates_and_keys_must_be_valid_pem() {
 }
 
 #[test]
-fn pins_server_name_and_alpn_are_validated() {
+fn invalid_certificate_pins_server_name_and_alpn_are_rejected() {
     let pin = "0aF".repeat(22)[..64].to_owned();
     assert_accepted("tls", json!({ "tls": { "pins": vec![&pin; 8] } }));
     let too_many_pins = json!({ "pins": vec![&pin; 9] });
@@ -117,15 +117,15 @@ fn pins_server_name_and_alpn_are_validated() {
         json!({ "tls": too_many_pins }),
         "tls.pins must be at most 8 fingerprints",
     );
-    for invalid in ["", &pin[1..], &format!("{}g", &pin[1..]), &"é".repeat(32)] {
+    for invalid_pin in ["", &pin[1..], &format!("{}g", &pin[1..]), &"é".repeat(32)] {
         assert_rejected(
             "tls",
-            json!({ "tls": { "pins": [pin, invalid] } }),
+            json!({ "tls": { "pins": [pin, invalid_pin] } }),
             "tls.pins[1] must be 64 hexadecimal digits (SHA-256)",
         );
     }
 
-    for valid in [
+    for valid_name in [
         "a.test",
         "a.test.",
         "192.0.2.1",
@@ -134,9 +134,9 @@ fn pins_server_name_and_alpn_are_validated() {
         "under_score.test",
         "b\u{fc}cher.example",
     ] {
-        assert_accepted("tls", json!({ "tls": { "server_name": valid } }));
+        assert_accepted("tls", json!({ "tls": { "server_name": valid_name } }));
     }
-    for invalid in [
+    for invalid_name in [
         "",
         "a.test:443",
         "https://a.test",
@@ -147,24 +147,24 @@ fn pins_server_name_and_alpn_are_validated() {
         "a$b.test",
         &"a".repeat(254),
     ] {
-        let rule = "tls.server_name must be a host name or an address";
-        assert_rejected("tls", json!({ "tls": { "server_name": invalid } }), rule);
+        let message = "tls.server_name must be a host name or an address";
+        assert_rejected("tls", json!({ "tls": { "server_name": invalid_name } }), message);
     }
 
     assert_accepted("tls", json!({ "tls": { "alpn": vec!["a".repeat(255); 8] } }));
-    for invalid in [json!(vec!["h2"; 9]), json!([""]), json!(["a".repeat(256)])] {
-        let rule = "tls.alpn must be at most 8 names of 1 to 255 bytes";
-        assert_rejected("tls", json!({ "tls": { "alpn": invalid } }), rule);
+    for invalid_alpn in [json!(vec!["h2"; 9]), json!([""]), json!(["a".repeat(256)])] {
+        let message = "tls.alpn must be at most 8 names of 1 to 255 bytes";
+        assert_rejected("tls", json!({ "tls": { "alpn": invalid_alpn } }), message);
     }
 }
 
 #[test]
 fn tls_host_must_be_valid_certificate_name() {
-    let rule = "must name a host that a certificate can be for: letters, digits, underscores and \
+    let message = "must name a host that a certificate can be for: letters, digits, underscores and \
                 inner hyphens between dots";
     for host in ["a-.test", "-a.test", "shop.b-", "a$b.test"] {
         let assert_host_rejected = |kind: &str, field: &str, overrides: Value| {
-            assert_rejected(kind, overrides, &format!("{field} {rule}"));
+            assert_rejected(kind, overrides, &format!("{field} {message}"));
         };
         assert_host_rejected("http", "target", json!({ "target": format!("https://{host}/") }));
         assert_host_rejected("tls", "target", json!({ "target": format!("{host}:443") }));
@@ -194,7 +194,7 @@ fn tls_host_must_be_valid_certificate_name() {
 }
 
 #[test]
-fn origin_scoped_tls_options_require_https_target() {
+fn server_name_pins_and_client_certificate_require_https_target() {
     let with_http_target = |tls: Value| json!({ "target": "http://example.com/", "tls": tls });
     let pair = json!({ "certificate": CERTIFICATE, "key": KEY });
     for (tls, fields) in [
@@ -232,7 +232,7 @@ fn invalid_tcp_steps_are_rejected() {
     );
 
     let hex_error = |bytes| format!("must be pairs of hexadecimal digits, for 1 to {bytes} bytes");
-    for (step, rule) in [
+    for (step, message) in [
         (json!({ "send": "" }), "must be 1 to 4096 bytes".to_owned()),
         (json!({ "send": "x".repeat(4_097) }), "must be 1 to 4096 bytes".to_owned()),
         (json!({ "expect": "" }), "must be 1 to 1024 bytes".to_owned()),
@@ -248,7 +248,7 @@ fn invalid_tcp_steps_are_rejected() {
             "must be a smaller regular expression: its repetitions multiply".to_owned(),
         ),
     ] {
-        let expected = format!("tcp.steps[1] {rule}");
+        let expected = format!("tcp.steps[1] {message}");
         assert_rejected("tcp", steps(json!([{ "send": "x" }, step])), &expected);
     }
 }

@@ -20,7 +20,7 @@ fn parse_monitor(overrides: Value) -> Result<MonitorSpec, Vec<String>> {
 }
 
 #[test]
-fn target_is_host_with_optional_port() {
+fn ntp_target_must_be_host_with_optional_port() {
     for target in ["time.example.com", "192.0.2.1:1123", "2001:db8::1", "[2001:db8::1]:123"] {
         assert!(parse_monitor(json!({ "target": target })).is_ok(), "{target}");
     }
@@ -86,7 +86,7 @@ fn sample_details() -> Details {
 }
 
 #[test]
-fn facts_convert_from_wire_format_to_json() {
+fn ntp_details_convert_from_wire_format_to_json() {
     let encoded = sample_details().to_wire().encode_to_vec();
     let decoded = wire::Details::decode(&*encoded).expect("a message");
     let actual = serde_json::to_value(Details::from_wire(&decoded)).expect("JSON");
@@ -95,14 +95,14 @@ fn facts_convert_from_wire_format_to_json() {
 }
 
 #[test]
-fn unknown_or_mistyped_facts_are_dropped() {
+fn unknown_or_mistyped_detail_fields_are_dropped() {
     let fact = |name: &str, value| wire::Fact { name: name.to_owned(), value };
-    let long = "x\n".repeat(1_000);
+    let long_text = "x\n".repeat(1_000);
     let facts = vec![
         fact("ntp.newer", Some(wire::fact::Value::Number(1))),
         fact("ntp.offset", Some(wire::fact::Value::Text("soon".to_owned()))),
         fact("ntp.stratum", None),
-        fact("ntp.reference", Some(wire::fact::Value::Text(long))),
+        fact("ntp.reference", Some(wire::fact::Value::Text(long_text))),
     ];
 
     let decoded = Details::from_wire(&wire::Details { facts, ..wire::Details::default() });
@@ -111,7 +111,7 @@ fn unknown_or_mistyped_facts_are_dropped() {
 }
 
 #[test]
-fn assertions_read_offset_in_milliseconds() {
+fn assertions_read_ntp_offset_in_milliseconds() {
     let mut observation = Observation::new(Outcome::Ok, None, "");
     *observation.details_mut() = sample_details();
     let evaluate = |source: &str| {
@@ -132,7 +132,7 @@ fn assertions_read_offset_in_milliseconds() {
 }
 
 #[test]
-fn kind_specific_reason_round_trips() {
+fn ntp_failure_reason_round_trips_through_string() {
     let reason = Reason::Of(&ntp::UNSYNCHRONISED);
     assert_eq!(reason.as_str(), "ntp_unsynchronised");
     assert_eq!(Reason::parse("ntp_unsynchronised"), Some(reason));

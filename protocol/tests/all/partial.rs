@@ -14,10 +14,10 @@ fn parse_monitor(mut fields: Value) -> Result<Value, String> {
 #[test]
 fn failure_rate_accepts_percentages_or_boolean() {
     let rate = |rate| parse_monitor(json!({ "policy": { "failure_rate": rate } }));
-    let stored = |value| rate(value).unwrap()["policy"]["failure_rate"].clone();
-    assert_eq!([json!(false), json!(" Off ")].map(stored), [false, false]);
-    assert_eq!([json!(true), json!({})].map(stored), [Value::Null, Value::Null]);
-    assert_eq!(stored(json!({ "degraded": "10 %" })), json!({ "degraded": "10%", "down": "50%" }));
+    let stored_rate = |value| rate(value).unwrap()["policy"]["failure_rate"].clone();
+    assert_eq!([json!(false), json!(" Off ")].map(stored_rate), [false, false]);
+    assert_eq!([json!(true), json!({})].map(stored_rate), [Value::Null, Value::Null]);
+    assert_eq!(stored_rate(json!({ "degraded": "10 %" })), json!({ "degraded": "10%", "down": "50%" }));
 
     for (value, expected) in [
         (json!({ "degraded": 0.1 }), "whole percent"),
@@ -33,11 +33,11 @@ fn failure_rate_accepts_percentages_or_boolean() {
 
 #[test]
 fn errors_explain_how_to_fix_conflicts() {
-    let proxied = json!({ "http": { "proxy": "http://proxy.test:3128" }, "network": { "each_address": true } });
+    let proxied_spec = json!({ "http": { "proxy": "http://proxy.test:3128" }, "network": { "each_address": true } });
     for (fields, expected) in [
         (json!({ "http": { "headers": { "Host": "shop.test" } } }), "network.addresses"),
         (json!({ "http": { "node_header": "Set-Cookie" } }), "would show the cookie"),
-        (proxied, "with http.proxy"),
+        (proxied_spec, "with http.proxy"),
     ] {
         let error = parse_monitor(fields).unwrap_err();
         assert!(error.contains(expected), "{error}");

@@ -123,10 +123,10 @@ fn process_batch(reports: &[SlotReport]) -> usize {
         let mut counter = StreakCounter::new(1, THRESHOLDS, None, None);
         counter.record(report, NOW);
         let Some(row) = counter.into_row() else { continue };
-        let down =
+        let down_state =
             StateRow { state: hyperverge_control_core::correlation::RegionState::Down, ..row };
         changes +=
-            usize::from(plan_incident("shop", evaluate_votes([Some(down), None, None])).is_some());
+            usize::from(plan_incident("shop", evaluate_votes([Some(down_state), None, None])).is_some());
     }
     changes
 }
@@ -134,15 +134,15 @@ fn process_batch(reports: &[SlotReport]) -> usize {
 fn bench_results(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("results");
     group.throughput(Throughput::Elements(RESULT_COUNT as u64));
-    let steady = vec![check_report(0, Outcome::Ok); RESULT_COUNT];
-    let mut with_failures = steady.clone();
+    let all_successes = vec![check_report(0, Outcome::Ok); RESULT_COUNT];
+    let mut with_failures = all_successes.clone();
     with_failures
         .iter_mut()
         .step_by(100)
         .for_each(|report| *report = check_report(0, Outcome::Fail));
-    assert_eq!((process_batch(&steady), process_batch(&with_failures)), (0, RESULT_COUNT / 100));
+    assert_eq!((process_batch(&all_successes), process_batch(&with_failures)), (0, RESULT_COUNT / 100));
 
-    group.bench_function("no_change", |bencher| bencher.iter(|| process_batch(black_box(&steady))));
+    group.bench_function("no_change", |bencher| bencher.iter(|| process_batch(black_box(&all_successes))));
     group.bench_function("one_in_a_hundred", |bencher| {
         bencher.iter(|| process_batch(black_box(&with_failures)))
     });
@@ -154,7 +154,7 @@ fn paging_candidate(
     evaluation: &Evaluation,
     change: &incident::Change,
 ) -> paging::Candidate {
-    let intent = change.intent.unwrap();
+    let notification = change.intent.unwrap();
     paging::Candidate {
         incident_id: IncidentId::from_u128(number),
         subject: SubjectKind::Monitor,
@@ -177,11 +177,11 @@ fn paging_candidate(
         ended_at: None,
         was_fully_suppressed: false,
         group: None,
-        pending: vec![paging::PendingIntent {
+        pending: vec![paging::PendingNotification {
             event_number: 1,
-            kind: intent.kind,
+            kind: notification.kind,
             due_at: NOW,
-            is_low_priority: intent.is_low_priority,
+            is_low_priority: notification.is_low_priority,
         }],
         attributes: paging::GroupingAttributes {
             host: Some(format!("shop-{number}.example")),

@@ -148,7 +148,7 @@ impl Fixture {
         agents: usize,
         monitors: usize,
         interval: TimeDelta,
-        past: TimeDelta,
+        history_length: TimeDelta,
     ) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = match std::env::var("DATABASE_URL") {
@@ -160,13 +160,13 @@ impl Fixture {
 
         let organisation = clock::new_id();
         let mut tx = shared.store.begin().await.unwrap();
-        let first_slot = (tx.now().await.unwrap() - past).div_euclid(interval);
+        let first_slot = (tx.now().await.unwrap() - history_length).div_euclid(interval);
         organisations::insert(&mut tx, organisation, "acme", Timestamp::from_millis(1))
             .await
             .unwrap();
-        let mut enrolled = Vec::new();
+        let mut enrolled_agents = Vec::new();
         for index in 0..agents {
-            enrolled.push(enrol(&mut tx, organisation, index).await);
+            enrolled_agents.push(enrol(&mut tx, organisation, index).await);
         }
 
         let mut ids = Vec::new();
@@ -188,7 +188,7 @@ impl Fixture {
             )
             .await
             .unwrap();
-            for agent in &enrolled {
+            for agent in &enrolled_agents {
                 assign(&mut tx, agent, id, first_slot, interval).await;
             }
             ids.push(id);
@@ -202,7 +202,7 @@ impl Fixture {
         let (ingest, task) = ingest_task(shared.clone(), CancellationToken::new());
         tokio::spawn(task);
         let monitors = ids;
-        Self { _dir: dir, shared, ingest, agents: enrolled, monitors, first_slot, interval }
+        Self { _dir: dir, shared, ingest, agents: enrolled_agents, monitors, first_slot, interval }
     }
 
     /// Returns the agent's next signed batch, in which all checks succeed.
@@ -220,14 +220,14 @@ impl Fixture {
         should_fail: impl Fn(usize) -> bool,
     ) -> Envelope {
         let slot = self.first_slot + slot;
-        let interval_ms = self.interval;
+        let check_interval = self.interval;
         let agent = &mut self.agents[agent];
         let number = agent.next_number;
         agent.next_number += 1;
 
         let fingerprint = Fingerprint::from_key(&agent.source.public_key);
         let rows = monitors.map(|index| {
-            let success = success_row(self.monitors[index], slot, interval_ms);
+            let success = success_row(self.monitors[index], slot, check_interval);
             if should_fail(index) { into_failure(success) } else { success }
         });
         let batch = ResultBatch {
@@ -235,7 +235,7 @@ impl Fixture {
             boot_id: vec![1; 16].into(),
             lane: Lane::Live.into(),
             number,
-            complete_through_ms: Some(slot * interval_ms.as_millis()),
+            complete_through_ms: Some(slot * check_interval.as_millis()),
             rows: rows.collect(),
             ..ResultBatch::default()
         };
@@ -247,7 +247,7 @@ impl Fixture {
         let source = &self.agents[0].source;
         let start = clock::monotonic();
         let submissions = envelopes.iter().map(async |envelope| {
-            assert_eq!(self.ingest.submit(source, envelope).await.unwrap().rejected, 0);
+            assert_eq!(self.ingest.submit(source, envelope).await.unwrap().rejected_rows, 0);
         });
         futures_util::future::join_all(submissions).await;
         start.elapsed()
@@ -255,15 +255,15 @@ impl Fixture {
 
     /// Times batches with one result per monitor. In each batch, `changes_per_batch` monitors start
     /// failing and the same number recover.
-    async fn time_state_changes(&mut self, batches: u64, changing: usize) -> Duration {
+    async fn time_state_changes(&mut self, batches: u64, changes_per_batch: usize) -> Duration {
         let mut total = Duration::ZERO;
         for _ in 0..batches {
             let slot = self.agents[0].next_number.cast_signed();
             let monitor_count = self.monitors.len();
-            let from = slot.unsigned_abs() as usize * changing % monitor_count;
-            let failing = from..from + changing;
+            let first_failing = slot.unsigned_abs() as usize * changes_per_batch % monitor_count;
+            let failing_monitors = first_failing..first_failing + changes_per_batch;
             let envelope =
-                self.next_batch(0, 0..monitor_count, slot, |index| failing.contains(&index));
+                self.next_batch(0, 0..monitor_count, slot, |index| failing_monitors.contains(&index));
             total += self.submit(&[envelope]).await;
         }
         total
@@ -297,7 +297,7 @@ impl Fixture {
             let start = clock::monotonic();
             let submissions = self.agents.iter().zip(&envelopes).map(async |(agent, envelope)| {
                 let outcome = self.ingest.submit(&agent.source, envelope).await.unwrap();
-                assert_eq!((outcome.stored, outcome.rejected), (ROWS_PER_BATCH as u32, 0));
+                assert_eq!((outcome.stored_rows, outcome.rejected_rows), (ROWS_PER_BATCH as u32, 0));
             });
             futures_util::future::join_all(submissions).await;
             total += start.elapsed();
@@ -404,14 +404,14 @@ fn success_row(monitor_id: MonitorId, slot: i64, interval: TimeDelta) -> ResultR
 
 /// Returns the stored form of [`success_row`].
 fn new_result(monitor_id: MonitorId, slot: i64) -> NewResult {
-    let due = Timestamp::from_secs(slot).to_micros();
+    let due_at = Timestamp::from_secs(slot).to_micros();
     NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due,
-        started: due + Micros::from_millis(1),
-        ended: due + Micros::from_millis(90),
+        due: due_at,
+        started: due_at + Micros::from_millis(1),
+        ended: due_at + Micros::from_millis(90),
         outcome: 1,
         resolve: Some(Micros::from_micros(900)),
         connect: Some(Micros::from_micros(20_000)),
@@ -520,11 +520,11 @@ fn bench_ingest(criterion: &mut Criterion) {
 fn bench_correlation(criterion: &mut Criterion, runtime: &Runtime) {
     let mut group = criterion.benchmark_group("correlation_sqlite");
     group.sample_size(10).throughput(Throughput::Elements(ROWS_PER_BATCH as u64));
-    for (name, changing) in [("no_change", 0), ("one_percent", FAILURES_PER_BATCH)] {
+    for (name, changes_per_batch) in [("no_change", 0), ("one_percent", FAILURES_PER_BATCH)] {
         let mut fixture = runtime.block_on(Fixture::with_recent_slots(ROWS_PER_BATCH));
         group.bench_function(BenchmarkId::new(name, ROWS_PER_BATCH), |bencher| {
             bencher.iter_custom(|batches| {
-                runtime.block_on(fixture.time_state_changes(batches, changing))
+                runtime.block_on(fixture.time_state_changes(batches, changes_per_batch))
             });
         });
     }

@@ -127,12 +127,12 @@ impl Runner {
         let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
         for iteration in worker..worker + count {
             let index = usize::try_from(iteration % u64::from(ADDRESS_COUNT)).unwrap_or_default();
-            let (address, prepared) = &self.targets[index];
+            let (address, monitor) = &self.targets[index];
             match client {
                 ClientKind::RawSocket => raw_request(*address).await,
                 ClientKind::Hyper => hyper_request(*address).await,
                 ClientKind::Check => {
-                    let observation = prepared.run(&self.context, &check).await;
+                    let observation = monitor.run(&self.context, &check).await;
                     assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
                 }
             }

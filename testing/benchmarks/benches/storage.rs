@@ -17,7 +17,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
-use hyperverge_control_core::series::{DAY_US, DaySegment, StoredCheck, epoch_day};
+use hyperverge_control_core::series::{UTC_DAY_LENGTH, DaySegment, StoredCheck, epoch_day};
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::uptime::Timeline;
 use hyperverge_control_store::results::{self, Origin};
@@ -48,14 +48,14 @@ fn generate_checks(rng: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck
     let body_size = rng.random_range(200..90_000);
     let body_varies = rng.random_ratio(1, 5);
     let agent_id = format!("{:064x}", rng.random::<u128>());
-    let normal =
+    let sample_normal =
         move |rng: &mut StdRng| (0..12).map(|_| rng.random_range(0.0..1.0)).sum::<f64>() - 6.0;
     let anchor = rng.random_range(0..interval * 1_000) * 1_000;
 
     (0..86_400 / interval)
         .map(|slot| {
-            let due_us = day * DAY_US.as_micros() + anchor + slot * interval * 1_000_000;
-            let phases = means.map(|mean| (mean * (0.2 * normal(rng)).exp()) as i64);
+            let due_us = day * UTC_DAY_LENGTH.as_micros() + anchor + slot * interval * 1_000_000;
+            let phases = means.map(|mean| (mean * (0.2 * sample_normal(rng)).exp()) as i64);
             let started_us = due_us + rng.random_range(0..4) * 1_000;
             let ended_us = started_us + phases.iter().sum::<i64>() + rng.random_range(20..90);
             let received_at = Timestamp::from_millis(ended_us / 1_000 + rng.random_range(5..1_100));
@@ -132,8 +132,8 @@ async fn bench_sizes(dir: &std::path::Path) {
         for series in 0..SERIES_COUNT {
             let mut tx = store.begin().await.unwrap();
             for day_number in 0..days {
-                let packed = generate_packed_day(&mut rng, 20_000 + day_number, interval);
-                segments::upsert(&mut tx, series + interval * 1_000, packed).await.unwrap();
+                let packed_day = generate_packed_day(&mut rng, 20_000 + day_number, interval);
+                segments::upsert(&mut tx, series + interval * 1_000, packed_day).await.unwrap();
             }
             tx.commit().await.unwrap();
         }
@@ -194,8 +194,8 @@ async fn populate(
 
     for day_number in today - HISTORY_DAYS..today {
         for template in 0..TEMPLATE_SERIES_COUNT as i64 {
-            let packed = generate_packed_day(&mut rng, day_number, 30);
-            segments::upsert(&mut tx, -1 - template, packed).await.unwrap();
+            let packed_day = generate_packed_day(&mut rng, day_number, 30);
+            segments::upsert(&mut tx, -1 - template, packed_day).await.unwrap();
         }
     }
     tx.commit().await.unwrap();
@@ -241,9 +241,9 @@ async fn query_charts(
     step: Micros,
     points: usize,
 ) {
-    let from_us = (until - step * points as i64).floor(step);
+    let start = (until - step * points as i64).floor(step);
     for series in series::list_for_monitor(tx, organisation, monitor, None).await.unwrap() {
-        let chart = charts::load_chart(tx, &series, from_us, step, points).await.unwrap();
+        let chart = charts::load_chart(tx, &series, start, step, points).await.unwrap();
         assert!(chart.success_and_total_counts().1 > 0);
         std::hint::black_box(chart.into_points());
     }
@@ -263,11 +263,11 @@ async fn bench_charts(dir: &std::path::Path) {
     );
 
     println!("| | p50 ms | p95 ms |\n|---|---|---|");
-    let until = TimestampMicros::UNIX_EPOCH + today * DAY_US;
-    for (name, step_us, points) in [
-        ("24 hours", DAY_US / 288, 288),
-        ("7 days", DAY_US / 48, 336),
-        ("90 days", DAY_US / 4, 360),
+    let until = TimestampMicros::UNIX_EPOCH + today * UTC_DAY_LENGTH;
+    for (name, step, points) in [
+        ("24 hours", UTC_DAY_LENGTH / 288, 288),
+        ("7 days", UTC_DAY_LENGTH / 48, 336),
+        ("90 days", UTC_DAY_LENGTH / 4, 360),
     ] {
         let mut timings = Timings(name, Vec::new());
         // The first round only warms the cache.
@@ -275,7 +275,7 @@ async fn bench_charts(dir: &std::path::Path) {
             for monitor in &monitors[..MONITORS_WITH_FULL_HISTORY] {
                 let mut tx = store.read().await.unwrap();
                 let start = clock::monotonic();
-                query_charts(&mut tx, organisation, *monitor, until, step_us, points).await;
+                query_charts(&mut tx, organisation, *monitor, until, step, points).await;
                 timings.1.extend((round > 0).then(|| start.elapsed()));
             }
         }
@@ -337,8 +337,8 @@ async fn bench_compaction(dir: &std::path::Path) {
             complete_through: None,
         };
         let monitor_id = clock::new_id();
-        let generated = generate_checks(&mut rng, epoch_day(now.to_micros()) - 2, 30);
-        let rows: Vec<NewResult> = generated
+        let generated_checks = generate_checks(&mut rng, epoch_day(now.to_micros()) - 2, 30);
+        let rows: Vec<NewResult> = generated_checks
             .into_iter()
             .take(1_440)
             .map(|check| NewResult { monitor_id, ..check.row })
@@ -354,17 +354,17 @@ async fn bench_compaction(dir: &std::path::Path) {
     let mut packed_checks = 0;
     loop {
         let mut tx = store.read().await.unwrap();
-        let due = compaction::list_due(&mut tx, now, 50).await.unwrap();
-        if due.is_empty() {
+        let due_series = compaction::list_due(&mut tx, now, 50).await.unwrap();
+        if due_series.is_empty() {
             break;
         }
 
-        let mut packed = Vec::new();
+        let mut packed_segments = Vec::new();
         let mut checks = 0;
-        for series in &due {
+        for series in &due_series {
             let segment = compaction::pack(&mut tx, series, now.to_micros(), 5_000).await.unwrap();
             checks += segment.check_count;
-            packed.push(segment);
+            packed_segments.push(segment);
             if checks >= 5_000 {
                 break;
             }
@@ -374,7 +374,7 @@ async fn bench_compaction(dir: &std::path::Path) {
 
         let mut tx = store.begin().await.unwrap();
         let write_start: Instant = clock::monotonic();
-        for segment in packed {
+        for segment in packed_segments {
             compaction::write(&mut tx, segment, now).await.unwrap();
         }
         tx.commit().await.unwrap();

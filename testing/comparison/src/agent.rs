@@ -58,7 +58,7 @@ impl Agent {
     ) -> anyhow::Result<AgentRun> {
         let offered_rate = workload.rate();
         let interval_ms = workload.interval_ms;
-        let known_names = workload.use_mock_dns;
+        let use_mock_dns = workload.use_mock_dns;
         let monitor_count = workload.specs.len();
         let control_plane = MockControlPlane::start(workload)?;
         let dir = tempfile::tempdir_in(&self.dir)?;
@@ -66,7 +66,7 @@ impl Agent {
         self.enroll(&config, &control_plane).await?;
 
         let log = std::fs::File::create(self.dir.join("agent.log"))?;
-        let mut command = if known_names {
+        let mut command = if use_mock_dns {
             command_with_mock_dns(dir.path(), &self.binary)?
         } else {
             pinned_command(PROBER_CORE, &self.binary)
@@ -77,15 +77,15 @@ impl Agent {
         let schedule_start_ms =
             control_plane.wait_for_acceptance().await.context("see agent.log")?;
         let measure_from_ms = schedule_start_ms + i64::try_from(warm_up.as_millis())?;
-        let wait = u64::try_from(measure_from_ms - clock::unix_time_ms()).unwrap_or(0);
-        tokio::time::sleep(Duration::from_millis(wait)).await;
+        let wait_ms = u64::try_from(measure_from_ms - clock::unix_time_ms()).unwrap_or(0);
+        tokio::time::sleep(Duration::from_millis(wait_ms)).await;
 
         let window_start_ms = clock::unix_time_ms();
         let window =
             measure::sample_process(agent.pid, nginx, Duration::from_secs(seconds)).await?;
         let window_end_ms = clock::unix_time_ms();
         let memory_mb = process::memory_mb(agent.pid)?;
-        let pings_by = process::ping_socket_kind(agent.pid)?;
+        let socket_kind = process::ping_socket_kind(agent.pid)?;
 
         // Give the last checks time to finish and be sealed into a batch.
         tokio::time::sleep(SHUTDOWN_DELAY).await;
@@ -100,7 +100,7 @@ impl Agent {
             window_end_ms,
             schedule_start_ms,
             results,
-            ping_socket_kind: pings_by,
+            ping_socket_kind: socket_kind,
             interval_ms,
             monitor_count,
         })
@@ -148,7 +148,7 @@ impl AgentRun {
     /// Returns how many scheduled checks were missed within the measurement window, as
     /// `(monitor, count)` pairs.
     pub(crate) fn missed_by_monitor(&self) -> Vec<(u32, u64)> {
-        let count_missed = |gap: &Gap| (gap.monitor, self.slots_within(gap));
+        let count_missed = |gap: &Gap| (gap.monitor, self.count_missed_in_window(gap));
         self.results.gaps.iter().map(count_missed).filter(|(_, slots)| *slots > 0).collect()
     }
 
@@ -179,20 +179,20 @@ impl AgentRun {
     pub(crate) fn missed_by_reason(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
         for gap in &self.results.gaps {
-            *counts.entry(gap.reason.as_str_name()).or_default() += self.slots_within(gap);
+            *counts.entry(gap.reason.as_str_name()).or_default() += self.count_missed_in_window(gap);
         }
         counts
     }
 
     /// Counts the missed checks in `gap` that were due within the measurement window.
-    fn slots_within(&self, gap: &Gap) -> u64 {
+    fn count_missed_in_window(&self, gap: &Gap) -> u64 {
         let slots = monitors::slots(gap.monitor, self.interval_ms, self.monitor_count);
         // Use the same half-open range as `rows`.
-        let first =
+        let first_slot =
             gap.first_slot.max(slots.first_after(Timestamp::from_millis(self.window_start_ms - 1)));
-        let last = gap
+        let last_slot = gap
             .last_slot
             .min(slots.first_after(Timestamp::from_millis(self.window_end_ms - 1)) - 1);
-        u64::try_from(last - first + 1).unwrap_or(0)
+        u64::try_from(last_slot - first_slot + 1).unwrap_or(0)
     }
 }

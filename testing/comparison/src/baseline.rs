@@ -161,8 +161,8 @@ fn connector(ca_file: &Path) -> anyhow::Result<TlsConnector> {
 
     // Prefer the same cipher suite as the agent, which is also the cheapest.
     let mut provider = rustls::crypto::ring::default_provider();
-    let preferred = CipherSuite::TLS13_AES_128_GCM_SHA256;
-    provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred);
+    let preferred_suite = CipherSuite::TLS13_AES_128_GCM_SHA256;
+    provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred_suite);
     let mut config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)

@@ -51,7 +51,7 @@ pub(crate) struct MockControlPlane {
     endpoint: Endpoint,
     workload: Arc<Workload>,
     state: Arc<Mutex<State>>,
-    changed: Arc<Notify>,
+    state_changed: Arc<Notify>,
 }
 
 impl MockControlPlane {
@@ -67,7 +67,7 @@ impl MockControlPlane {
             endpoint,
             workload: Arc::new(workload),
             state: Arc::default(),
-            changed: Arc::default(),
+            state_changed: Arc::default(),
         };
 
         let acceptor = control_plane.clone();
@@ -84,7 +84,7 @@ impl MockControlPlane {
                         let mut state = handler.state();
                         state.session_ended = state.session_started;
                     }
-                    handler.changed.notify_waiters();
+                    handler.state_changed.notify_waiters();
                 });
             }
         });
@@ -126,9 +126,9 @@ impl MockControlPlane {
         description: &str,
         condition: impl Fn(&State) -> Option<T>,
     ) -> anyhow::Result<T> {
-        let waiting = async {
+        let wait_loop = async {
             loop {
-                let notified = self.changed.notified();
+                let notified = self.state_changed.notified();
                 {
                     let state = self.state();
                     if let Some(value) = condition(&state) {
@@ -141,7 +141,7 @@ impl MockControlPlane {
                 notified.await;
             }
         };
-        tokio::time::timeout(WAIT_TIMEOUT, waiting)
+        tokio::time::timeout(WAIT_TIMEOUT, wait_loop)
             .await
             .with_context(|| format!("never: {description}"))?
     }
@@ -159,7 +159,7 @@ impl MockControlPlane {
                 // last responses.
                 let _result = send.write_all(&bytes).await;
             }
-            self.changed.notify_waiters();
+            self.state_changed.notify_waiters();
         }
         Ok(())
     }
@@ -231,10 +231,10 @@ impl MockControlPlane {
         let batch = ResultBatch::decode(payload.clone())?;
 
         let mut state = self.state();
-        let next = state.next_batch_by_lane.entry(batch.lane).or_insert(1);
-        let is_new = *next == batch.number;
+        let next_number = state.next_batch_by_lane.entry(batch.lane).or_insert(1);
+        let is_new = *next_number == batch.number;
         if is_new {
-            *next += 1;
+            *next_number += 1;
             state.results.add_batch(&batch);
         }
 

@@ -49,14 +49,14 @@ pub(crate) async fn sample_process(
     nginx: &Nginx,
     duration: Duration,
 ) -> anyhow::Result<Window> {
-    let before = (
+    let start_sample = (
         clock::monotonic(),
         process::cpu_secs(pid)?,
         nginx.read_counters().await?,
         echo_request_count()?,
     );
     tokio::time::sleep(duration).await;
-    let after = (
+    let end_sample = (
         clock::monotonic(),
         process::cpu_secs(pid)?,
         nginx.read_counters().await?,
@@ -64,11 +64,11 @@ pub(crate) async fn sample_process(
     );
     // Subtract the connection and request used to read nginx's counters.
     Ok(Window {
-        seconds: (after.0 - before.0).as_secs_f64(),
-        cpu_secs: after.1 - before.1,
-        requests: (after.2.requests - before.2.requests).saturating_sub(1),
-        connections: (after.2.accepted - before.2.accepted).saturating_sub(1),
-        echo_requests: after.3 - before.3,
+        seconds: (end_sample.0 - start_sample.0).as_secs_f64(),
+        cpu_secs: end_sample.1 - start_sample.1,
+        requests: (end_sample.2.requests - start_sample.2.requests).saturating_sub(1),
+        connections: (end_sample.2.accepted_connections - start_sample.2.accepted_connections).saturating_sub(1),
+        echo_requests: end_sample.3 - start_sample.3,
     })
 }
 

@@ -68,10 +68,10 @@ impl Workload {
                 .collect(),
             assignment_keys: Vec::new(),
         };
-        let sealed = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
+        let signed_envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
 
         let mut bodies =
-            vec![control_frame::Body::SetManifest(SetManifest { envelope: Some(sealed) })];
+            vec![control_frame::Body::SetManifest(SetManifest { envelope: Some(signed_envelope) })];
         for (index, payload) in (0u32..).zip(payloads) {
             bodies.push(control_frame::Body::SetPart(SetPart { version, index, payload }));
         }

@@ -32,7 +32,7 @@ pub(crate) struct Nginx {
 /// Connection and request totals since nginx started.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Counters {
-    pub(crate) accepted: u64,
+    pub(crate) accepted_connections: u64,
     pub(crate) requests: u64,
 }
 
@@ -74,9 +74,9 @@ impl Nginx {
 
     /// Fails if any other client is sending requests, because they would be counted as checks.
     async fn ensure_idle(self) -> anyhow::Result<Self> {
-        let before = self.read_counters().await?.requests;
+        let initial_requests = self.read_counters().await?.requests;
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let stray_requests = self.read_counters().await?.requests - before - 1;
+        let stray_requests = self.read_counters().await?.requests - initial_requests - 1;
         anyhow::ensure!(
             stray_requests == 0,
             "{stray_requests} requests of somebody else reached nginx"
@@ -102,10 +102,10 @@ impl Nginx {
 
         let line = text.lines().skip_while(|line| !line.starts_with("server accepts")).nth(1);
         let mut numbers = line.unwrap_or_default().split_whitespace().map(str::parse::<u64>);
-        let mut next = || numbers.next().and_then(Result::ok).context("a strange status page");
-        let accepted = next()?;
-        let _handled = next()?;
-        Ok(Counters { accepted, requests: next()? })
+        let mut next_number = || numbers.next().and_then(Result::ok).context("a strange status page");
+        let accepted_connections = next_number()?;
+        let _handled = next_number()?;
+        Ok(Counters { accepted_connections, requests: next_number()? })
     }
 
     /// Returns the access log entries between two wall-clock times.

@@ -109,7 +109,7 @@ fn monitor_index(id: &[u8]) -> u32 {
 pub(crate) fn quantile(values: impl IntoIterator<Item = f64>, fraction: f64) -> f64 {
     let mut values: Vec<f64> = values.into_iter().collect();
     values.sort_by(f64::total_cmp);
-    let last = values.len().saturating_sub(1);
-    let index = (fraction * last as f64).round() as usize;
+    let last_index = values.len().saturating_sub(1);
+    let index = (fraction * last_index as f64).round() as usize;
     values.get(index).copied().unwrap_or(f64::NAN)
 }

@@ -15,8 +15,8 @@ const NOW: Timestamp = Timestamp::from_millis(100_000);
 pub(crate) fn target() -> Target {
     let slots = Slots::new(Timestamp::UNIX_EPOCH, TimeDelta::from_secs(1));
     let last_slot = None;
-    let assigned = AssignedSlots { monitor_id: ID, revision: 1, slots, first_slot: 0, last_slot };
-    let order = ConfirmationOrder {
+    let assigned_slots = AssignedSlots { monitor_id: ID, revision: 1, slots, first_slot: 0, last_slot };
+    let confirmation_request = ConfirmationOrder {
         monitor_id: ID,
         revision: 1,
         max_failures: 2,
@@ -25,8 +25,8 @@ pub(crate) fn target() -> Target {
     // Cover both rows with absolute timestamps and rows timed relative to the host's boot.
     let validators = [None, Some(BootId::from_uuid(ID.as_uuid()))].map(|boot| {
         RowValidator::new(
-            [assigned],
-            [(ConfirmationId::from_uuid(ID.as_uuid()), order)].into(),
+            [assigned_slots],
+            [(ConfirmationId::from_uuid(ID.as_uuid()), confirmation_request)].into(),
             boot,
             NOW,
         )
@@ -34,17 +34,17 @@ pub(crate) fn target() -> Target {
 
     let run = move |input: &[u8]| {
         let Ok(ResultBatch { rows, missed, .. }) = ResultBatch::decode(input) else { return false };
-        let mut accepted = 0;
+        let mut accepted_count = 0;
         for validator in &validators {
-            accepted +=
+            accepted_count +=
                 missed.iter().filter(|range| validator.validate_missed(range).is_ok()).count();
-            for stored in rows.iter().filter_map(|row| validator.validate_row(row).ok()) {
-                let details = wire::Details::decode(&stored.row.details.unwrap_or_default()[..]);
+            for accepted_row in rows.iter().filter_map(|row| validator.validate_row(row).ok()) {
+                let details = wire::Details::decode(&accepted_row.row.details.unwrap_or_default()[..]);
                 drop(serde_json::to_string(&Details::from_wire(&details.expect("stored details"))));
-                accepted += 1;
+                accepted_count += 1;
             }
         }
-        accepted > 0
+        accepted_count > 0
     };
     Target { name: "batch", seeds: vec![seed_batch().encode_to_vec()], run: Box::new(run) }
 }

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 
 pub(crate) fn target() -> Target {
-    let certified =
+    let certified_key =
         rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
-    let key = PrivateKeyDer::try_from(certified.signing_key.serialize_der()).expect("its key");
+    let key = PrivateKeyDer::try_from(certified_key.signing_key.serialize_der()).expect("its key");
     let key = ring::sign::any_supported_type(&key).expect("a usable key");
-    let monitors = [json!({ "ca": certified.cert.pem() }), json!({ "verify": false }), json!({})]
+    let monitors = [json!({ "ca": certified_key.cert.pem() }), json!({ "verify": false }), json!({})]
         .map(|tls| json!({ "kind": "tls", "target": "SERVER", "tls": tls }));
     let (checks, listener) = listen(&monitors);
 
@@ -31,7 +31,7 @@ pub(crate) fn target() -> Target {
     };
 
     let seeds = (0..3)
-        .map(|monitor_index| [&[monitor_index], &certified.cert.der()[..]].concat())
+        .map(|monitor_index| [&[monitor_index], &certified_key.cert.der()[..]].concat())
         .collect();
     Target { name: "certificate", seeds, run: Box::new(run) }
 }

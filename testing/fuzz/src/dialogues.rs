@@ -67,14 +67,14 @@ fn postgres() -> Target {
 
 fn line_protocols() -> Target {
     let [with_login, _] = login_variants("redis");
-    let others = ["redis", "smtp", "imap"].map(|kind| json!({ "kind": kind, "target": "SERVER" }));
+    let anonymous_monitors = ["redis", "smtp", "imap"].map(|kind| json!({ "kind": kind, "target": "SERVER" }));
     let seeds = vec![
         seed(0, &[b"+OK\r\n", b"+PONG\r\n"]),
         seed(1, &[b"-NOAUTH Authentication required.\r\n"]),
         seed(2, &[b"220 mail\r\n", b"250-mail\r\n250 AUTH PLAIN LOGIN\r\n"]),
         seed(3, &[b"* OK [CAPABILITY IMAP4rev1] ready\r\n", b"a OK done\r\n"]),
     ];
-    tcp_target("lines", &[&[with_login], &others[..]].concat(), passthrough, seeds)
+    tcp_target("lines", &[&[with_login], &anonymous_monitors[..]].concat(), passthrough, seeds)
 }
 
 fn starttls() -> Target {

@@ -34,14 +34,14 @@ impl std::fmt::Debug for Target {
 }
 
 pub fn targets() -> Vec<Target> {
-    let others = vec![batches::target(), certificates::target()];
+    let other_targets = vec![batches::target(), certificates::target()];
     [
         dialogues::targets(),
         web::targets(),
         datagrams::targets(),
         imports::targets(),
         expansions::targets(),
-        others,
+        other_targets,
     ]
     .into_iter()
     .flatten()

@@ -3,7 +3,7 @@
 use hyperverge_fuzz::targets;
 
 #[test]
-fn seeds_are_accepted_and_prefixes_do_not_panic() {
+fn fuzz_targets_accept_seeds_and_survive_truncated_input() {
     for target in targets() {
         // SSH and STARTTLS only succeed after a handshake with random keys, which a fixed seed
         // can't perform.

@@ -37,14 +37,14 @@ pub fn server_config(key: &SigningKey) -> quinn::ServerConfig {
         rustls::crypto::ring::sign::any_eddsa_type(&PrivatePkcs8KeyDer::from(der.as_bytes()))
             .expect("ed25519");
     let spki = [&SPKI_PREFIX[..], key.verifying_key().as_bytes()].concat();
-    let certified = Arc::new(CertifiedKey::new(vec![CertificateDer::from(spki)], signer));
+    let certified_key = Arc::new(CertifiedKey::new(vec![CertificateDer::from(spki)], signer));
 
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("TLS 1.3")
         .with_client_cert_verifier(Arc::new(AnyKeyVerifier))
-        .with_cert_resolver(Arc::new(AlwaysResolvesServerRawPublicKeys::new(certified)));
+        .with_cert_resolver(Arc::new(AlwaysResolvesServerRawPublicKeys::new(certified_key)));
     config.alpn_protocols = vec![b"hyperverge/1".to_vec()];
     quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).expect("a suite")))
 }

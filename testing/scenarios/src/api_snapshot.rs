@@ -40,10 +40,10 @@ const REDACTED_MARKER: &str = "__redacted__";
 pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
     let document: Value = client.get(OPENAPI_PATH).await?;
     let paths = document["paths"].as_object().context("no paths in the API's document")?;
-    let readable = paths.iter().filter(|(_, item)| item.get("get").is_some());
+    let get_endpoints = paths.iter().filter(|(_, item)| item.get("get").is_some());
 
     let mut responses = Map::new();
-    for (path, _) in readable {
+    for (path, _) in get_endpoints {
         let Some(path) = path.strip_prefix(API_PREFIX) else { continue };
         if path.starts_with(OIDC_PREFIX) {
             continue;
@@ -229,19 +229,19 @@ mod tests {
     }
 
     #[test]
-    fn new_fields_are_ignored() {
+    fn snapshot_diff_ignores_newly_added_fields() {
         let response = json!({ "items": [{ "name": "shop", "colour": "red" }], "total": 1 });
         assert!(diff(json!({ "items": [{ "name": "shop" }] }), response).is_empty());
     }
 
     #[test]
-    fn volatile_field_may_change_but_must_exist() {
+    fn snapshot_diff_ignores_volatile_values_but_requires_field() {
         assert!(diff(json!({ "age": 1 }), json!({ "age": 2 })).is_empty());
         assert_eq!(diff(json!({ "age": 1 }), json!({})), ["monitors age: the field is gone"]);
     }
 
     #[test]
-    fn redacted_secret_matches_recorded_value() {
+    fn snapshot_diff_accepts_redacted_secret() {
         let recorded = json!({ "bearer": "a-token" });
         assert!(diff(recorded.clone(), json!({ "bearer": "__redacted__" })).is_empty());
         assert_eq!(diff(recorded, json!({ "bearer": "another" })).len(), 1);

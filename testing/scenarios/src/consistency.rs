@@ -14,7 +14,7 @@ use std::time::Duration;
 /// `stored_counts` is awaited after the logs are read, because the agents keep running.
 pub async fn verify_acknowledged_results(
     testbed: &Testbed,
-    stored: impl Future<Output = Result<BTreeMap<Series, BTreeMap<i64, i64>>>>,
+    stored_counts: impl Future<Output = Result<BTreeMap<Series, BTreeMap<i64, i64>>>>,
 ) -> Result<usize> {
     let mut acked_by_agent = Vec::new();
     for agent in &testbed.agents {
@@ -27,29 +27,29 @@ pub async fn verify_acknowledged_results(
         acked_by_agent.push((agent, acked_slots));
     }
 
-    let stored = stored.await?;
-    let mut checked = 0;
+    let stored_counts = stored_counts.await?;
+    let mut checked_count = 0;
     for (agent, acked_slots) in acked_by_agent {
-        checked += acked_slots.len();
+        checked_count += acked_slots.len();
         for slot in acked_slots {
             let series = Series {
                 monitor: slot.monitor,
                 region: agent.region().to_owned(),
                 revision: slot.revision,
             };
-            let copies = stored.get(&series).and_then(|slots| slots.get(&slot.slot));
+            let copies = stored_counts.get(&series).and_then(|slots| slots.get(&slot.slot));
             ensure!(
                 copies == Some(&1),
                 "acknowledged but stored {copies:?} times: {slot:?} of {series:?}"
             );
         }
     }
-    Ok(checked)
+    Ok(checked_count)
 }
 
 /// Verifies that the batch numbers stored for each agent queue have no gaps. The next expected
 /// number must directly follow the highest, which shows that no later batch was acknowledged.
-pub async fn verify_lane_counters(database: &Database) -> Result<()> {
+pub async fn verify_batch_numbers(database: &Database) -> Result<()> {
     let lanes = database.lanes().await?;
     ensure!(!lanes.is_empty(), "no agent ever sent a batch");
     for lane in lanes {
@@ -68,19 +68,19 @@ pub async fn wait_for_no_gaps(
     timeout: Duration,
 ) -> Result<()> {
     poll_until("no slot is unaccounted for", timeout, async || {
-        let mut accounted: BTreeMap<Series, BTreeSet<i64>> = BTreeMap::new();
-        let stored = database.slot_counts().await?;
-        for (name, slots) in &stored {
-            accounted.entry(name.clone()).or_default().extend(slots.keys());
+        let mut reported_slots: BTreeMap<Series, BTreeSet<i64>> = BTreeMap::new();
+        let stored_counts = database.slot_counts().await?;
+        for (name, slots) in &stored_counts {
+            reported_slots.entry(name.clone()).or_default().extend(slots.keys());
         }
         for (name, first, last, _) in database.missed_slots().await? {
-            accounted.entry(name).or_default().extend(first..=last);
+            reported_slots.entry(name).or_default().extend(first..=last);
         }
-        if accounted.len() != series_count {
-            return Ok(PollStatus::Pending(format!("{} series", accounted.len())));
+        if reported_slots.len() != series_count {
+            return Ok(PollStatus::Pending(format!("{} series", reported_slots.len())));
         }
 
-        for (name, slots) in &accounted {
+        for (name, slots) in &reported_slots {
             let first = slots.first();
             let last = slots.last();
             let (first, last) = first.zip(last).context("a series without slots")?;

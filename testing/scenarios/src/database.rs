@@ -14,7 +14,7 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Advances the next expected batch number of every agent queue by `count`, as if that many more
 /// batches had been stored.
-pub async fn advance_lane_counters(path: &Path, count: i64) -> Result<()> {
+pub async fn advance_batch_numbers(path: &Path, count: i64) -> Result<()> {
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
     let update = sqlx::query("UPDATE agent_lanes SET next_number = next_number + ?").bind(count);
@@ -83,7 +83,7 @@ pub struct IncidentRow {
     pub paged: bool,
     /// The primary incident of this incident's group, which the group's notifications refer to.
     /// `None` if the incident isn't grouped.
-    pub lead: Option<Uuid>,
+    pub lead_incident_id: Option<Uuid>,
 }
 
 /// A stored check result.
@@ -100,7 +100,7 @@ pub struct Check {
 
 /// A request for one region to run confirmation checks, and its results.
 #[derive(Debug, Clone)]
-pub struct ConfirmationOrder {
+pub struct RegionConfirmation {
     pub confirmation_id: Uuid,
     pub region: String,
     pub sent: bool,
@@ -226,7 +226,7 @@ impl Database {
     }
 
     /// Returns all per-region confirmation requests for `monitor`, oldest first.
-    pub async fn confirmation_orders(&self, monitor: Uuid) -> Result<Vec<ConfirmationOrder>> {
+    pub async fn region_confirmations(&self, monitor: Uuid) -> Result<Vec<RegionConfirmation>> {
         let rows = sqlx::query(
             "SELECT o.burst_id, g.name, o.sent_at IS NOT NULL, o.failures, o.successes, b.outcome \
              FROM bursts b \
@@ -239,7 +239,7 @@ impl Database {
         .await?;
         rows.into_iter()
             .map(|row| {
-                Ok(ConfirmationOrder {
+                Ok(RegionConfirmation {
                     confirmation_id: row.try_get(0)?,
                     region: row.try_get(1)?,
                     sent: row.try_get(2)?,
@@ -316,7 +316,7 @@ impl Database {
     }
 
     /// Counts the notification requests that are still pending.
-    pub async fn count_pending_intents(&self) -> Result<i64> {
+    pub async fn count_pending_notifications(&self) -> Result<i64> {
         let row = sqlx::query("SELECT count(*) FROM page_intents WHERE settled_at IS NULL")
             .fetch_one(&self.0)
             .await?;
@@ -341,7 +341,7 @@ impl Database {
                     verdict: row.try_get(2)?,
                     resolved: row.try_get(3)?,
                     paged: row.try_get(4)?,
-                    lead: row.try_get(5)?,
+                    lead_incident_id: row.try_get(5)?,
                 })
             })
             .collect()

@@ -55,7 +55,7 @@ impl PostgresPair {
     }
 
     /// Counts the stored copies of each scheduled check on the primary, by series and slot.
-    pub async fn slots(&self) -> Result<BTreeMap<Series, BTreeMap<i64, i64>>> {
+    pub async fn slot_counts(&self) -> Result<BTreeMap<Series, BTreeMap<i64, i64>>> {
         let (primary_url, _) = self.urls.split_once(',').context("expected two URLs")?;
         let mut primary = PgConnection::connect(primary_url).await?;
         let rows = sqlx::query(

@@ -70,7 +70,7 @@ async fn record_installation(
     let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),
-        layout: if postgres { Deployment::Postgres } else { Deployment::Sqlite },
+        deployment: if postgres { Deployment::Postgres } else { Deployment::Sqlite },
         binaries: Some(Binaries::in_dir(released_dir)?),
         target_ip: Some(RECORDED_TARGET_IP),
         ..TestbedConfig::default()

@@ -51,16 +51,16 @@ impl ScratchDatabase {
         let tables: Vec<String> =
             sqlx::query_scalar(LIST_TABLES_SQL).fetch_all(&mut connection).await?;
 
-        let mut found = Vec::new();
+        let mut matching_tables = Vec::new();
         for table in tables {
             let sql = format!("SELECT 1 FROM {table} t WHERE strpos(t::text, $1) > 0 LIMIT 1");
             let query = sqlx::query(sqlx::AssertSqlSafe(sql)).bind(text);
             if query.fetch_optional(&mut connection).await?.is_some() {
-                found.push(table);
+                matching_tables.push(table);
             }
         }
         connection.close().await?;
-        Ok(found)
+        Ok(matching_tables)
     }
 
     async fn connect(&self) -> Result<PgConnection> {

@@ -138,11 +138,11 @@ pub fn start_ntp_server(ip: IpAddr) -> Result<SocketAddr> {
 
 /// Starts a TLS server for `name`. Returns its address and the PEM certificate to trust.
 pub fn start_tls_server(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> {
-    let certified = rcgen::generate_simple_self_signed(vec![name.to_owned()])?;
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified.signing_key.serialize_der()));
+    let certified_key = rcgen::generate_simple_self_signed(vec![name.to_owned()])?;
+    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der()));
     let config = ServerConfig::builder()
         .with_no_client_auth()
-        .with_single_cert(vec![certified.cert.der().clone()], key)
+        .with_single_cert(vec![certified_key.cert.der().clone()], key)
         .context("a certificate and its key")?;
     let config = Arc::new(config);
 
@@ -155,5 +155,5 @@ pub fn start_tls_server(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> 
             while connection.is_handshaking() && connection.complete_io(&mut stream).is_ok() {}
         }
     });
-    Ok((address, certified.cert.pem()))
+    Ok((address, certified_key.cert.pem()))
 }

@@ -37,7 +37,7 @@ pub struct TestbedConfig {
     pub regions: Vec<&'static str>,
     /// Environment variables that configure the control plane.
     pub control_plane_env: Vec<(&'static str, &'static str)>,
-    pub layout: Deployment,
+    pub deployment: Deployment,
     /// Overrides the control plane's data directory, which is normally inside the test directory.
     pub data_dir: Option<PathBuf>,
     /// A database to use instead of the default SQLite file.
@@ -92,19 +92,19 @@ impl Testbed {
             std::os::unix::fs::symlink(disk, dir.path().join("control-plane"))?;
         }
 
-        let postgres = match setup.layout {
+        let postgres = match setup.deployment {
             Deployment::Sqlite => None,
             Deployment::Postgres | Deployment::SplitRoles | Deployment::TwoReplicas => {
                 Some(ScratchDatabase::create(&mut workspace).await?)
             }
         };
         let mut gateways = Vec::new();
-        let control_plane = match setup.layout {
+        let control_plane = match setup.deployment {
             Deployment::Sqlite | Deployment::Postgres => {
                 ControlPlane::prepare(&workspace, &receiver.smtp_address())?
             }
             Deployment::SplitRoles => {
-                prepare_split(&mut workspace, &receiver.smtp_address(), &mut gateways)?
+                prepare_split_roles(&mut workspace, &receiver.smtp_address(), &mut gateways)?
             }
             Deployment::TwoReplicas => {
                 prepare_two_replicas(&mut workspace, &receiver.smtp_address(), &mut gateways)?
@@ -128,7 +128,7 @@ impl Testbed {
             testbed.client.register().await.context("registering the owner")?;
         }
 
-        let replica_client = match setup.layout {
+        let replica_client = match setup.deployment {
             Deployment::TwoReplicas => Some(owner_client(&testbed.gateways[0])?),
             Deployment::Sqlite | Deployment::Postgres | Deployment::SplitRoles => None,
         };
@@ -218,7 +218,7 @@ impl Testbed {
         self.shut_down(&[PANIC_MARKER]).await
     }
 
-    async fn shut_down(mut self, forbidden: &[&str]) -> Result<()> {
+    async fn shut_down(mut self, forbidden_patterns: &[&str]) -> Result<()> {
         for agent in &mut self.agents {
             ensure!(agent.terminate().await?, "the agent in {} had to be killed", agent.region());
         }
@@ -233,7 +233,7 @@ impl Testbed {
         }
 
         for log in self.log_files() {
-            let errors = find_log_lines(&log, forbidden);
+            let errors = find_log_lines(&log, forbidden_patterns);
             ensure!(errors.is_empty(), "{} holds errors:\n{}", log.display(), errors.join("\n"));
         }
         if std::env::var_os(KEEP_DIR_ENV_VAR).is_none() {
@@ -309,7 +309,7 @@ fn prepare_two_replicas(
 
 /// Prepares two gateway and scheduler processes, and an API process whose enrolment tokens list
 /// both gateways.
-fn prepare_split(
+fn prepare_split_roles(
     workspace: &mut FleetConfig,
     smtp: &str,
     gateways: &mut Vec<ControlPlane>,

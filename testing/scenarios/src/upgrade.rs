@@ -48,8 +48,8 @@ pub async fn upgrade(released_dir: &Path, format: u8) -> Result<()> {
     let upgraded_at = clock::now();
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     check_results(&testbed, &database, "released agents on today's control plane").await?;
-    let missed = database.missed_slots().await?;
-    ensure!(missed.is_empty(), "agents ran all the time, but slots were missed: {missed:?}");
+    let missed_slots = database.missed_slots().await?;
+    ensure!(missed_slots.is_empty(), "agents ran all the time, but slots were missed: {missed_slots:?}");
     ensure_same_incidents(&testbed, &incidents).await?;
     check_outage_and_recovery(&testbed).await?;
 
@@ -82,15 +82,15 @@ async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result
     // versions.
     testbed.control_plane.set_roles(Some(API_ROLE));
     testbed.control_plane.start().await?;
-    let recorded = api_snapshot::record(&testbed.client, &stopped_at).await?;
+    let recorded_responses = api_snapshot::record(&testbed.client, &stopped_at).await?;
     let incidents = incident_states(testbed).await?;
     testbed.control_plane.terminate().await?;
 
     testbed.control_plane.set_binary(binary);
     testbed.control_plane.start().await?;
-    let differences = api_snapshot::find_differences(&testbed.client, &recorded).await?;
+    let differences = api_snapshot::find_differences(&testbed.client, &recorded_responses).await?;
     ensure!(differences.is_empty(), "today's API answers differ:\n{}", differences.join("\n"));
-    print_line(&format!("today's control plane gives the same {} answers", recorded.len()));
+    print_line(&format!("today's control plane gives the same {} answers", recorded_responses.len()));
     testbed.control_plane.terminate().await?;
 
     // Sleep for a fixed time to simulate a control plane outage. There is no event to wait for.
@@ -114,7 +114,7 @@ async fn check_results(testbed: &Testbed, database: &Database, label: &str) -> R
     consistency::wait_for_no_gaps(database, monitor_count * REGIONS.len(), TIMEOUT).await?;
     let result_count =
         consistency::verify_acknowledged_results(testbed, database.slot_counts()).await?;
-    consistency::verify_lane_counters(database).await?;
+    consistency::verify_batch_numbers(database).await?;
     print_line(&format!("{label}: {result_count} results acknowledged so far, each stored once"));
     Ok(())
 }
@@ -146,8 +146,8 @@ async fn incident_states(testbed: &Testbed) -> Result<IncidentStates> {
 }
 
 /// Checks that no incident has opened, resolved or lost its acknowledgement.
-async fn ensure_same_incidents(testbed: &Testbed, before: &IncidentStates) -> Result<()> {
-    let after = incident_states(testbed).await?;
-    ensure!(after == *before, "the upgrade changed the incidents from {before:#?} to {after:#?}");
+async fn ensure_same_incidents(testbed: &Testbed, expected_states: &IncidentStates) -> Result<()> {
+    let actual_states = incident_states(testbed).await?;
+    ensure!(actual_states == *expected_states, "the upgrade changed the incidents from {expected_states:#?} to {actual_states:#?}");
     Ok(())
 }

@@ -117,7 +117,7 @@ impl Site {
             certificates_pem += &cert.pem();
         }
 
-        let [new, old] = addresses;
+        let [new_addr, old_addr] = addresses;
         let config = format!(
             "daemon off; master_process off; pid nginx.pid; error_log stderr;
             events {{ }}
@@ -126,11 +126,11 @@ impl Site {
                 client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi;
                 uwsgi_temp_path uwsgi; scgi_temp_path scgi;
                 server {{
-                    listen {new} ssl http2; ssl_certificate new.pem; ssl_certificate_key new.key;
+                    listen {new_addr} ssl http2; ssl_certificate new.pem; ssl_certificate_key new.key;
                     location / {{ return 200 \"new\"; }}
                 }}
                 server {{
-                    listen {old} ssl; ssl_certificate old.pem; ssl_certificate_key old.key;
+                    listen {old_addr} ssl; ssl_certificate old.pem; ssl_certificate_key old.key;
                     location / {{ return 200 \"old\"; }}
                 }}
             }}"

@@ -57,25 +57,25 @@ impl Testbed {
         duration: Duration,
         timeout: Duration,
     ) -> Result<()> {
-        let mut initial: BTreeMap<String, Timestamp> = BTreeMap::new();
+        let mut initial_result_times: BTreeMap<String, Timestamp> = BTreeMap::new();
         let description =
             format!("{regions:?} have gone on reporting for {} s", duration.as_secs());
         let fetch = async || self.client.monitor_regions(monitor).await;
         poll_api_until(&description, timeout, fetch, |state| {
-            let mut reported = BTreeMap::new();
+            let mut elapsed_by_region = BTreeMap::new();
             for item in state.items {
                 let Some(latest) = item.last_result_at else { continue };
                 let latest: Timestamp = latest.to_string().parse()?;
-                let start = *initial.entry(item.region.clone()).or_insert(latest);
+                let start = *initial_result_times.entry(item.region.clone()).or_insert(latest);
                 let elapsed = Duration::try_from(latest.duration_since(start)).unwrap_or_default();
-                reported.insert(item.region, elapsed);
+                elapsed_by_region.insert(item.region, elapsed);
             }
             let is_done =
-                |region: &&str| reported.get(*region).is_some_and(|elapsed| *elapsed >= duration);
+                |region: &&str| elapsed_by_region.get(*region).is_some_and(|elapsed| *elapsed >= duration);
             Ok(if regions.iter().all(is_done) {
                 PollStatus::Ready(())
             } else {
-                PollStatus::Pending(format!("{reported:?}"))
+                PollStatus::Pending(format!("{elapsed_by_region:?}"))
             })
         })
         .await
@@ -97,8 +97,8 @@ impl Testbed {
     ) -> Result<Incident> {
         let fetch = async || self.client.incidents().await;
         poll_api_until(description, timeout, fetch, |incidents| {
-            let latest = incidents.into_iter().find(|incident| incident.subject.id == monitor);
-            Ok(match latest {
+            let latest_incident = incidents.into_iter().find(|incident| incident.subject.id == monitor);
+            Ok(match latest_incident {
                 Some(incident) if predicate(&incident) => PollStatus::Ready(incident),
                 other => PollStatus::Pending(format!("{other:?}")),
             })
@@ -116,19 +116,19 @@ impl Testbed {
     ) -> Result<()> {
         let description = format!("webhook and mail have told {kinds:?}");
         poll_until(&description, timeout, async || {
-            let received = self.notification_kinds(incident)?;
-            for channel in &received {
+            let received_kinds = self.notification_kinds(incident)?;
+            for channel in &received_kinds {
                 let is_prefix = channel.iter().zip(kinds).all(|(actual, kind)| actual == kind);
                 ensure!(
                     is_prefix && channel.len() <= kinds.len(),
-                    "expected {kinds:?} on each channel, but was told {received:?}"
+                    "expected {kinds:?} on each channel, but was told {received_kinds:?}"
                 );
             }
-            let is_complete = received.iter().all(|channel| channel.len() == kinds.len());
+            let is_complete = received_kinds.iter().all(|channel| channel.len() == kinds.len());
             Ok(if is_complete {
                 PollStatus::Ready(())
             } else {
-                PollStatus::Pending(format!("{received:?}"))
+                PollStatus::Pending(format!("{received_kinds:?}"))
             })
         })
         .await

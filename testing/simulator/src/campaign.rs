@@ -18,12 +18,12 @@ pub struct Summary {
     pub transactions: u64,
     pub conflicts: u64,
     pub incidents: u64,
-    pub pages: u64,
-    pub suppressed: u64,
+    pub notifications_sent: u64,
+    pub notifications_suppressed: u64,
     pub agent_incidents: u64,
     pub region_incidents: u64,
     pub groups: u64,
-    pub votes_lost: u64,
+    pub agents_distrusted: u64,
     /// Number of monitor edits, pauses, resumptions and deletions.
     pub monitor_changes: u64,
     /// Number of times that confirmation checks were skipped because a limit was reached.
@@ -42,8 +42,8 @@ impl Summary {
         self.transactions += report.counts.transactions;
         self.conflicts += report.counts.conflicts;
         self.incidents += report.incidents.len() as u64;
-        self.pages += report.pages.len() as u64;
-        self.suppressed += report.suppressed.len() as u64;
+        self.notifications_sent += report.notifications.len() as u64;
+        self.notifications_suppressed += report.suppressed.len() as u64;
 
         let count_incidents = |kind: &str| {
             report.incidents.iter().filter(|incident| incident.subject_kind == kind).count() as u64
@@ -51,7 +51,7 @@ impl Summary {
         self.agent_incidents += count_incidents("agent");
         self.region_incidents += count_incidents("region");
         self.groups += report.groups.len() as u64;
-        self.votes_lost +=
+        self.agents_distrusted +=
             report.trust_changes.iter().filter(|change| change.distrusted).count() as u64;
         let skipped_by_limit =
             report.confirmations_skipped.iter().filter(|(reason, _)| reason.ends_with("_cap"));
@@ -59,8 +59,8 @@ impl Summary {
         self.monitor_changes += report.changes.len() as u64;
         self.coverage.add(&report.coverage);
 
-        if let Some(first) = report.violations.first() {
-            self.failed_seeds.push((seed, first.clone()));
+        if let Some(first_violation) = report.violations.first() {
+            self.failed_seeds.push((seed, first_violation.clone()));
         }
     }
 }
@@ -86,9 +86,9 @@ impl std::fmt::Display for Summary {
         writeln!(
             f,
             "| notifications | {} sent, {} suppressed or delayed |",
-            self.pages, self.suppressed
+            self.notifications_sent, self.notifications_suppressed
         )?;
-        writeln!(f, "| agents distrusted | {} |", self.votes_lost)?;
+        writeln!(f, "| agents distrusted | {} |", self.agents_distrusted)?;
         writeln!(
             f,
             "| rounds of confirmation checks refused by a limit | {} |",
@@ -161,8 +161,8 @@ pub fn run(first_seed: u64, count: u64) -> Summary {
 
 /// Runs one seed, catching any panic so that it doesn't affect other seeds.
 fn run_seed(seed: u64) -> Result<Report, String> {
-    let generated = scenario(seed).map_err(|error| error.to_string())?;
-    let run = std::panic::AssertUnwindSafe(|| simulate(&generated, seed));
+    let generated_scenario = scenario(seed).map_err(|error| error.to_string())?;
+    let run = std::panic::AssertUnwindSafe(|| simulate(&generated_scenario, seed));
     std::panic::catch_unwind(run).map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
@@ -175,13 +175,13 @@ pub fn save_failing_scenario(seed: u64, dir: &Path) -> Result<PathBuf, CommandEr
     let path = dir.join(format!("seed-{seed}.toml"));
     let name = path.display().to_string();
     let to_error = |source| CommandError::File { path: name.clone(), source };
-    let generated =
+    let generated_scenario =
         scenario(seed).map_err(|source| CommandError::Scenario { path: name.clone(), source })?;
 
     // A scenario that panics is saved without being minimised.
     let text = match run_seed(seed) {
-        Ok(_) => shrink(&generated, seed).to_toml(),
-        Err(_) => generated.to_toml(),
+        Ok(_) => shrink(&generated_scenario, seed).to_toml(),
+        Err(_) => generated_scenario.to_toml(),
     };
 
     std::fs::create_dir_all(dir).map_err(to_error)?;

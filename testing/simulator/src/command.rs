@@ -149,10 +149,10 @@ impl Arguments {
                 Ok(CommandOutcome::Passed)
             }
             Command::Seeds { from, show: true, .. } => {
-                let generated = generate::scenario(from).map_err(|source| {
+                let generated_scenario = generate::scenario(from).map_err(|source| {
                     CommandError::Scenario { path: format!("seed {from}"), source }
                 })?;
-                write!(out, "{}", generated.to_toml())?;
+                write!(out, "{}", generated_scenario.to_toml())?;
                 Ok(CommandOutcome::Passed)
             }
             Command::Seeds { count, from, keep, .. } => {
@@ -256,8 +256,8 @@ pub fn load(path: &Path) -> Result<Scenario, CommandError> {
     let mut text = String::new();
     file.take(MAX_FILE_BYTES + 1).read_to_string(&mut text).map_err(to_error)?;
     if text.len() as u64 > MAX_FILE_BYTES {
-        let rule = format!("must be at most {} MiB", MAX_FILE_BYTES >> 20);
-        let source = ScenarioError::Validation(vec![FieldProblem::new("the file", rule)]);
+        let message = format!("must be at most {} MiB", MAX_FILE_BYTES >> 20);
+        let source = ScenarioError::Validation(vec![FieldProblem::new("the file", message)]);
         return Err(CommandError::Scenario { path: name, source });
     }
 

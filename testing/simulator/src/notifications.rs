@@ -19,7 +19,7 @@ pub fn render_page(scenario: &Scenario) -> String {
     world.run();
 
     let mut page = format!("# {}\n", scenario.description);
-    let mut openings: BTreeMap<IncidentId, Notice> = BTreeMap::new();
+    let mut opening_notices: BTreeMap<IncidentId, Notice> = BTreeMap::new();
     for entry in &world.event_log {
         let ControlEvent::Notified(sent) = &entry.event else { continue };
         let Some(notice) = &sent.notice else { continue };
@@ -27,7 +27,7 @@ pub fn render_page(scenario: &Scenario) -> String {
         let channels =
             sent.channels.iter().map(|channel| world.topology.channels[*channel].as_str());
         let channels: Vec<&str> = channels.collect();
-        let outgoing = build_message(notice, openings.get(&notice.incident_id), &channels, now);
+        let outgoing = build_message(notice, opening_notices.get(&notice.incident_id), &channels, now);
 
         let timestamp = format_utc(Timestamp::from_millis(now));
         let recipients = channels.join(", ");
@@ -37,7 +37,7 @@ pub fn render_page(scenario: &Scenario) -> String {
         page.push_str(&format!("```text\n{}\n```\n", text.trim_end()));
         page.push_str(&format!("\n```json\n{:#}\n```\n", webhook_body(&outgoing)));
         if sent.kind == NoticeKind::Opened {
-            openings.insert(notice.incident_id, (**notice).clone());
+            opening_notices.insert(notice.incident_id, (**notice).clone());
         }
     }
     page
@@ -45,7 +45,7 @@ pub fn render_page(scenario: &Scenario) -> String {
 
 fn build_message(
     notice: &Notice,
-    opening: Option<&Notice>,
+    opening_notice: Option<&Notice>,
     channels: &[&str],
     now: i64,
 ) -> OutgoingMessage {
@@ -59,7 +59,7 @@ fn build_message(
         id: DeliveryId::nil(),
         channel_name: channels.first().copied().unwrap_or_default().to_owned(),
         recipient: String::new(),
-        message: compose(notice, opening, &context),
+        message: compose(notice, opening_notice, &context),
         content: Content::Notice(Box::new(notice.clone()), context),
         channel_id: None,
         opening_id: None,

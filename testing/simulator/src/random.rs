@@ -49,8 +49,8 @@ impl Random {
 
     /// Returns a random element of `items`, or `None` if it is empty.
     pub fn choose<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
-        let last = i64::try_from(items.len()).unwrap_or(i64::MAX) - 1;
-        let index = usize::try_from(self.between(0, last)).unwrap_or(0);
+        let last_index = i64::try_from(items.len()).unwrap_or(i64::MAX) - 1;
+        let index = usize::try_from(self.between(0, last_index)).unwrap_or(0);
         items.get(index)
     }
 

@@ -19,7 +19,7 @@ pub(super) struct Assertions {
     /// Expressions that extract values for later steps of a flow.
     extractions: NamedExpressions,
     /// Boxed to save space, since few monitors have an `until` condition.
-    until: Option<Box<Expression>>,
+    until_condition: Option<Box<Expression>>,
 }
 
 impl Assertions {
@@ -47,16 +47,16 @@ impl Assertions {
             expressions: expressions.collect::<Result<_, _>>()?,
             measurements: compile_named("measure", &spec.measure)?,
             extractions: step.map_or(Ok(Vec::new()), |step| compile_named("take", &step.take))?,
-            until: until
+            until_condition: until
                 .map(|source| compile_condition("until".to_owned(), source).map(Box::new))
                 .transpose()?,
         })
     }
 
     pub(super) fn required_inputs(&self) -> ResponseUsage {
-        let named =
+        let named_expressions =
             self.measurements.iter().chain(&self.extractions).map(|(_, expression)| expression);
-        let expressions = self.expressions.iter().chain(named).chain(self.until.as_deref());
+        let expressions = self.expressions.iter().chain(named_expressions).chain(self.until_condition.as_deref());
         expressions.map(Expression::response_usage).fold(
             ResponseUsage::default(),
             |combined, inputs| ResponseUsage {
@@ -86,7 +86,7 @@ impl Assertions {
 
     /// Checks the step's `until` condition. An error means that the step must be repeated.
     pub(super) fn check_until(&self, facts: &Facts<'_>) -> Result<(), Violation> {
-        let result = self.until.as_ref().map_or(Ok(()), |until| until.verify(facts));
+        let result = self.until_condition.as_ref().map_or(Ok(()), |until| until.verify(facts));
         facts.renew_budget();
         result.map_err(assertion_failure)
     }

@@ -21,8 +21,8 @@ const MAX_QUOTED_CHARS: usize = 80;
 #[derive(Debug)]
 pub(super) struct BodyRules {
     // Boxed because a `Finder` takes hundreds of bytes, and most monitors don't need one.
-    required: Option<Box<Finder<'static>>>,
-    forbidden: Option<Box<Finder<'static>>>,
+    required_text: Option<Box<Finder<'static>>>,
+    forbidden_text: Option<Box<Finder<'static>>>,
     /// The compiled `body_regex`, and its source for use in messages.
     regex: Option<(Pattern, Box<str>)>,
     /// Whether an assertion needs the whole body.
@@ -43,8 +43,8 @@ impl BodyRules {
                 .map_err(|error| FieldProblem::new("expect.body_regex", error.to_string()))
         });
         Ok(Self {
-            required: finder(&expect.body),
-            forbidden: finder(&expect.body_without),
+            required_text: finder(&expect.body),
+            forbidden_text: finder(&expect.body_without),
             regex: regex.transpose()?,
             needs_full_body,
             needs_hash: spec.agree.contains(&Aspect::Body),
@@ -54,7 +54,7 @@ impl BodyRules {
     pub(super) fn capture_mode(&self) -> BodyCapture {
         if self.needs_full_body || self.regex.is_some() {
             BodyCapture::Buffer
-        } else if self.required.is_some() || self.forbidden.is_some() {
+        } else if self.required_text.is_some() || self.forbidden_text.is_some() {
             BodyCapture::Search
         } else {
             BodyCapture::Count
@@ -67,8 +67,8 @@ impl BodyRules {
             BodyCapture::Search | BodyCapture::Count => MAX_SAMPLE_BYTES,
         };
         BodyReader {
-            required: self.required.as_deref().map(StreamingSearch::new),
-            forbidden: self.forbidden.as_deref().map(StreamingSearch::new),
+            required_search: self.required_text.as_deref().map(StreamingSearch::new),
+            forbidden_search: self.forbidden_text.as_deref().map(StreamingSearch::new),
             buffer_limit,
             hasher: self.needs_hash.then(Box::default),
             ..BodyReader::sample_only()
@@ -78,12 +78,12 @@ impl BodyRules {
     /// Checks the body rules. For a truncated body, the message notes that missing text may lie
     /// beyond the limit.
     pub(super) fn check_required(&self, response: &ResponseData<'_>) -> Result<(), Violation> {
-        if let Some(text) = &self.required
+        if let Some(text) = &self.required_text
             && !response.matches.has_required
         {
             return Err(no_match_violation(response, &format!("contain {}", quote(text.needle()))));
         }
-        if let Some(text) = &self.forbidden
+        if let Some(text) = &self.forbidden_text
             && response.matches.has_forbidden
         {
             let text = quote(text.needle());
@@ -115,17 +115,17 @@ impl BodyRules {
         response: &ResponseData<'_>,
         negative_assertion: Option<usize>,
     ) -> Result<(), Violation> {
-        let rule = match (&self.forbidden, negative_assertion) {
+        let forbidden_description = match (&self.forbidden_text, negative_assertion) {
             _ if !response.is_truncated => return Ok(()),
             (Some(text), _) => format!("the forbidden text {}", quote(text.needle())),
             (None, Some(index)) => format!("what `assert[{index}]` forbids"),
             (None, None) => return Ok(()),
         };
         let message =
-            format!("the body was cut off, and its rest may contain {rule}{RAISE_LIMIT_HINT}");
+            format!("the body was cut off, and its rest may contain {forbidden_description}{RAISE_LIMIT_HINT}");
         Err(Violation::degraded(
             Reason::BodyTooLarge,
-            FailureMessage::trusted(message).quoting(&rule),
+            FailureMessage::trusted(message).quoting(&forbidden_description),
         ))
     }
 }
@@ -163,8 +163,8 @@ pub struct BodyMatches {
 /// rules need.
 #[derive(Debug)]
 pub struct BodyReader<'a> {
-    required: Option<StreamingSearch<'a>>,
-    forbidden: Option<StreamingSearch<'a>>,
+    required_search: Option<StreamingSearch<'a>>,
+    forbidden_search: Option<StreamingSearch<'a>>,
     decoder: CharsetDecoder,
     buffer_limit: usize,
     buffer: Vec<u8>,
@@ -178,8 +178,8 @@ impl<'a> BodyReader<'a> {
     /// Creates a reader that only keeps a sample, for a response that has already failed.
     pub fn sample_only() -> Self {
         Self {
-            required: None,
-            forbidden: None,
+            required_search: None,
+            forbidden_search: None,
             decoder: CharsetDecoder::Utf8,
             buffer_limit: MAX_SAMPLE_BYTES,
             buffer: Vec::new(),
@@ -226,7 +226,7 @@ impl<'a> BodyReader<'a> {
     fn process_decoded(&mut self, text: &[u8]) {
         let len = self.buffer_limit.saturating_sub(self.buffer.len()).min(text.len());
         self.buffer.extend_from_slice(&text[..len]);
-        for search in [&mut self.required, &mut self.forbidden].into_iter().flatten() {
+        for search in [&mut self.required_search, &mut self.forbidden_search].into_iter().flatten() {
             search.push(text);
         }
     }
@@ -262,8 +262,8 @@ impl<'a> BodyReader<'a> {
             body: &self.buffer,
             is_truncated: self.is_truncated,
             matches: BodyMatches {
-                has_required: found(&self.required),
-                has_forbidden: found(&self.forbidden),
+                has_required: found(&self.required_search),
+                has_forbidden: found(&self.forbidden_search),
             },
             ..ResponseData::default()
         }
@@ -325,8 +325,8 @@ mod tests {
 
     fn rules_requiring(text: &[u8]) -> BodyRules {
         BodyRules {
-            required: Some(Box::new(Finder::new(text).into_owned())),
-            forbidden: None,
+            required_text: Some(Box::new(Finder::new(text).into_owned())),
+            forbidden_text: None,
             regex: None,
             needs_full_body: false,
             needs_hash: false,
@@ -358,13 +358,13 @@ mod tests {
             (false, true, 5, b"abcen".to_vec())
         );
 
-        let long = vec![b'x'; 5_000];
-        let (_, is_truncated, bytes, sample) = read_chunks(&rules, &[&long], 10_000);
+        let long_body = vec![b'x'; 5_000];
+        let (_, is_truncated, bytes, sample) = read_chunks(&rules, &[&long_body], 10_000);
         assert_eq!((is_truncated, bytes, sample.len()), (false, 5_000, MAX_SAMPLE_BYTES));
 
         let buffering_rules = BodyRules { needs_full_body: true, ..rules };
         let mut reader = buffering_rules.reader();
-        assert!(reader.push(&long, 10_000));
+        assert!(reader.push(&long_body, 10_000));
         assert_eq!(reader.response_data(&[]).body.len(), 5_000);
         assert_eq!(reader.into_sample().len(), MAX_SAMPLE_BYTES);
     }

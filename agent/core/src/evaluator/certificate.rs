@@ -11,8 +11,8 @@ const DAY_S: i64 = 24 * HOUR_S;
 
 #[derive(Debug)]
 pub(super) struct CertificateRules {
-    expect: MinValidity,
-    warn: MinValidity,
+    fail_threshold: MinValidity,
+    warn_threshold: MinValidity,
 }
 
 /// The minimum remaining validity of the leaf certificate and its chain.
@@ -30,11 +30,11 @@ impl CertificateRules {
         let expect = &spec.expect;
         let warn = &spec.warn;
         Self {
-            expect: MinValidity {
+            fail_threshold: MinValidity {
                 leaf: (expect.certificate_days, expect.certificate_share),
                 chain: (expect.chain_days, expect.chain_share),
             },
-            warn: MinValidity {
+            warn_threshold: MinValidity {
                 leaf: (warn.certificate_days, warn.certificate_share),
                 chain: (warn.chain_days, warn.chain_share),
             },
@@ -46,7 +46,7 @@ impl CertificateRules {
         observation: &Observation,
         now_s: i64,
     ) -> Result<(), Violation> {
-        let violation = self.expect.first_violation(observation, now_s);
+        let violation = self.fail_threshold.first_violation(observation, now_s);
         violation.map_or(Ok(()), |(reason, message)| Err(Violation::fail(reason, message)))
     }
 
@@ -55,7 +55,7 @@ impl CertificateRules {
         observation: &Observation,
         now_s: i64,
     ) -> Result<(), Violation> {
-        let violation = self.warn.first_violation(observation, now_s);
+        let violation = self.warn_threshold.first_violation(observation, now_s);
         violation.map_or(Ok(()), |(reason, message)| Err(Violation::degraded(reason, message)))
     }
 }
@@ -71,13 +71,13 @@ impl MinValidity {
         let tls = observation.details.as_ref().and_then(|details| details.tls.as_ref());
         let lifetime_s = tls.map_or(0, |tls| tls.lifetime_s);
         let remaining_s = |expires_s: i64| expires_s.saturating_sub(now_s);
-        let leaf = observation.certificate_expires_s.map(remaining_s);
-        if let Some(format_message) = check_validity(self.leaf, leaf, lifetime_s) {
+        let leaf_remaining_s = observation.certificate_expires_s.map(remaining_s);
+        if let Some(format_message) = check_validity(self.leaf, leaf_remaining_s, lifetime_s) {
             return Some((Reason::CertificateDays, format_message("")));
         }
 
-        let chain = tls.map(|tls| remaining_s(tls.chain_expires_s));
-        let format_message = check_validity(self.chain, chain, lifetime_s)?;
+        let chain_remaining_s = tls.map(|tls| remaining_s(tls.chain_expires_s));
+        let format_message = check_validity(self.chain, chain_remaining_s, lifetime_s)?;
         let chain_clause = match tls.map_or("", |tls| &tls.chain_subject) {
             "" => String::new(),
             subject => format!(" depends on that of {subject:?}, which"),
@@ -94,7 +94,7 @@ fn check_validity(
     lifetime_s: i64,
 ) -> Option<impl Fn(&str) -> FailureMessage> {
     let (days, percent) = threshold;
-    let required = match (days, percent) {
+    let required_text = match (days, percent) {
         (Some(days), _)
             if remaining_s.is_none_or(|left| left.div_euclid(DAY_S) < i64::from(days)) =>
         {
@@ -115,19 +115,19 @@ fn check_validity(
         Some(seconds) => {
             let days = seconds.div_euclid(DAY_S);
             let hours = seconds.div_euclid(HOUR_S);
-            let (observed, left) = match percent {
+            let (observed, remaining_text) = match percent {
                 Some(_) if days <= 2 => {
                     (Observed::CertificateHoursLeft(hours), format!("{hours} more hours"))
                 }
                 _ => (Observed::CertificateDaysLeft(days), format!("{days} more days")),
             };
             if chain_clause.is_empty() {
-                FailureMessage::mismatch(observed, format!("at least {required}"))
+                FailureMessage::mismatch(observed, format!("at least {required_text}"))
             } else {
                 // Use a plain message, because this text is too long for an alert's subject line.
                 // The subject line shows the failure reason instead.
                 format!(
-                    "the certificate{chain_clause} is good for {left}, expected at least {required}"
+                    "the certificate{chain_clause} is good for {remaining_text}, expected at least {required_text}"
                 )
                 .into()
             }
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn percentage_threshold_is_relative_to_lifetime() {
+    fn expiry_percentage_threshold_is_relative_to_certificate_lifetime() {
         // Lifetimes in days: the current maximum, the maximum from 2029, and the shortest in use.
         for (lifetime, days_left, expected) in [
             (200, 51, None),
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn leaf_and_chain_have_separate_thresholds() {
+    fn leaf_and_chain_certificates_have_separate_expiry_thresholds() {
         for (expect, warn, expected) in [
             (r#"{"certificate_days": 40, "chain_days": 19}"#, "{}", None),
             (r#"{"certificate_days": 41}"#, "{}", Some((Outcome::Fail, Reason::CertificateDays))),

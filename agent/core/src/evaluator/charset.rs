@@ -50,8 +50,8 @@ impl CharsetDecoder {
             Self::Utf8 => chunk.into(),
             Self::Transcoding(decoder) => decode(decoder, chunk, false).into(),
             Self::Sniffing { buffer, is_markup } => {
-                let needed = if *is_markup { PRESCAN_BYTES } else { 2 };
-                if buffer.len() + chunk.len() < needed {
+                let bytes_needed = if *is_markup { PRESCAN_BYTES } else { 2 };
+                if buffer.len() + chunk.len() < bytes_needed {
                     buffer.extend_from_slice(chunk);
                     return Cow::default();
                 }

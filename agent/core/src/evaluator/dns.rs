@@ -108,7 +108,7 @@ impl DnsRules {
             return Ok(());
         }
 
-        let found: Vec<RecordData> = facts
+        let actual_records: Vec<RecordData> = facts
             .answers
             .iter()
             .filter_map(|data| RecordData::parse(self.record_type, data).ok())
@@ -116,20 +116,20 @@ impl DnsRules {
         if let Some(missing) = self
             .answers
             .iter()
-            .find(|expected| !found.iter().any(|actual| actual.is_equivalent(expected)))
+            .find(|expected| !actual_records.iter().any(|actual| actual.is_equivalent(expected)))
         {
-            let found = format_records(&found);
+            let actual_text = format_records(&actual_records);
             return fail(
-                format!("expected the {record} record {missing}, found {found}"),
-                &[&missing.to_string(), &found],
+                format!("expected the {record} record {missing}, found {actual_text}"),
+                &[&missing.to_string(), &actual_text],
             );
         }
 
-        let unexpected = found
+        let unexpected = actual_records
             .iter()
             .find(|actual| !self.answers.iter().any(|expected| actual.is_equivalent(expected)));
         // Records that can't be parsed count as unexpected.
-        let unparsed_count = facts.answers.len() - found.len() + opaque_record_count;
+        let unparsed_count = facts.answers.len() - actual_records.len() + opaque_record_count;
         match unexpected {
             _ if !self.answers_only => Ok(()),
             Some(other) => fail(
@@ -180,8 +180,8 @@ impl DnsRules {
 
         match self.authority.iter().find(|expected| !response.authority.contains(expected)) {
             Some(missing) => {
-                let found = format_records(response.authority);
-                fail(format!("expected {missing} in the authority section, found {found}").into())
+                let actual_text = format_records(response.authority);
+                fail(format!("expected {missing} in the authority section, found {actual_text}").into())
             }
             None => Ok(()),
         }
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn records_are_normalised_before_comparison() {
+    fn dns_records_are_normalised_before_comparison() {
         let mismatch = Some((Outcome::Fail, Reason::DnsAnswer));
         let mx = |extra: &str| {
             format!(
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn unparsable_record_counts_as_unexpected() {
+    fn unparsable_dns_record_counts_as_unexpected() {
         let failure_reason = |extra: &str, found: &[&str], opaque_record_count| {
             let spec = format!(
                 r#"{{ "name": "a", "kind": "dns", "target": "a.example",
@@ -312,14 +312,14 @@ mod tests {
     }
 
     #[test]
-    fn empty_answer_passes_only_when_expected() {
+    fn empty_dns_answer_passes_only_when_expected() {
         let empty = || dns_response("NOERROR", &[]);
         assert_eq!(evaluate(NO_RULES, empty(), &[]), Some((Outcome::Fail, Reason::DnsAnswer)));
         assert_eq!(evaluate(r#""expect": { "answers_only": true }"#, empty(), &[]), None);
         let referral = r#""expect": { "authority": ["ns1.Example"] }"#;
         assert_eq!(evaluate(referral, empty(), &["ns1.example."]), None);
-        let other = evaluate(referral, empty(), &["ns2.example."]);
-        assert_eq!(other, Some((Outcome::Fail, Reason::DnsAuthority)));
+        let wrong_referral_result = evaluate(referral, empty(), &["ns2.example."]);
+        assert_eq!(wrong_referral_result, Some((Outcome::Fail, Reason::DnsAuthority)));
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub(super) fn check_required(facts: &Facts<'_>) -> Result<(), Violation> {
         Value::Array(errors) => errors.as_slice(),
         error => std::slice::from_ref(error),
     };
-    let Some(first) = errors.first() else {
+    let Some(first_error) = errors.first() else {
         let has_data = response["data"].is_object();
         return has_data.then_some(()).ok_or_else(|| fail("the GraphQL answer has no data".into()));
     };
@@ -28,7 +28,7 @@ pub(super) fn check_required(facts: &Facts<'_>) -> Result<(), Violation> {
         1 => "an error".to_owned(),
         count => format!("{count} errors"),
     };
-    let server_message = first["message"].as_str().or(first.as_str());
+    let server_message = first_error["message"].as_str().or(first_error.as_str());
     let detail = server_message
         .map(|message| format!(": {}", excerpt(message, MAX_ERROR_CHARS)))
         .unwrap_or_default();

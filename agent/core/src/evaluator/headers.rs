@@ -17,8 +17,8 @@ type Patterns = Vec<(String, Pattern)>;
 
 #[derive(Debug)]
 pub(super) struct HeaderRules {
-    expect: Patterns,
-    warn: Patterns,
+    required_patterns: Patterns,
+    warning_patterns: Patterns,
 }
 
 impl HeaderRules {
@@ -33,22 +33,22 @@ impl HeaderRules {
             sources.iter().map(compile_entry).collect::<Result<Patterns, FieldProblem>>()
         };
         Ok(Self {
-            expect: compile("expect.headers", &spec.expect.headers)?,
-            warn: compile("warn.headers", &spec.warn.headers)?,
+            required_patterns: compile("expect.headers", &spec.expect.headers)?,
+            warning_patterns: compile("warn.headers", &spec.warn.headers)?,
         })
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.expect.is_empty() && self.warn.is_empty()
+        self.required_patterns.is_empty() && self.warning_patterns.is_empty()
     }
 
     pub(super) fn check_required(&self, response: &ResponseData<'_>) -> Result<(), Violation> {
-        match_headers(&self.expect, response)
+        match_headers(&self.required_patterns, response)
             .map_err(|message| Violation::fail(Reason::Header, message))
     }
 
     pub(super) fn check_warnings(&self, response: &ResponseData<'_>) -> Result<(), Violation> {
-        match_headers(&self.warn, response)
+        match_headers(&self.warning_patterns, response)
             .map_err(|message| Violation::degraded(Reason::Header, message))
     }
 }
@@ -101,22 +101,22 @@ mod tests {
 
     fn evaluate(pattern: &str, values: Vec<String>) -> Result<(), Violation> {
         let headers: Vec<_> = values.into_iter().map(|value| ("x".to_owned(), value)).collect();
-        let expect = vec![("x".to_owned(), Pattern::parse(pattern).expect("good"))];
-        let rules = HeaderRules { expect, warn: Vec::new() };
+        let required_patterns = vec![("x".to_owned(), Pattern::parse(pattern).expect("good"))];
+        let rules = HeaderRules { required_patterns, warning_patterns: Vec::new() };
         rules.check_required(&ResponseData { headers: &headers, ..ResponseData::default() })
     }
 
     #[test]
-    fn header_values_share_one_step_budget() {
+    fn regex_step_limit_is_shared_across_header_values() {
         // Matching any single value stays within the regex step limit.
         let pattern = "(?:.{1,50}x){1,5}y";
         let values = |count: usize| vec!["x".repeat(1_000); count];
-        let few = evaluate(pattern, values(2)).expect_err("no match");
-        assert_eq!(few.message, "the header x does not match its expected pattern");
-        let many = evaluate(pattern, values(1_000)).expect_err("no match");
-        assert_eq!(many.message, "the header x takes too many steps to match with its pattern");
-        let mut plain = vec!["some text".to_owned(); 900];
-        plain.push("ok".to_owned());
-        assert_eq!(evaluate("^ok$", plain), Ok(()));
+        let mismatch_error = evaluate(pattern, values(2)).expect_err("no match");
+        assert_eq!(mismatch_error.message, "the header x does not match its expected pattern");
+        let step_limit_error = evaluate(pattern, values(1_000)).expect_err("no match");
+        assert_eq!(step_limit_error.message, "the header x takes too many steps to match with its pattern");
+        let mut short_values = vec!["some text".to_owned(); 900];
+        short_values.push("ok".to_owned());
+        assert_eq!(evaluate("^ok$", short_values), Ok(()));
     }
 }

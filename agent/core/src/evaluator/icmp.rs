@@ -11,8 +11,8 @@ use std::time::Duration;
 
 #[derive(Debug)]
 pub(super) struct IcmpRules {
-    expect: Limits,
-    warn: Limits,
+    fail_limits: Limits,
+    warn_limits: Limits,
 }
 
 #[derive(Debug)]
@@ -24,18 +24,18 @@ struct Limits {
 impl IcmpRules {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
         Self {
-            expect: Limits { loss: spec.expect.loss, jitter: spec.expect.jitter },
-            warn: Limits { loss: spec.warn.loss, jitter: spec.warn.jitter },
+            fail_limits: Limits { loss: spec.expect.loss, jitter: spec.expect.jitter },
+            warn_limits: Limits { loss: spec.warn.loss, jitter: spec.warn.jitter },
         }
     }
 
     pub(super) fn check_required(&self, observation: &Observation) -> Result<(), Violation> {
-        first_violation(observation, &self.expect)
+        first_violation(observation, &self.fail_limits)
             .map_or(Ok(()), |(reason, message)| Err(Violation::fail(reason, message)))
     }
 
     pub(super) fn check_warnings(&self, observation: &Observation) -> Result<(), Violation> {
-        first_violation(observation, &self.warn)
+        first_violation(observation, &self.warn_limits)
             .map_or(Ok(()), |(reason, message)| Err(Violation::degraded(reason, message)))
     }
 }
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn excess_loss_or_jitter_fails_or_degrades() {
+    fn packet_loss_or_jitter_above_limit_fails_or_degrades_check() {
         let rules = r#""expect":{"loss":50,"jitter":"20ms"},"warn":{"loss":0,"jitter":"5ms"}"#;
         assert_eq!(evaluate(rules, 10, 10, 5_000), None);
         for (received, jitter_us, outcome, reason, message) in [
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn partial_loss_passes_without_rules() {
+    fn partial_packet_loss_passes_when_no_limit_is_set() {
         assert_eq!(evaluate(r#""interval":"60s""#, 10, 1, 900_000), None);
     }
 }

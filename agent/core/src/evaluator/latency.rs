@@ -12,8 +12,8 @@ use std::time::Duration;
 
 #[derive(Debug)]
 pub(super) struct LatencyRules {
-    expect: Limits,
-    warn: Limits,
+    fail_limits: Limits,
+    warn_limits: Limits,
 }
 
 #[derive(Debug)]
@@ -25,17 +25,17 @@ struct Limits {
 impl LatencyRules {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
         Self {
-            expect: Limits { total: spec.expect.latency, first_byte: spec.expect.first_byte },
-            warn: Limits { total: spec.warn.latency, first_byte: spec.warn.first_byte },
+            fail_limits: Limits { total: spec.expect.latency, first_byte: spec.expect.first_byte },
+            warn_limits: Limits { total: spec.warn.latency, first_byte: spec.warn.first_byte },
         }
     }
 
     pub(super) fn check_required(&self, observation: &Observation) -> Result<(), Violation> {
-        self.expect.check(observation).map_err(|message| Violation::fail(Reason::Latency, message))
+        self.fail_limits.check(observation).map_err(|message| Violation::fail(Reason::Latency, message))
     }
 
     pub(super) fn check_warnings(&self, observation: &Observation) -> Result<(), Violation> {
-        self.warn
+        self.warn_limits
             .check(observation)
             .map_err(|message| Violation::degraded(Reason::Latency, message))
     }
@@ -70,13 +70,13 @@ fn latency_violation(observation: &Observation, limit: Option<Span>) -> Option<F
         return None;
     }
 
-    let slowest = describe_dominant_phase(&observation.phases);
+    let slowest_phase = find_dominant_phase(&observation.phases);
     let observed = Observed::ResponseTime {
         ms: whole_millis(elapsed),
-        slow_phase: slowest.map(|(phase, _)| phase),
+        slow_phase: slowest_phase.map(|(phase, _)| phase),
     };
     let message = FailureMessage::mismatch(observed, format!("at most {limit}"));
-    Some(match slowest {
+    Some(match slowest_phase {
         Some((phase, ms)) => message.append(&format!("; mostly {phase} ({ms} ms)")),
         None => message,
     })
@@ -87,7 +87,7 @@ fn whole_millis(duration: Duration) -> u64 {
 }
 
 /// If one of several phases took more than half of the time, returns it and its duration in ms.
-fn describe_dominant_phase(phases: &Phases) -> Option<(SlowPhase, u64)> {
+fn find_dominant_phase(phases: &Phases) -> Option<(SlowPhase, u64)> {
     let labelled_phases = [
         (phases.resolve, SlowPhase::Resolve),
         (phases.connect, SlowPhase::Connect),
@@ -95,10 +95,10 @@ fn describe_dominant_phase(phases: &Phases) -> Option<(SlowPhase, u64)> {
         (phases.processing, SlowPhase::Processing),
         (phases.transfer, SlowPhase::Transfer),
     ];
-    let measured =
+    let measured_phases =
         || labelled_phases.iter().filter_map(|(elapsed, name)| Some(((*elapsed)?, name)));
-    let (elapsed, name) = measured().find(|(elapsed, _)| *elapsed > phases.total() / 2)?;
-    (measured().count() > 1).then(|| (*name, whole_millis(elapsed)))
+    let (elapsed, name) = measured_phases().find(|(elapsed, _)| *elapsed > phases.total() / 2)?;
+    (measured_phases().count() > 1).then(|| (*name, whole_millis(elapsed)))
 }
 
 #[cfg(test)]
@@ -106,13 +106,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_dominant_phase_is_reported() {
+    fn request_phase_is_reported_only_if_it_dominates_latency() {
         let describe = |connect, tls, processing| {
             let ms = |ms: u64| (ms > 0).then(|| Duration::from_millis(ms));
             let connect = ms(connect);
             let tls = ms(tls);
             let processing = ms(processing);
-            describe_dominant_phase(&Phases { connect, tls, processing, ..Phases::default() })
+            find_dominant_phase(&Phases { connect, tls, processing, ..Phases::default() })
         };
         assert_eq!(describe(880, 40, 30), Some((SlowPhase::Connect, 880)));
         assert_eq!(describe(9, 0, 700), Some((SlowPhase::Processing, 700)));

@@ -67,7 +67,7 @@ pub struct Evaluation {
     pub is_pending: bool,
     /// Values extracted for later steps. Also set on failure, because the error message may contain
     /// them and cleanup steps need them.
-    pub extracted: Vec<(String, serde_json::Value)>,
+    pub extracted_values: Vec<(String, serde_json::Value)>,
     pub measurements: Measurements,
 }
 
@@ -181,14 +181,14 @@ impl Evaluator {
         let facts = self.expression_context(observation, response, now_ms);
         let assertions = &self.assertions;
         let until_result = assertions.check_until(&facts);
-        let mut extracted = Vec::new();
+        let mut extracted_values = Vec::new();
         let is_pending = until_result.is_err();
         let mut result =
             until_result.and_then(|()| self.check_rules(observation, response, &facts, now_ms));
 
         for value in assertions.extract_values(&facts) {
             match value {
-                Ok(value) => extracted.push(value),
+                Ok(value) => extracted_values.push(value),
                 Err(_)
                     if result
                         .as_ref()
@@ -196,7 +196,7 @@ impl Evaluator {
                 Err(failure) => result = Err(failure),
             }
         }
-        Evaluation { result, is_pending, extracted, measurements: assertions.measure(&facts) }
+        Evaluation { result, is_pending, extracted_values, measurements: assertions.measure(&facts) }
     }
 
     /// Evaluates a response. `now_ms` is in milliseconds since the Unix epoch.
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn expect_and_assert_take_precedence_over_warn() {
+    fn failure_rules_take_precedence_over_warning_rules() {
         let expect = json!({ "body": "x", "certificate_days": 20, "latency": "400ms" });
         let warn = json!({ "certificate_days": 30, "latency": "300ms" });
         let mut spec = json!({ "expect": expect, "assert": ["false"], "warn": warn });
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn capture_options_cover_only_what_rules_need() {
+    fn body_and_headers_are_captured_only_when_rules_need_them() {
         let options_for = |overrides| evaluator_with(overrides).capture_options();
         let options = |body, headers| CaptureOptions { body, headers };
         assert_eq!(options_for(json!({})), options(BodyCapture::Count, false));
@@ -342,7 +342,7 @@ mod tests {
         );
         let status = json!({ "assert": ["response.status == 200"] });
         assert_eq!(options_for(status), options(BodyCapture::Count, false));
-        let both = json!({ "assert": ["response.json().a == response.headers.b"] });
-        assert_eq!(options_for(both), options(BodyCapture::Buffer, true));
+        let body_and_headers = json!({ "assert": ["response.json().a == response.headers.b"] });
+        assert_eq!(options_for(body_and_headers), options(BodyCapture::Buffer, true));
     }
 }

@@ -12,8 +12,8 @@ use hyperverge_protocol::schema::Schema;
 /// A monitor's compiled schemas. They are boxed because few monitors have any.
 #[derive(Debug)]
 pub(super) struct SchemaRules {
-    expect: Option<Box<Schema>>,
-    warn: Option<Box<Schema>>,
+    required_schema: Option<Box<Schema>>,
+    warning_schema: Option<Box<Schema>>,
 }
 
 impl SchemaRules {
@@ -23,22 +23,22 @@ impl SchemaRules {
             schema.transpose().map_err(|error| FieldProblem::new(field, error.to_string()))
         };
         Ok(Self {
-            expect: compile("expect.schema", spec.expect.schema.as_ref())?,
-            warn: compile("warn.schema", spec.warn.schema.as_ref())?,
+            required_schema: compile("expect.schema", spec.expect.schema.as_ref())?,
+            warning_schema: compile("warn.schema", spec.warn.schema.as_ref())?,
         })
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.expect.is_none() && self.warn.is_none()
+        self.required_schema.is_none() && self.warning_schema.is_none()
     }
 
     pub(super) fn check_required(&self, facts: &Facts<'_>) -> Result<(), Violation> {
-        validate(self.expect.as_deref(), facts)
+        validate(self.required_schema.as_deref(), facts)
             .map_err(|message| Violation::fail(Reason::Schema, message))
     }
 
     pub(super) fn check_warnings(&self, facts: &Facts<'_>) -> Result<(), Violation> {
-        validate(self.warn.as_deref(), facts)
+        validate(self.warning_schema.as_deref(), facts)
             .map_err(|message| Violation::degraded(Reason::Schema, message))
     }
 }

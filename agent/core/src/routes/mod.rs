@@ -66,9 +66,9 @@ struct RoutePenalty {
 #[derive(Debug, Default)]
 pub struct Routes {
     /// Routes in order of preference.
-    preferred: Vec<Route>,
+    ranked_routes: Vec<Route>,
     penalties: BTreeMap<Route, RoutePenalty>,
-    connected_ms: i64,
+    connected_at_ms: i64,
     /// When this session last searched for another route, and the stall that prompted the search,
     /// if any.
     last_search: (i64, Option<Stall>),
@@ -94,22 +94,22 @@ impl Routes {
 
         routes.sort_by_key(Route::is_websocket);
         self.penalties.retain(|route, _| routes.contains(route));
-        self.preferred = routes;
+        self.ranked_routes = routes;
     }
 
     /// Returns all routes in order of preference.
     pub fn all(&self) -> &[Route] {
-        &self.preferred
+        &self.ranked_routes
     }
 
     /// Returns the connection attempts to make when there is no session.
     pub fn attempts(&self, now_ms: i64) -> Vec<Attempt> {
-        self.stagger(self.preferred.iter(), now_ms)
+        self.stagger_attempts(self.ranked_routes.iter(), now_ms)
     }
 
     /// Records the start of a session.
     pub fn handle_connected(&mut self, now_ms: i64) {
-        self.connected_ms = now_ms;
+        self.connected_at_ms = now_ms;
         self.last_search = (now_ms, None);
     }
 
@@ -117,7 +117,7 @@ impl Routes {
     /// short session.
     pub fn handle_stalled(&mut self, route: &Route, stall: Stall, now_ms: i64) {
         let penalty = self.penalties.entry(route.clone()).or_default();
-        if now_ms - self.connected_ms >= ROUTE_STABLE_MS {
+        if now_ms - self.connected_at_ms >= ROUTE_STABLE_MS {
             penalty.stall_count = 0;
         }
         let base_penalty_ms =
@@ -135,14 +135,14 @@ impl Routes {
         stall: Option<Stall>,
         now_ms: i64,
     ) -> Vec<Attempt> {
-        let (last_ms, last_stall) = self.last_search;
+        let (last_search_ms, last_stall) = self.last_search;
         let interval_ms = if stall.is_some() { FAILOVER_INTERVAL_MS } else { FAILBACK_INTERVAL_MS };
-        if now_ms - last_ms < interval_ms && (stall.is_none() || stall == last_stall) {
+        if now_ms - last_search_ms < interval_ms && (stall.is_none() || stall == last_stall) {
             return Vec::new();
         }
 
         self.last_search = (now_ms, stall);
-        let candidates = self.preferred.iter();
+        let candidates = self.ranked_routes.iter();
         let is_usable = |route: &&Route| !self.is_avoided(route, now_ms);
         let routes: Vec<&Route> = match stall {
             None => candidates.take_while(|route| *route != current).filter(is_usable).collect(),
@@ -155,7 +155,7 @@ impl Routes {
                 candidates.filter(|route| *route != current).chain([current]).collect()
             }
         };
-        self.stagger(routes.into_iter(), now_ms)
+        self.stagger_attempts(routes.into_iter(), now_ms)
     }
 
     fn is_avoided(&self, route: &Route, now_ms: i64) -> bool {
@@ -164,7 +164,7 @@ impl Routes {
 
     /// Schedules attempts in groups: QUIC, then WebSocket, then penalised routes. Each group gets a
     /// head start on the next.
-    fn stagger<'a>(&self, routes: impl Iterator<Item = &'a Route>, now_ms: i64) -> Vec<Attempt> {
+    fn stagger_attempts<'a>(&self, routes: impl Iterator<Item = &'a Route>, now_ms: i64) -> Vec<Attempt> {
         let group = |route: &Route| (self.is_avoided(route, now_ms), route.is_websocket());
         let mut routes: Vec<&Route> = routes.collect();
         routes.sort_by_key(|route| group(route));

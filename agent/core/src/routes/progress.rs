@@ -43,7 +43,7 @@ impl StallDetector {
         self.unacknowledged_since_ms = has_more_in_flight.then_some(now_ms);
     }
 
-    pub fn stall(&self, now_ms: i64) -> Option<Stall> {
+    pub fn detect_stall(&self, now_ms: i64) -> Option<Stall> {
         let has_elapsed =
             |since: Option<i64>, limit| since.is_some_and(|since| now_ms - since >= limit);
         if has_elapsed(self.silent_since_ms, SILENCE_TIMEOUT_MS) {

@@ -30,7 +30,7 @@ fn agents_spread_evenly_across_gateways() {
 }
 
 #[test]
-fn websocket_session_fails_back_to_quic() {
+fn websocket_session_periodically_retries_quic() {
     let mut routes = routes(1, &["a:1", URL], None);
     let current = Route::from_address(URL);
     routes.handle_connected(0);
@@ -46,7 +46,7 @@ fn websocket_session_fails_back_to_quic() {
 }
 
 #[test]
-fn repeated_stalls_double_route_penalty() {
+fn repeated_connection_stalls_double_route_backoff() {
     let mut routes = routes(1, &["a:1", URL], None);
     let quic = Route::from_address("a:1");
     let mut now = 0;
@@ -60,7 +60,7 @@ fn repeated_stalls_double_route_penalty() {
 }
 
 #[test]
-fn ack_timeout_does_not_fail_back_to_stalled_route() {
+fn failover_skips_route_that_recently_timed_out() {
     let mut routes = routes(1, &["a:1", "b:1", URL], None);
     let [first, second, _] = routes.all().to_vec().try_into().unwrap();
     let stall = Some(Stall::Unacknowledged);
@@ -71,14 +71,14 @@ fn ack_timeout_does_not_fail_back_to_stalled_route() {
 }
 
 #[test]
-fn busy_control_plane_is_detected_as_unacknowledged_not_silent() {
+fn stall_detector_distinguishes_missing_acks_from_dead_connection() {
     let mut detector = StallDetector::default();
-    assert_eq!(detector.stall(1_000_000), None, "nothing was sent");
+    assert_eq!(detector.detect_stall(1_000_000), None, "nothing was sent");
     detector.handle_sent(true, 0);
-    assert_eq!(detector.stall(SILENCE_TIMEOUT_MS), Some(Stall::Silent));
+    assert_eq!(detector.detect_stall(SILENCE_TIMEOUT_MS), Some(Stall::Silent));
     detector.handle_packets(1);
-    assert_eq!(detector.stall(ACK_TIMEOUT_MS - 1), None);
-    assert_eq!(detector.stall(ACK_TIMEOUT_MS), Some(Stall::Unacknowledged));
+    assert_eq!(detector.detect_stall(ACK_TIMEOUT_MS - 1), None);
+    assert_eq!(detector.detect_stall(ACK_TIMEOUT_MS), Some(Stall::Unacknowledged));
     detector.handle_acknowledged(false, ACK_TIMEOUT_MS);
-    assert_eq!(detector.stall(1_000_000), None);
+    assert_eq!(detector.detect_stall(1_000_000), None);
 }

@@ -46,7 +46,7 @@ pub(super) enum StartDecision {
 struct Target {
     in_flight: usize,
     /// Monitors that are waiting because this host's concurrency limit has been reached.
-    parked: SplitQueue,
+    blocked_entries: SplitQueue,
 }
 
 /// Entry indices keyed by queue position, split by whether the monitor's last check was slow.
@@ -69,18 +69,18 @@ impl SplitQueue {
 
 /// Enforces concurrency limits on starting checks. See the module documentation.
 #[derive(Debug)]
-pub(super) struct Admission {
+pub(super) struct AdmissionControl {
     limits: ConcurrencyLimits,
     in_flight: usize,
     slow_in_flight: usize,
     targets: Vec<Target>,
-    ready: SplitQueue,
+    ready_queue: SplitQueue,
     next_queue_position: u64,
     starts_per_tick: usize,
     remaining_starts: usize,
 }
 
-impl Admission {
+impl AdmissionControl {
     pub(super) fn new(limits: ConcurrencyLimits) -> Self {
         let limits = ConcurrencyLimits {
             in_flight: limits.in_flight.max(1),
@@ -91,7 +91,7 @@ impl Admission {
             in_flight: 0,
             slow_in_flight: 0,
             targets: Vec::new(),
-            ready: SplitQueue::default(),
+            ready_queue: SplitQueue::default(),
             next_queue_position: 0,
             starts_per_tick: INITIAL_STARTS_PER_TICK,
             remaining_starts: INITIAL_STARTS_PER_TICK,
@@ -107,7 +107,7 @@ impl Admission {
     /// Running checks still count towards the global limit. Call [`Self::restore_target_in_flight`]
     /// for each running check whose target is in the new set.
     pub(super) fn clear(&mut self, target_count: usize) {
-        self.ready.clear();
+        self.ready_queue.clear();
         self.targets.clear();
         self.targets.resize_with(target_count, Target::default);
     }
@@ -126,8 +126,8 @@ impl Admission {
 
     /// Removes all waiting entries. Running checks still count against their targets.
     pub(super) fn clear_queues(&mut self) {
-        self.ready.clear();
-        self.targets.iter_mut().for_each(|target| target.parked.clear());
+        self.ready_queue.clear();
+        self.targets.iter_mut().for_each(|target| target.blocked_entries.clear());
     }
 
     /// Queues an entry at its previous position, or at the back if it has none. Returns the
@@ -142,7 +142,7 @@ impl Admission {
             self.next_queue_position += 1;
             self.next_queue_position
         });
-        self.ready.queue_mut(is_slow).insert(queue_position, entry_index);
+        self.ready_queue.queue_mut(is_slow).insert(queue_position, entry_index);
         queue_position
     }
 
@@ -185,12 +185,12 @@ impl Admission {
     pub(super) fn pop_ready<C>(&mut self, entries: &[Entry<C>]) -> Option<usize> {
         while self.remaining_starts > 0 && self.has_capacity() {
             let (queue_position, is_slow) = self.front()?;
-            let entry_index = self.ready.queue_mut(is_slow).remove(&queue_position)?;
+            let entry_index = self.ready_queue.queue_mut(is_slow).remove(&queue_position)?;
             let target = &mut self.targets[entries[entry_index].target_index];
             if target.in_flight < self.limits.per_target {
                 return Some(entry_index);
             }
-            target.parked.queue_mut(is_slow).insert(queue_position, entry_index);
+            target.blocked_entries.queue_mut(is_slow).insert(queue_position, entry_index);
         }
         None
     }
@@ -198,13 +198,13 @@ impl Admission {
     /// Returns the first queue position, and whether its monitor is slow. Slow monitors are skipped
     /// if they have used up their share of the concurrency limit.
     fn front(&self) -> Option<(u64, bool)> {
-        let fast =
-            self.ready.fast.first_key_value().map(|(queue_position, _)| (*queue_position, false));
+        let first_fast =
+            self.ready_queue.fast.first_key_value().map(|(queue_position, _)| (*queue_position, false));
         let first_slow =
-            self.ready.slow.first_key_value().map(|(queue_position, _)| (*queue_position, true));
+            self.ready_queue.slow.first_key_value().map(|(queue_position, _)| (*queue_position, true));
         let first_slow_allowed =
             if self.slow_in_flight < self.slow_quota() { first_slow } else { None };
-        [fast, first_slow_allowed].into_iter().flatten().min()
+        [first_fast, first_slow_allowed].into_iter().flatten().min()
     }
 
     fn slow_quota(&self) -> usize {
@@ -238,9 +238,9 @@ impl Admission {
     pub(super) fn unpark(&mut self, target: usize) {
         for is_slow in [false, true] {
             if let Some((queue_position, entry_index)) =
-                self.targets[target].parked.queue_mut(is_slow).pop_first()
+                self.targets[target].blocked_entries.queue_mut(is_slow).pop_first()
             {
-                self.ready.queue_mut(is_slow).insert(queue_position, entry_index);
+                self.ready_queue.queue_mut(is_slow).insert(queue_position, entry_index);
             }
         }
     }

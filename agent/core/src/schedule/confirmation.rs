@@ -96,20 +96,20 @@ pub(super) struct ActiveRound {
     /// When the next check may start, or `None` if all the requested checks have already started.
     next_check_ms: Option<i64>,
     /// When the monitor's running check will be old enough for a second check to overlap with it.
-    overlap_at_ms: Option<i64>,
+    overlap_allowed_at_ms: Option<i64>,
 }
 
 impl ActiveRound {
     /// Schedules the next check. Call this when a check starts, and when the latest check finishes.
     fn schedule_next(&mut self, now_ms: i64) {
-        let needed = self.checks_started < self.round.max_failures;
-        self.next_check_ms = needed.then(|| now_ms.saturating_add(SPACING_MS));
+        let needs_more_checks = self.checks_started < self.round.max_failures;
+        self.next_check_ms = needs_more_checks.then(|| now_ms.saturating_add(SPACING_MS));
     }
 
     /// Returns `true` if the next check is due. A backward clock step does not delay it.
     pub(super) fn is_due(&self, now_ms: i64) -> bool {
-        let due = |next: i64| next <= now_ms || next - now_ms > SPACING_MS;
-        self.round.requested_at_ms <= now_ms && self.next_check_ms.is_some_and(due)
+        let is_due_at = |next: i64| next <= now_ms || next - now_ms > SPACING_MS;
+        self.round.requested_at_ms <= now_ms && self.next_check_ms.is_some_and(is_due_at)
     }
 }
 
@@ -117,9 +117,9 @@ impl ActiveRound {
 #[derive(Debug, Default)]
 pub(super) struct Confirmations {
     /// Unfinished confirmation requests, in order of arrival.
-    active: Vec<ActiveRound>,
+    active_rounds: Vec<ActiveRound>,
     /// The expiry time of each accepted request, keyed by request ID.
-    seen_orders: BTreeMap<Uuid, i64>,
+    seen_requests: BTreeMap<Uuid, i64>,
 }
 
 impl Confirmations {
@@ -133,9 +133,9 @@ impl Confirmations {
     ) -> Result<(), ConfirmationError> {
         self.remove_expired(now_ms);
         // Retain request IDs past their expiry, because the clock may be stepped back.
-        self.seen_orders.retain(|_, expires_ms| now_ms < expires_ms.saturating_add(LIFETIME_MS));
+        self.seen_requests.retain(|_, expires_ms| now_ms < expires_ms.saturating_add(LIFETIME_MS));
 
-        if self.seen_orders.contains_key(&round.id) {
+        if self.seen_requests.contains_key(&round.id) {
             return Err(ConfirmationError::Known);
         }
         if round.expires_ms <= now_ms {
@@ -152,26 +152,26 @@ impl Confirmations {
         }
 
         let entry_index = entry.ok_or(ConfirmationError::NotHeld)?;
-        let replaced = self.active.iter().position(|active| active.round.monitor == round.monitor);
-        let other_count = self.active.len() - usize::from(replaced.is_some());
+        let existing_index = self.active_rounds.iter().position(|active| active.round.monitor == round.monitor);
+        let other_count = self.active_rounds.len() - usize::from(existing_index.is_some());
         if other_count >= MAX_ACTIVE_CONFIRMATIONS
-            || self.seen_orders.len() >= MAX_SEEN_CONFIRMATIONS
+            || self.seen_requests.len() >= MAX_SEEN_CONFIRMATIONS
         {
             return Err(ConfirmationError::Full);
         }
 
-        if let Some(replaced) = replaced {
-            self.active.remove(replaced);
+        if let Some(replaced) = existing_index {
+            self.active_rounds.remove(replaced);
         }
-        self.seen_orders.insert(round.id, round.expires_ms);
+        self.seen_requests.insert(round.id, round.expires_ms);
         let next_check_ms = Some(now_ms.max(round.requested_at_ms));
-        self.active.push(ActiveRound {
+        self.active_rounds.push(ActiveRound {
             round,
             entry_index,
             checks_started: 0,
             checks_failed: 0,
             next_check_ms,
-            overlap_at_ms: None,
+            overlap_allowed_at_ms: None,
         });
         Ok(())
     }
@@ -180,28 +180,28 @@ impl Confirmations {
     /// the clock was stepped back.
     pub(super) fn remove_expired(&mut self, now_ms: i64) {
         let latest_start_ms = now_ms.saturating_add(MAX_CONFIRMATION_SKEW_MS);
-        self.active.retain(|active| {
+        self.active_rounds.retain(|active| {
             now_ms < active.round.expires_ms && active.round.requested_at_ms <= latest_start_ms
         });
     }
 
     /// Cancels all confirmation requests. Their IDs are retained to detect duplicates.
     pub(super) fn cancel_all(&mut self) {
-        self.active.clear();
+        self.active_rounds.clear();
     }
 
     /// Updates entry indices after the assignments change. Confirmation requests for which
     /// `find_entry` returns `None` are cancelled.
     pub(super) fn reindex(&mut self, find_entry: impl Fn(Uuid, u64) -> Option<usize>) {
-        self.active.retain_mut(|active| {
+        self.active_rounds.retain_mut(|active| {
             let index = find_entry(active.round.monitor, active.round.revision);
             active.entry_index = index.unwrap_or_default();
             index.is_some()
         });
     }
 
-    pub(super) fn active(&self) -> &[ActiveRound] {
-        &self.active
+    pub(super) fn active_rounds(&self) -> &[ActiveRound] {
+        &self.active_rounds
     }
 
     /// Records that the next check of a confirmation request has started.
@@ -210,11 +210,11 @@ impl Confirmations {
         round_index: usize,
         now_ms: i64,
     ) -> ConfirmationCheck {
-        let active = &mut self.active[round_index];
-        active.checks_started += 1;
-        active.overlap_at_ms = None;
-        active.schedule_next(now_ms);
-        ConfirmationCheck { id: active.round.id, index: active.checks_started }
+        let active_round = &mut self.active_rounds[round_index];
+        active_round.checks_started += 1;
+        active_round.overlap_allowed_at_ms = None;
+        active_round.schedule_next(now_ms);
+        ConfirmationCheck { id: active_round.round.id, index: active_round.checks_started }
     }
 
     /// Returns `true` and schedules a retry if the monitor's running check is too recent for
@@ -228,7 +228,7 @@ impl Confirmations {
         let too_soon = elapsed_ms < SPACING_MS;
         if too_soon {
             let overlap_at_ms = now_ms.saturating_add(SPACING_MS - elapsed_ms.max(0));
-            self.active[round_index].overlap_at_ms = Some(overlap_at_ms);
+            self.active_rounds[round_index].overlap_allowed_at_ms = Some(overlap_at_ms);
         }
         too_soon
     }
@@ -240,23 +240,23 @@ impl Confirmations {
         succeeded: bool,
         now_ms: i64,
     ) {
-        let Some(round_index) = self.active.iter().position(|active| active.round.id == check.id)
+        let Some(round_index) = self.active_rounds.iter().position(|active| active.round.id == check.id)
         else {
             return;
         };
-        let active = &mut self.active[round_index];
-        active.checks_failed += 1;
-        if succeeded || active.checks_failed >= active.round.max_failures {
-            self.active.remove(round_index);
-        } else if check.index == active.checks_started {
-            active.schedule_next(now_ms);
+        let active_round = &mut self.active_rounds[round_index];
+        active_round.checks_failed += 1;
+        if succeeded || active_round.checks_failed >= active_round.round.max_failures {
+            self.active_rounds.remove(round_index);
+        } else if check.index == active_round.checks_started {
+            active_round.schedule_next(now_ms);
         }
     }
 
     /// Returns the earliest time after `after_ms` at which a check may start.
     pub(super) fn next_wakeup_after(&self, after_ms: Option<i64>) -> Option<i64> {
         let times =
-            self.active.iter().flat_map(|active| [active.next_check_ms, active.overlap_at_ms]);
+            self.active_rounds.iter().flat_map(|active| [active.next_check_ms, active.overlap_allowed_at_ms]);
         times.flatten().filter(|next| after_ms.is_none_or(|after| *next > after)).min()
     }
 }

@@ -15,9 +15,9 @@ pub(super) struct WaitingSlot {
     pub(super) due_ms: i64,
     pub(super) ticket: Ticket,
     /// Whether the check belongs in the rate-limited queue for overdue checks.
-    pub(super) is_late: bool,
+    pub(super) is_overdue: bool,
     /// Why the check is overdue. Reported as the reason if the check ends up being missed.
-    pub(super) late_reason: Option<MissedReason>,
+    pub(super) overdue_reason: Option<MissedReason>,
     /// The check is reported as missed if it hasn't started by this time.
     pub(super) deadline_ms: i64,
 }
@@ -26,7 +26,7 @@ pub(super) struct WaitingSlot {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Queue {
     Ready,
-    Late,
+    Overdue,
 }
 
 #[derive(Debug)]
@@ -37,7 +37,7 @@ pub(super) struct Entry<C> {
     /// Sequence number of the last check that this agent runs. Set once the monitor has been
     /// unassigned.
     pub(super) last_slot: Option<i64>,
-    pub(super) waiting: Option<WaitingSlot>,
+    pub(super) waiting_slot: Option<WaitingSlot>,
     /// Number of running checks.
     pub(super) in_flight: usize,
     /// Start time of the most recently started check.
@@ -56,7 +56,7 @@ pub(super) struct Entry<C> {
     /// starts.
     pub(super) queue_position: Option<u64>,
     in_ready_queue: bool,
-    in_late_queue: bool,
+    in_overdue_queue: bool,
 }
 
 impl<C> AssignedMonitor<C> {
@@ -86,16 +86,16 @@ impl<C> Entry<C> {
     pub(super) fn new(
         assignment: AssignedMonitor<C>,
         target_index: usize,
-        resumed_ms: Option<i64>,
+        reported_through_ms: Option<i64>,
     ) -> Self {
-        let resumed = resumed_ms.map(|through| assignment.slot_at(through) + 1);
+        let first_unreported_slot = reported_through_ms.map(|through_ms| assignment.slot_at(through_ms) + 1);
         let next_slot =
-            resumed.map_or(assignment.first_slot, |slot| slot.max(assignment.first_slot));
+            first_unreported_slot.map_or(assignment.first_slot, |slot| slot.max(assignment.first_slot));
         Self {
             assignment,
             next_slot,
             last_slot: None,
-            waiting: None,
+            waiting_slot: None,
             in_flight: 0,
             started_boot_ms: i64::MIN,
             is_slow: false,
@@ -105,7 +105,7 @@ impl<C> Entry<C> {
             was_inactive: true,
             queue_position: None,
             in_ready_queue: false,
-            in_late_queue: false,
+            in_overdue_queue: false,
         }
     }
 
@@ -123,19 +123,19 @@ impl<C> Entry<C> {
     pub(super) fn retire(self, issued_ms: i64) -> Self {
         // If an earlier update already unassigned the monitor, keep the last check that was chosen
         // then.
-        let last =
+        let final_slot =
             self.last_slot.unwrap_or_else(|| self.assignment.last_slot_before_handover(issued_ms));
-        Self { last_slot: Some(last), ..self.reset_queue_state() }
+        Self { last_slot: Some(final_slot), ..self.reset_queue_state() }
     }
 
     /// Clears the in-flight count and queue flags, which the schedule then rebuilds.
     fn reset_queue_state(self) -> Self {
-        Self { in_flight: 0, in_ready_queue: false, in_late_queue: false, ..self }
+        Self { in_flight: 0, in_ready_queue: false, in_overdue_queue: false, ..self }
     }
 
     /// Returns `true` if the entry has no more checks to run.
     pub(super) fn is_finished(&self) -> bool {
-        self.waiting.is_none() && self.last_slot.is_some_and(|last| self.next_slot > last)
+        self.waiting_slot.is_none() && self.last_slot.is_some_and(|last| self.next_slot > last)
     }
 
     /// Copies the slow and failing flags from the previous revision's entry.
@@ -162,9 +162,9 @@ impl<C> Entry<C> {
         has_next.then(|| self.assignment.due_ms(self.next_slot))
     }
 
-    pub(super) fn missed_range(&self, first: i64, last: i64, reason: MissedReason) -> MissedRange {
+    pub(super) fn missed_range(&self, first_slot: i64, last_slot: i64, reason: MissedReason) -> MissedRange {
         let AssignedMonitor { monitor, revision, .. } = self.assignment;
-        MissedRange { monitor, revision, first, last, reason }
+        MissedRange { monitor, revision, first_slot, last_slot, reason }
     }
 
     pub(super) fn on_check_started(&mut self, boot_ms: i64) {
@@ -194,7 +194,7 @@ impl<C> Entry<C> {
     pub(super) fn join_queue(&mut self, queue: Queue) -> bool {
         let is_queued = match queue {
             Queue::Ready => &mut self.in_ready_queue,
-            Queue::Late => &mut self.in_late_queue,
+            Queue::Overdue => &mut self.in_overdue_queue,
         };
         !std::mem::replace(is_queued, true)
     }
@@ -204,19 +204,19 @@ impl<C> Entry<C> {
     pub(super) fn leave_queue(&mut self, queue: Queue) -> Option<WaitingSlot> {
         match queue {
             Queue::Ready => self.in_ready_queue = false,
-            Queue::Late => self.in_late_queue = false,
+            Queue::Overdue => self.in_overdue_queue = false,
         }
-        let matches_queue = |waiting: &WaitingSlot| waiting.is_late == (queue == Queue::Late);
-        let next = self.waiting.filter(|waiting| self.in_flight == 0 && matches_queue(waiting));
-        if next.is_some() && queue == Queue::Ready {
+        let matches_queue = |waiting: &WaitingSlot| waiting.is_overdue == (queue == Queue::Overdue);
+        let startable_slot = self.waiting_slot.filter(|waiting| self.in_flight == 0 && matches_queue(waiting));
+        if startable_slot.is_some() && queue == Queue::Ready {
             self.queue_position = None;
         }
-        next
+        startable_slot
     }
 
     pub(super) fn leave_all_queues(&mut self) {
         self.queue_position = None;
         self.in_ready_queue = false;
-        self.in_late_queue = false;
+        self.in_overdue_queue = false;
     }
 }

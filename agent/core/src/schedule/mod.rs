@@ -38,7 +38,7 @@ use crate::limits::{
 };
 use crate::missed::{MissedRange, MissedReason};
 pub use admission::ConcurrencyLimits;
-use admission::{Admission, StartDecision};
+use admission::{AdmissionControl, StartDecision};
 use confirmation::Confirmations;
 pub use confirmation::{ConfirmationCheck, ConfirmationError, ConfirmationRound};
 pub use slot::{AssignedMonitor, DueCheck, Effect, Now, ResumeState, Ticket};
@@ -78,27 +78,27 @@ struct RunningCheck {
 pub struct Schedule<C> {
     entries: Vec<Entry<C>>,
     /// Min-heap of `(due time, entry index)` for each monitor's next scheduled check.
-    upcoming: BinaryHeap<Reverse<(i64, usize)>>,
-    admission: Admission,
+    upcoming_checks: BinaryHeap<Reverse<(i64, usize)>>,
+    admission: AdmissionControl,
     /// Monitors with an overdue check. The monitor whose next scheduled check is furthest away
     /// comes first.
-    late_queue: BTreeSet<(Reverse<i64>, usize)>,
+    overdue_queue: BTreeSet<(Reverse<i64>, usize)>,
     /// When the next overdue check may start.
-    next_late_start_ms: i64,
+    next_overdue_start_ms: i64,
     /// Delay between starting the overdue checks of monitors with long intervals.
-    late_spacing_ms: i64,
+    overdue_spacing_ms: i64,
     /// `(deadline, entry index, ticket)` of each check that is waiting to start, in deadline order.
     /// Checks that are no longer waiting are removed lazily from the front.
     wait_deadlines: VecDeque<(i64, usize, Ticket)>,
-    running: BTreeMap<Ticket, RunningCheck>,
+    running_checks: BTreeMap<Ticket, RunningCheck>,
     confirmations: Confirmations,
     /// Whether a confirmation check is blocked only by the per-tick start limit.
     is_confirmation_throttled: bool,
     /// `(due time, ticket)` of each due check that has neither finished nor been reported as
     /// missed.
-    outstanding: BTreeSet<(i64, Ticket)>,
+    outstanding_checks: BTreeSet<(i64, Ticket)>,
     effects: VecDeque<Effect<C>>,
-    resume: ResumeState,
+    resume_state: ResumeState,
     next_ticket: u64,
     last_tick_ms: Option<i64>,
     /// All checks due up to this time have been started, queued or reported as missed.
@@ -111,21 +111,21 @@ pub struct Schedule<C> {
 
 impl<C: Clone> Schedule<C> {
     /// Creates a schedule with no assignments.
-    pub fn new(limits: ConcurrencyLimits, resume: ResumeState) -> Self {
+    pub fn new(limits: ConcurrencyLimits, resume_state: ResumeState) -> Self {
         Self {
             entries: Vec::new(),
-            upcoming: BinaryHeap::new(),
-            admission: Admission::new(limits),
-            late_queue: BTreeSet::new(),
-            next_late_start_ms: i64::MIN,
-            late_spacing_ms: 1_000 / LATE_STARTS_PER_SECOND,
+            upcoming_checks: BinaryHeap::new(),
+            admission: AdmissionControl::new(limits),
+            overdue_queue: BTreeSet::new(),
+            next_overdue_start_ms: i64::MIN,
+            overdue_spacing_ms: 1_000 / LATE_STARTS_PER_SECOND,
             wait_deadlines: VecDeque::new(),
-            running: BTreeMap::new(),
+            running_checks: BTreeMap::new(),
             confirmations: Confirmations::default(),
             is_confirmation_throttled: false,
-            outstanding: BTreeSet::new(),
+            outstanding_checks: BTreeSet::new(),
             effects: VecDeque::new(),
-            resume,
+            resume_state,
             next_ticket: 0,
             last_tick_ms: None,
             processed_through_ms: None,
@@ -145,7 +145,7 @@ impl<C: Clone> Schedule<C> {
         }
         if self
             .processed_through_ms
-            .is_some_and(|frontier| frontier - now.control_ms > CLOCK_JUMP_THRESHOLD_MS)
+            .is_some_and(|processed_ms| processed_ms - now.control_ms > CLOCK_JUMP_THRESHOLD_MS)
         {
             self.rewind(now.control_ms);
         }
@@ -201,7 +201,7 @@ impl<C: Clone> Schedule<C> {
     ///
     /// Must be called before [`Self::handle_finished`].
     pub fn is_urgent(&self, ticket: Ticket, outcome: Outcome) -> bool {
-        self.running.get(&ticket).is_some_and(|running| {
+        self.running_checks.get(&ticket).is_some_and(|running| {
             let entry = running.entry_index.and_then(|entry_index| self.entries.get(entry_index));
             running.confirmation.is_some()
                 || entry.is_some_and(|entry| entry.is_failing == is_success(outcome))
@@ -216,24 +216,24 @@ impl<C: Clone> Schedule<C> {
 
     /// Releases a check's capacity. `succeeded` is `None` if the check was abandoned.
     fn finish(&mut self, ticket: Ticket, succeeded: Option<bool>, now: Now) {
-        let Some(running) = self.running.remove(&ticket) else { return };
-        match running.confirmation {
+        let Some(running_check) = self.running_checks.remove(&ticket) else { return };
+        match running_check.confirmation {
             Some(check) => self.confirmations.on_check_finished(
                 check,
                 succeeded.unwrap_or(false),
                 now.control_ms,
             ),
             None => {
-                self.outstanding.remove(&(running.due_ms, ticket));
+                self.outstanding_checks.remove(&(running_check.due_ms, ticket));
             }
         }
 
-        self.admission.on_check_finished(running.target_index, running.is_slow);
-        if let Some(entry_index) = running.entry_index {
+        self.admission.on_check_finished(running_check.target_index, running_check.is_slow);
+        if let Some(entry_index) = running_check.entry_index {
             let is_slow =
-                now.boot_ms.saturating_sub(running.started_boot_ms) >= SLOW_CHECK_THRESHOLD_MS;
+                now.boot_ms.saturating_sub(running_check.started_boot_ms) >= SLOW_CHECK_THRESHOLD_MS;
             self.entries[entry_index].on_check_finished(
-                running.started_boot_ms,
+                running_check.started_boot_ms,
                 is_slow,
                 succeeded,
             );
@@ -249,7 +249,7 @@ impl<C: Clone> Schedule<C> {
     pub fn handle_abandoned(&mut self, ticket: Ticket, reason: MissedReason, now: Now) {
         let owns_slot =
             |running: &&RunningCheck| !running.is_stale && running.confirmation.is_none();
-        if let Some(running) = self.running.get(&ticket).filter(owns_slot) {
+        if let Some(running) = self.running_checks.get(&ticket).filter(owns_slot) {
             let missed =
                 MissedRange::single(running.monitor, running.revision, running.slot, reason);
             self.effects.push_back(Effect::Missed(missed));
@@ -268,7 +268,7 @@ impl<C: Clone> Schedule<C> {
     /// Discards all assignments without reporting their checks as missed. Call this when switching
     /// to a different time source. Running checks may still finish.
     pub fn reset(&mut self, resume: ResumeState) {
-        let running = std::mem::take(&mut self.running);
+        let running_checks = std::mem::take(&mut self.running_checks);
         let mut confirmations = std::mem::take(&mut self.confirmations);
         confirmations.cancel_all();
         let ticket = self.next_ticket;
@@ -277,9 +277,9 @@ impl<C: Clone> Schedule<C> {
         *self = Self::new(self.admission.limits(), resume);
         self.next_ticket = ticket;
         self.stopped = stopped;
-        self.running = running;
+        self.running_checks = running_checks;
         self.confirmations = confirmations;
-        for running in self.running.values_mut() {
+        for running in self.running_checks.values_mut() {
             running.entry_index = None;
             running.target_index = None;
             running.is_stale = true;
@@ -297,28 +297,28 @@ impl<C: Clone> Schedule<C> {
         if self.idle || self.stopped {
             return None;
         }
-        let due = self.upcoming.peek().map(|Reverse((due_ms, _))| *due_ms);
+        let next_due_ms = self.upcoming_checks.peek().map(|Reverse((due_ms, _))| *due_ms);
         let wait_deadline = self.wait_deadlines.front().map(|(until_ms, _, _)| *until_ms);
-        let can_start_late = !self.late_queue.is_empty() && self.admission.has_capacity();
-        let late = can_start_late.then_some(self.next_late_start_ms);
+        let can_start_overdue = !self.overdue_queue.is_empty() && self.admission.has_capacity();
+        let next_overdue_ms = can_start_overdue.then_some(self.next_overdue_start_ms);
         // Confirmation checks that were already due need no timer: they start when another check
         // finishes.
-        let confirmation = self.confirmations.next_wakeup_after(self.last_tick_ms);
-        [due, wait_deadline, late, confirmation].into_iter().flatten().min()
+        let next_confirmation_ms = self.confirmations.next_wakeup_after(self.last_tick_ms);
+        [next_due_ms, wait_deadline, next_overdue_ms, next_confirmation_ms].into_iter().flatten().min()
     }
 
     /// Returns the latest time, up to `now_ms`, through which every due check has finished or been
     /// reported as missed. Returns `None` until the first assignments are applied.
     pub fn complete_through(&self, now_ms: i64) -> Option<i64> {
         let processed_through = self.processed_through_ms?.min(now_ms);
-        let before_outstanding =
-            self.outstanding.first().map(|(due_ms, _)| due_ms.saturating_sub(1));
-        Some(before_outstanding.map_or(processed_through, |limit| limit.min(processed_through)))
+        let upper_bound_ms =
+            self.outstanding_checks.first().map(|(due_ms, _)| due_ms.saturating_sub(1));
+        Some(upper_bound_ms.map_or(processed_through, |limit| limit.min(processed_through)))
     }
 
     /// Returns the tickets of all running checks.
     pub fn in_flight(&self) -> impl ExactSizeIterator<Item = Ticket> + '_ {
-        self.running.keys().copied()
+        self.running_checks.keys().copied()
     }
 
     /// Returns `true` if the agent's monitor assignments are missing or have expired.
@@ -336,7 +336,7 @@ impl<C: Clone> Schedule<C> {
         self.confirmations.cancel_all();
         self.is_confirmation_throttled = false;
         self.admission.clear_queues();
-        self.late_queue.clear();
+        self.overdue_queue.clear();
         self.wait_deadlines.clear();
         for entry_index in 0..self.entries.len() {
             self.entries[entry_index].leave_all_queues();
@@ -346,7 +346,7 @@ impl<C: Clone> Schedule<C> {
 
     fn start_ready_checks(&mut self, now: Now) {
         self.start_confirmations(now);
-        self.promote_late_slots(now.control_ms);
+        self.promote_overdue_checks(now.control_ms);
         while let Some(entry_index) = self.admission.pop_ready(&self.entries) {
             match self.entries[entry_index].leave_queue(Queue::Ready) {
                 Some(waiting) => self.start_slot(entry_index, waiting, now),
@@ -355,9 +355,9 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    fn start_slot(&mut self, entry_index: usize, waiting: WaitingSlot, now: Now) {
-        self.entries[entry_index].waiting = None;
-        let WaitingSlot { slot, due_ms, ticket, .. } = waiting;
+    fn start_slot(&mut self, entry_index: usize, waiting_slot: WaitingSlot, now: Now) {
+        self.entries[entry_index].waiting_slot = None;
+        let WaitingSlot { slot, due_ms, ticket, .. } = waiting_slot;
         self.launch(entry_index, ticket, slot, due_ms, None, now);
     }
 
@@ -366,10 +366,10 @@ impl<C: Clone> Schedule<C> {
     fn start_confirmations(&mut self, now: Now) {
         self.is_confirmation_throttled = false;
         self.confirmations.remove_expired(now.control_ms);
-        for round_index in 0..self.confirmations.active().len() {
-            let active = self.confirmations.active()[round_index];
-            let entry = &self.entries[active.entry_index];
-            if !active.is_due(now.control_ms) || entry.in_flight >= MAX_IN_FLIGHT_PER_MONITOR {
+        for round_index in 0..self.confirmations.active_rounds().len() {
+            let active_round = self.confirmations.active_rounds()[round_index];
+            let entry = &self.entries[active_round.entry_index];
+            if !active_round.is_due(now.control_ms) || entry.in_flight >= MAX_IN_FLIGHT_PER_MONITOR {
                 continue;
             }
             // Only overlap with a running check if that check appears to be hanging.
@@ -385,7 +385,7 @@ impl<C: Clone> Schedule<C> {
                     let check = self.confirmations.on_check_started(round_index, now.control_ms);
                     let ticket = self.allocate_ticket();
                     self.launch(
-                        active.entry_index,
+                        active_round.entry_index,
                         ticket,
                         slot, now.control_ms,
                         Some(check),
@@ -421,7 +421,7 @@ impl<C: Clone> Schedule<C> {
         let is_slow = entry.is_slow;
         self.admission.on_check_started(target, is_slow);
 
-        let running = RunningCheck {
+        let running_check = RunningCheck {
             monitor,
             revision,
             slot,
@@ -434,9 +434,9 @@ impl<C: Clone> Schedule<C> {
             is_stale: false,
             entry_index: Some(entry_index),
         };
-        self.running.insert(ticket, running);
-        let due = DueCheck { ticket, monitor, revision, slot, due_ms, confirmation, check };
-        self.effects.push_back(Effect::Start(due));
+        self.running_checks.insert(ticket, running_check);
+        let due_check = DueCheck { ticket, monitor, revision, slot, due_ms, confirmation, check };
+        self.effects.push_back(Effect::Start(due_check));
     }
 }
 

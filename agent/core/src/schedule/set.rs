@@ -17,7 +17,7 @@ impl<C: Clone> Schedule<C> {
     /// at a time derived from `issued_ms`.
     pub fn set_assignments(
         &mut self,
-        set: Vec<AssignedMonitor<C>>,
+        assignments: Vec<AssignedMonitor<C>>,
         issued_ms: i64,
         expires_boot_ms: i64,
         now: Now,
@@ -27,20 +27,20 @@ impl<C: Clone> Schedule<C> {
         }
         let was_idle = std::mem::replace(&mut self.idle, false);
         self.expires_boot_ms = expires_boot_ms;
-        self.resume.clamp_to(now.control_ms);
+        self.resume_state.clamp_to(now.control_ms);
 
         let mut old_entries: BTreeMap<SeriesKey, Entry<C>> = BTreeMap::new();
         for mut entry in self.entries.drain(..) {
             entry.was_inactive |= was_idle;
             old_entries.insert(entry.assignment.series_key(), entry);
         }
-        self.entries.reserve_exact(set.len());
-        self.upcoming.clear();
-        self.late_queue.clear();
+        self.entries.reserve_exact(assignments.len());
+        self.upcoming_checks.clear();
+        self.overdue_queue.clear();
 
         let mut targets = TargetIndices::new();
         let mut seen_monitors = BTreeSet::new();
-        for assignment in set {
+        for assignment in assignments {
             if seen_monitors.insert(assignment.monitor) {
                 let entry =
                     self.build_entry(assignment, &mut old_entries, &mut targets, now.control_ms);
@@ -54,8 +54,8 @@ impl<C: Clone> Schedule<C> {
             let last_slot = entry.last_slot.unwrap_or(i64::MAX);
             // Checks after `last_slot` are run by another agent, or under a newer revision of the
             // monitor.
-            if let Some(waiting) = entry.waiting.take_if(|waiting| waiting.slot > last_slot) {
-                self.outstanding.remove(&(waiting.due_ms, waiting.ticket));
+            if let Some(waiting) = entry.waiting_slot.take_if(|waiting| waiting.slot > last_slot) {
+                self.outstanding_checks.remove(&(waiting.due_ms, waiting.ticket));
             }
             if !entry.is_finished() {
                 self.entries.push(entry);
@@ -82,26 +82,26 @@ impl<C: Clone> Schedule<C> {
             Some(entry) if entry.assignment.is_same_series(&assignment) => {
                 // The monitor may have been unassigned and then reassigned before its last check
                 // ran. Report any skipped checks as missed.
-                let last = entry.last_slot.map(|last| last.min(assignment.first_slot - 1));
-                if let Some(last) = last.filter(|last| entry.next_slot <= *last) {
+                let last_skipped_slot = entry.last_slot.map(|last_skipped_slot| last_skipped_slot.min(assignment.first_slot - 1));
+                if let Some(last) = last_skipped_slot.filter(|last| entry.next_slot <= *last) {
                     let missed = entry.missed_range(entry.next_slot, last, MissedReason::Stopped);
                     self.effects.push_back(Effect::Missed(missed));
                 }
                 entry.carry_over(assignment, target)
             }
             Some(mut entry) => {
-                if let Some(waiting) = entry.waiting.take() {
-                    let missed = self.to_missed(&entry, waiting, MissedReason::Stopped);
+                if let Some(waiting) = entry.waiting_slot.take() {
+                    let missed = self.to_missed_range(&entry, waiting, MissedReason::Stopped);
                     self.effects.push_back(Effect::Missed(missed));
-                    self.outstanding.remove(&(waiting.due_ms, waiting.ticket));
+                    self.outstanding_checks.remove(&(waiting.due_ms, waiting.ticket));
                 }
                 self.new_entry(assignment, target, now_ms).continue_from(&entry)
             }
             None => {
                 let entry = self.new_entry(assignment, target, now_ms);
-                let previous =
+                let previous_revision =
                     old_entries.range((series.0, u64::MIN)..=(series.0, u64::MAX)).next_back();
-                match previous {
+                match previous_revision {
                     Some((_, previous)) => entry.inherit_status(previous),
                     None => entry,
                 }
@@ -115,9 +115,9 @@ impl<C: Clone> Schedule<C> {
         target: usize,
         now_ms: i64,
     ) -> Entry<C> {
-        let latest = assignment.slot_at(now_ms.saturating_add(CLOCK_JUMP_THRESHOLD_MS));
-        self.resume.forget_after(assignment.series_key(), latest);
-        Entry::new(assignment, target, self.resume.complete_through_ms)
+        let latest_due_slot = assignment.slot_at(now_ms.saturating_add(CLOCK_JUMP_THRESHOLD_MS));
+        self.resume_state.forget_after(assignment.series_key(), latest_due_slot);
+        Entry::new(assignment, target, self.resume_state.complete_through_ms)
     }
 
     /// Rebuilds all state that refers to entries or targets by index.
@@ -129,7 +129,7 @@ impl<C: Clone> Schedule<C> {
         }
 
         self.admission.clear(targets.len());
-        for running in self.running.values_mut() {
+        for running in self.running_checks.values_mut() {
             running.entry_index = indices.get(&(running.monitor, running.revision)).copied();
             if let Some(entry_index) = running.entry_index {
                 self.entries[entry_index].on_check_started(running.started_boot_ms);
@@ -156,22 +156,22 @@ impl<C: Clone> Schedule<C> {
     pub(super) fn rewind(&mut self, now_ms: i64) {
         for entry_index in 0..self.entries.len() {
             let entry = &mut self.entries[entry_index];
-            let latest = entry.assignment.slot_at(now_ms);
-            let next = entry.next_slot.min(latest.saturating_add(1));
-            entry.next_slot = next.max(entry.assignment.first_slot);
+            let latest_due_slot = entry.assignment.slot_at(now_ms);
+            let next_slot = entry.next_slot.min(latest_due_slot.saturating_add(1));
+            entry.next_slot = next_slot.max(entry.assignment.first_slot);
             // Stop checking an unassigned monitor earlier, because the agent or revision that takes
             // over can now start earlier too.
-            entry.last_slot = entry.last_slot.map(|last| last.min(latest));
-            if let Some(waiting) = entry.waiting.take_if(|waiting| waiting.slot > latest) {
-                self.outstanding.remove(&(waiting.due_ms, waiting.ticket));
+            entry.last_slot = entry.last_slot.map(|last| last.min(latest_due_slot));
+            if let Some(waiting) = entry.waiting_slot.take_if(|waiting| waiting.slot > latest_due_slot) {
+                self.outstanding_checks.remove(&(waiting.due_ms, waiting.ticket));
             }
             let series = entry.assignment.series_key();
-            self.resume.forget_after(series, latest);
+            self.resume_state.forget_after(series, latest_due_slot);
         }
 
-        self.resume.clamp_to(now_ms);
+        self.resume_state.clamp_to(now_ms);
         self.processed_through_ms = Some(now_ms);
-        self.upcoming.clear();
+        self.upcoming_checks.clear();
         (0..self.entries.len()).for_each(|entry_index| self.schedule_next_slot(entry_index));
         self.clamp_deadlines(i64::MIN, now_ms.saturating_add(MAX_SLOT_WAIT_MS));
     }
@@ -191,8 +191,8 @@ impl ResumeState {
 
     /// Forgets that a monitor revision's checks after number `slot` were already reported.
     fn forget_after(&mut self, (monitor, revision): SeriesKey, slot: i64) {
-        let after = (monitor, revision, slot.saturating_add(1))..=(monitor, revision, i64::MAX);
-        let future_slots: Vec<_> = self.reported_slots.range(after).copied().collect();
+        let later_range = (monitor, revision, slot.saturating_add(1))..=(monitor, revision, i64::MAX);
+        let future_slots: Vec<_> = self.reported_slots.range(later_range).copied().collect();
         for key in future_slots {
             self.reported_slots.remove(&key);
         }

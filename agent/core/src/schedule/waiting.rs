@@ -11,28 +11,28 @@ use std::cmp::Reverse;
 
 /// Default delay between starting overdue checks. After an idle period, the rate limiter catches up
 /// by at most this much.
-const DEFAULT_LATE_SPACING_MS: i64 = 1_000 / LATE_STARTS_PER_SECOND;
+const DEFAULT_OVERDUE_SPACING_MS: i64 = 1_000 / LATE_STARTS_PER_SECOND;
 
 impl<C: Clone> Schedule<C> {
     /// Queues every check that is due. Skipped checks are reported as missed with `reason`.
     pub(super) fn queue_due_slots(&mut self, now_ms: i64, reason: MissedReason) {
-        let previous_late_count = self.late_queue.len();
-        while let Some(&Reverse((due_ms, entry_index))) = self.upcoming.peek() {
+        let previous_overdue_count = self.overdue_queue.len();
+        while let Some(&Reverse((due_ms, entry_index))) = self.upcoming_checks.peek() {
             if due_ms > now_ms {
                 break;
             }
-            self.upcoming.pop();
+            self.upcoming_checks.pop();
             self.advance_entry(entry_index, now_ms, reason);
         }
 
-        if self.late_queue.len() > previous_late_count {
+        if self.overdue_queue.len() > previous_overdue_count {
             let infrequent_count = self
-                .late_queue
+                .overdue_queue
                 .iter()
                 .take_while(|(due, _)| has_distant_next_slot(*due, now_ms))
                 .count();
             let divisor = i64::try_from(infrequent_count).unwrap_or(i64::MAX).max(1);
-            self.late_spacing_ms = (CATCH_UP_WINDOW_MS / divisor).clamp(1, DEFAULT_LATE_SPACING_MS);
+            self.overdue_spacing_ms = (CATCH_UP_WINDOW_MS / divisor).clamp(1, DEFAULT_OVERDUE_SPACING_MS);
         }
     }
 
@@ -43,27 +43,27 @@ impl<C: Clone> Schedule<C> {
         let entry = &mut self.entries[entry_index];
         let reason =
             if std::mem::take(&mut entry.was_inactive) { MissedReason::Stopped } else { reason };
-        let latest = entry.assignment.slot_at(now_ms);
-        let first = std::mem::replace(&mut entry.next_slot, latest.saturating_add(1));
-        let last = entry.last_slot.unwrap_or(i64::MAX);
-        self.report_missed_range(entry_index, first, last.min(latest - 1), reason);
+        let latest_due_slot = entry.assignment.slot_at(now_ms);
+        let first_due_slot = std::mem::replace(&mut entry.next_slot, latest_due_slot.saturating_add(1));
+        let final_slot = entry.last_slot.unwrap_or(i64::MAX);
+        self.report_missed_range(entry_index, first_due_slot, final_slot.min(latest_due_slot - 1), reason);
         self.schedule_next_slot(entry_index);
 
         let entry = &self.entries[entry_index];
-        let key = (entry.assignment.monitor, entry.assignment.revision, latest);
-        if latest > last || self.resume.reported_slots.remove(&key) {
+        let key = (entry.assignment.monitor, entry.assignment.revision, latest_due_slot);
+        if latest_due_slot > final_slot || self.resume_state.reported_slots.remove(&key) {
             return;
         }
 
-        let due_ms = entry.assignment.due_ms(latest);
+        let due_ms = entry.assignment.due_ms(latest_due_slot);
         let ticket = self.allocate_ticket();
-        let is_late = now_ms.saturating_sub(due_ms) > LATE_THRESHOLD_MS;
-        let late_reason = is_late.then_some(reason);
+        let is_overdue = now_ms.saturating_sub(due_ms) > LATE_THRESHOLD_MS;
+        let overdue_reason = is_overdue.then_some(reason);
         let deadline_ms = now_ms.saturating_add(MAX_SLOT_WAIT_MS);
-        let waiting =
-            WaitingSlot { slot: latest, due_ms, ticket, is_late, late_reason, deadline_ms };
-        self.entries[entry_index].waiting = Some(waiting);
-        self.outstanding.insert((due_ms, ticket));
+        let waiting_slot =
+            WaitingSlot { slot: latest_due_slot, due_ms, ticket, is_overdue, overdue_reason, deadline_ms };
+        self.entries[entry_index].waiting_slot = Some(waiting_slot);
+        self.outstanding_checks.insert((due_ms, ticket));
         self.wait_deadlines.push_back((deadline_ms, entry_index, ticket));
         self.enqueue(entry_index);
     }
@@ -71,7 +71,7 @@ impl<C: Clone> Schedule<C> {
     /// Schedules a wakeup for the monitor's next check.
     pub(super) fn schedule_next_slot(&mut self, entry_index: usize) {
         if let Some(due_ms) = self.entries[entry_index].next_due_ms() {
-            self.upcoming.push(Reverse((due_ms, entry_index)));
+            self.upcoming_checks.push(Reverse((due_ms, entry_index)));
         }
     }
 
@@ -91,14 +91,14 @@ impl<C: Clone> Schedule<C> {
         let assignment = &self.entries[entry_index].assignment;
         let key = |slot| (assignment.monitor, assignment.revision, slot);
         let already_reported: Vec<_> =
-            self.resume.reported_slots.range(key(first)..=key(last)).copied().collect();
-        for reported in already_reported {
-            if first < reported.2 {
-                let missed = self.entries[entry_index].missed_range(first, reported.2 - 1, reason);
+            self.resume_state.reported_slots.range(key(first)..=key(last)).copied().collect();
+        for reported_key in already_reported {
+            if first < reported_key.2 {
+                let missed = self.entries[entry_index].missed_range(first, reported_key.2 - 1, reason);
                 self.effects.push_back(Effect::Missed(missed));
             }
-            first = reported.2 + 1;
-            self.resume.reported_slots.remove(&reported);
+            first = reported_key.2 + 1;
+            self.resume_state.reported_slots.remove(&reported_key);
         }
         if first <= last {
             let missed = self.entries[entry_index].missed_range(first, last, reason);
@@ -108,22 +108,22 @@ impl<C: Clone> Schedule<C> {
 
     /// Removes the monitor's waiting check, if any, and reports it as missed.
     pub(super) fn drop_waiting_slot(&mut self, entry_index: usize, reason: MissedReason) {
-        if let Some(waiting) = self.entries[entry_index].waiting.take() {
-            let missed = self.to_missed(&self.entries[entry_index], waiting, reason);
+        if let Some(waiting) = self.entries[entry_index].waiting_slot.take() {
+            let missed = self.to_missed_range(&self.entries[entry_index], waiting, reason);
             self.effects.push_back(Effect::Missed(missed));
-            self.outstanding.remove(&(waiting.due_ms, waiting.ticket));
+            self.outstanding_checks.remove(&(waiting.due_ms, waiting.ticket));
         }
     }
 
     /// Builds the missed-check record for a check that never started. If the check was overdue, the
     /// cause of that delay overrides `reason`.
-    pub(super) fn to_missed(
+    pub(super) fn to_missed_range(
         &self,
         entry: &Entry<C>,
-        waiting: WaitingSlot,
+        waiting_slot: WaitingSlot,
         reason: MissedReason,
     ) -> MissedRange {
-        entry.missed_range(waiting.slot, waiting.slot, waiting.late_reason.unwrap_or(reason))
+        entry.missed_range(waiting_slot.slot, waiting_slot.slot, waiting_slot.overdue_reason.unwrap_or(reason))
     }
 
     /// Reports waiting checks that are past their deadline as missed. Each monitor keeps its queue
@@ -131,7 +131,7 @@ impl<C: Clone> Schedule<C> {
     pub(super) fn expire_waiting_slots(&mut self, now_ms: i64) {
         while let Some(&(deadline_ms, entry_index, ticket)) = self.wait_deadlines.front() {
             let is_waiting =
-                self.entries[entry_index].waiting.is_some_and(|slot| slot.ticket == ticket);
+                self.entries[entry_index].waiting_slot.is_some_and(|slot| slot.ticket == ticket);
             if is_waiting && deadline_ms > now_ms {
                 break;
             }
@@ -146,7 +146,7 @@ impl<C: Clone> Schedule<C> {
     pub(super) fn clamp_deadlines(&mut self, min_ms: i64, max_ms: i64) {
         let mut deadlines = Vec::new();
         for (entry_index, entry) in self.entries.iter_mut().enumerate() {
-            if let Some(waiting) = &mut entry.waiting {
+            if let Some(waiting) = &mut entry.waiting_slot {
                 waiting.deadline_ms = waiting.deadline_ms.max(min_ms).min(max_ms);
                 deadlines.push((waiting.deadline_ms, entry_index, waiting.ticket));
             }
@@ -159,16 +159,16 @@ impl<C: Clone> Schedule<C> {
     /// check.
     pub(super) fn enqueue(&mut self, entry_index: usize) {
         let entry = &mut self.entries[entry_index];
-        let Some(waiting) = entry.waiting else { return };
+        let Some(waiting) = entry.waiting_slot else { return };
         if entry.in_flight > 0 {
             return;
         }
 
-        if waiting.is_late {
-            if entry.join_queue(Queue::Late) {
+        if waiting.is_overdue {
+            if entry.join_queue(Queue::Overdue) {
                 // Prioritise the monitor whose next scheduled check is furthest away.
                 let next_ms = entry.assignment.due_ms(entry.next_slot);
-                self.late_queue.insert((Reverse(next_ms), entry_index));
+                self.overdue_queue.insert((Reverse(next_ms), entry_index));
             }
         } else if entry.join_queue(Queue::Ready) {
             entry.queue_position =
@@ -177,21 +177,21 @@ impl<C: Clone> Schedule<C> {
     }
 
     /// Moves overdue checks to the ready queue, subject to the rate limit.
-    pub(super) fn promote_late_slots(&mut self, now_ms: i64) {
+    pub(super) fn promote_overdue_checks(&mut self, now_ms: i64) {
         // Clamp the next start time, so that a suspend or clock step causes neither a burst of
         // starts nor a long wait.
-        self.next_late_start_ms = self
-            .next_late_start_ms
-            .clamp(now_ms - DEFAULT_LATE_SPACING_MS, now_ms + DEFAULT_LATE_SPACING_MS);
-        while self.admission.has_capacity() && self.next_late_start_ms <= now_ms {
-            let Some((next_ms, entry_index)) = self.late_queue.pop_first() else { break };
+        self.next_overdue_start_ms = self
+            .next_overdue_start_ms
+            .clamp(now_ms - DEFAULT_OVERDUE_SPACING_MS, now_ms + DEFAULT_OVERDUE_SPACING_MS);
+        while self.admission.has_capacity() && self.next_overdue_start_ms <= now_ms {
+            let Some((next_ms, entry_index)) = self.overdue_queue.pop_first() else { break };
             let entry = &mut self.entries[entry_index];
-            if let Some(waiting) = entry.leave_queue(Queue::Late) {
-                entry.waiting = Some(WaitingSlot { is_late: false, ..waiting });
+            if let Some(waiting) = entry.leave_queue(Queue::Overdue) {
+                entry.waiting_slot = Some(WaitingSlot { is_overdue: false, ..waiting });
                 self.enqueue(entry_index);
                 let is_infrequent = has_distant_next_slot(next_ms, now_ms);
-                self.next_late_start_ms +=
-                    if is_infrequent { self.late_spacing_ms } else { DEFAULT_LATE_SPACING_MS };
+                self.next_overdue_start_ms +=
+                    if is_infrequent { self.overdue_spacing_ms } else { DEFAULT_OVERDUE_SPACING_MS };
             }
         }
     }

@@ -174,10 +174,10 @@ mod tests {
             ("<a b='h&lt;nter2'/>", "h<nter2"),
             ("payload=%7B%22p%22%3A%22hunter2%22%7D", "hunter2"),
         ] {
-            let found = secrets_in(body);
+            let found_secrets = secrets_in(body);
             assert!(
-                found.iter().any(|candidate| candidate == secret),
-                "{body}: {secret} in {found:?}"
+                found_secrets.iter().any(|candidate| candidate == secret),
+                "{body}: {secret} in {found_secrets:?}"
             );
         }
     }
@@ -192,8 +192,8 @@ mod tests {
             ("<user>carol</user>", "user"),
             ("select name from users", "name"),
         ] {
-            let found = secrets_in(body);
-            assert!(!found.iter().any(|candidate| candidate == non_secret), "{body}: {found:?}");
+            let found_secrets = secrets_in(body);
+            assert!(!found_secrets.iter().any(|candidate| candidate == non_secret), "{body}: {found_secrets:?}");
         }
     }
 }

@@ -98,7 +98,7 @@ pub(super) fn from_spec(spec: &MonitorSpec) -> Vec<Vec<u8>> {
 
 /// Returns the secrets received from a target, plus the tokens within short values such as
 /// `Bearer …`.
-pub(super) fn from_received(values: &[String]) -> Vec<Vec<u8>> {
+pub(super) fn from_received_values(values: &[String]) -> Vec<Vec<u8>> {
     let mut collector = SecretCollector(Vec::new());
     for value in values {
         collector.add(value);
@@ -249,8 +249,8 @@ mod tests {
             base[key] = value.clone();
         }
         let spec: MonitorSpec = serde_json::from_value(base).expect("a specification");
-        let found = from_spec(&spec);
-        found.iter().map(|secret| String::from_utf8_lossy(secret).into_owned()).collect()
+        let found_secrets = from_spec(&spec);
+        found_secrets.iter().map(|secret| String::from_utf8_lossy(secret).into_owned()).collect()
     }
 
     #[test]
@@ -305,10 +305,10 @@ mod tests {
             (json!({"http": {"headers": {"x-signature": "t=123,v1=hunter2"}}}), "hunter2"),
             (json!({"tls": {"key": "-----BEGIN KEY-----\nMIIabc\n-----END KEY-----"}}), "MIIabc"),
         ] {
-            let found = secrets_in(spec.clone());
+            let found_secrets = secrets_in(spec.clone());
             assert!(
-                found.iter().any(|candidate| candidate == secret),
-                "{spec}: {secret} in {found:?}"
+                found_secrets.iter().any(|candidate| candidate == secret),
+                "{spec}: {secret} in {found_secrets:?}"
             );
         }
     }
@@ -323,8 +323,8 @@ mod tests {
             ),
             (json!({"target": "https://example.com/v1/checkout"}), "checkout"),
         ] {
-            let found = secrets_in(spec.clone());
-            assert!(!found.iter().any(|candidate| candidate == non_secret), "{spec}: {found:?}");
+            let found_secrets = secrets_in(spec.clone());
+            assert!(!found_secrets.iter().any(|candidate| candidate == non_secret), "{spec}: {found_secrets:?}");
         }
     }
 }

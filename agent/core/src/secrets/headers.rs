@@ -41,8 +41,8 @@ pub fn sanitise_headers(headers: &[(String, String)]) -> Vec<ResponseHeader> {
 /// Returns the cookies and tokens in response headers, which the body or an error message might
 /// repeat.
 pub fn secrets_in_headers(headers: &[(String, String)]) -> impl Iterator<Item = String> {
-    let sensitive = headers.iter().filter(|(name, _)| names::is_secret(name));
-    sensitive
+    let sensitive_headers = headers.iter().filter(|(name, _)| names::is_secret(name));
+    sensitive_headers
         .filter_map(|(name, value)| extract_secret(name, value))
         .filter(|value| is_credential(value))
         .map(str::to_owned)
@@ -105,8 +105,8 @@ mod tests {
     use super::*;
 
     fn sanitise(headers: &[(&str, &str)]) -> Vec<String> {
-        let owned = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-        let sanitised = sanitise_headers(&headers.iter().map(owned).collect::<Vec<_>>());
+        let to_owned_pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
+        let sanitised = sanitise_headers(&headers.iter().map(to_owned_pair).collect::<Vec<_>>());
         sanitised.into_iter().map(|header| format!("{}: {}", header.name, header.value)).collect()
     }
 

@@ -37,16 +37,16 @@ pub(super) fn is_valid(text: &str) -> bool {
 pub(super) fn repair_truncated(text: &str) -> Option<String> {
     let tokens = tokenise(text);
     let last_comma = tokens.iter().rposition(|token| &text[token.clone()] == ",")?;
-    let mut closers = Vec::new();
+    let mut closing_brackets = Vec::new();
     for token in &tokens[..last_comma] {
         match &text[token.clone()] {
-            "{" => closers.push('}'),
-            "[" => closers.push(']'),
-            "}" | "]" => closers.truncate(closers.len().checked_sub(1)?),
+            "{" => closing_brackets.push('}'),
+            "[" => closing_brackets.push(']'),
+            "}" | "]" => closing_brackets.truncate(closing_brackets.len().checked_sub(1)?),
             _ => {}
         }
     }
     let repaired: String =
-        text[..tokens[last_comma].start].chars().chain(closers.iter().rev().copied()).collect();
-    (!closers.is_empty() && is_valid(&repaired)).then_some(repaired)
+        text[..tokens[last_comma].start].chars().chain(closing_brackets.iter().rev().copied()).collect();
+    (!closing_brackets.is_empty() && is_valid(&repaired)).then_some(repaired)
 }

@@ -75,8 +75,8 @@ impl Secrets {
         }
         // Search for the configured and received secrets in one pass, because masking a secret that
         // is inside another would expose the rest of the outer secret.
-        let combined = [self.values.clone(), gather::from_received(received)].concat();
-        Self::from_values(combined, usize::MAX).redact_fields(observation);
+        let all_secrets = [self.values.clone(), gather::from_received_values(received)].concat();
+        Self::from_values(all_secrets, usize::MAX).redact_fields(observation);
     }
 
     fn redact_fields(&self, observation: &mut Observation) {
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn ellipsis_marks_truncation_in_messages_but_not_samples() {
+    fn secret_prefix_before_ellipsis_is_redacted_only_in_messages() {
         let secrets = Secrets::from_values(
             vec![b"hunter2".to_vec(), "a\u{2026}b\u{2026}c".into()],
             MAX_SECRETS,
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn secret_prefix_at_end_of_sample_is_redacted() {
+    fn secret_cut_off_at_end_of_body_is_redacted() {
         let secrets = Secrets::from_values(vec![b"hunter2-hunter2".to_vec()], MAX_SECRETS);
         let mut observation = Observation::new(Outcome::Fail, Some(Reason::Status), "answered 500");
         // Test both a full-length sample and a body that was truncated earlier.

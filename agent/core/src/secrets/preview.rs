@@ -4,7 +4,7 @@
 //! well as those that the monitor sends. JSON bodies stay valid, so that the control plane can find
 //! fields with sensitive names.
 
-use super::gather::{SecretCollector, from_received, from_spec};
+use super::gather::{SecretCollector, from_received_values, from_spec};
 use super::{MASK, Secrets, json, sanitise_headers};
 use hyperverge_protocol::limits::{MAX_DETAIL_TEXT_BYTES, MAX_PREVIEW_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -42,7 +42,7 @@ pub fn build_response_preview(
 
 /// Redacts the secrets in `spec`, and the `received_secrets` that the target sent during the check.
 pub fn redact_preview(preview: &mut Preview, spec: &MonitorSpec, received_secrets: &[String]) {
-    let mut collector = SecretCollector(from_received(received_secrets));
+    let mut collector = SecretCollector(from_received_values(received_secrets));
     for value in received_secrets {
         // A flow step may extract an entire JSON object.
         let _parse_result = collector.add_json_documents(value);

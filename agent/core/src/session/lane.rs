@@ -76,8 +76,8 @@ impl LaneSender {
 
     /// Returns when sending resumes, if it is paused and a batch is waiting.
     pub(super) fn paused_until(&self, boot_ms: i64) -> Option<i64> {
-        let sendable = self.unacked.range(self.cursor..).next().is_some();
-        (sendable && boot_ms < self.paused_until_ms).then_some(self.paused_until_ms)
+        let has_unsent_batch = self.unacked.range(self.cursor..).next().is_some();
+        (has_unsent_batch && boot_ms < self.paused_until_ms).then_some(self.paused_until_ms)
     }
 
     pub(super) fn unacked_count(&self) -> usize {

@@ -53,8 +53,8 @@ pub enum Effect {
     /// Reconcile the spool with the sequence numbers that the control plane expects, then call
     /// [`Session::handle_reconciled`].
     Reconcile {
-        live: Option<u64>,
-        backlog: Option<u64>,
+        next_live_number: Option<u64>,
+        next_backlog_number: Option<u64>,
     },
     Established {
         region: String,
@@ -116,8 +116,8 @@ enum Phase {
 #[derive(Debug)]
 pub struct Session {
     phase: Phase,
-    live: LaneSender,
-    backlog: LaneSender,
+    live_sender: LaneSender,
+    backlog_sender: LaneSender,
     backlog_credit: usize,
     heartbeat_interval_ms: i64,
     next_heartbeat_ms: i64,
@@ -135,8 +135,8 @@ impl Session {
     ) -> Self {
         Self {
             phase: Phase::Disconnected,
-            live: LaneSender::new(live),
-            backlog: LaneSender::new(backlog),
+            live_sender: LaneSender::new(live),
+            backlog_sender: LaneSender::new(backlog),
             backlog_credit: 0,
             heartbeat_interval_ms: DEFAULT_HEARTBEAT_INTERVAL_MS,
             next_heartbeat_ms: i64::MAX,
@@ -147,8 +147,8 @@ impl Session {
 
     fn lane_mut(&mut self, lane: Lane) -> &mut LaneSender {
         match lane {
-            Lane::Live => &mut self.live,
-            Lane::Backlog => &mut self.backlog,
+            Lane::Live => &mut self.live_sender,
+            Lane::Backlog => &mut self.backlog_sender,
         }
     }
 
@@ -166,7 +166,7 @@ impl Session {
     }
 
     /// Queues a batch that has been written to disk.
-    pub fn handle_sealed(&mut self, lane: Lane, number: u64) {
+    pub fn enqueue_batch(&mut self, lane: Lane, number: u64) {
         self.lane_mut(lane).add(number);
     }
 
@@ -186,14 +186,14 @@ impl Session {
             });
         }
 
-        let expected = |lane: Lane| {
+        let expected_number = |lane: Lane| {
             let lane_state =
                 welcome.lanes.iter().find(|state| Lane::from_wire(state.lane) == Some(lane));
             lane_state.map(|state| state.next_number)
         };
         self.effects.push_back(Effect::Reconcile {
-            live: expected(Lane::Live),
-            backlog: expected(Lane::Backlog),
+            next_live_number: expected_number(Lane::Live),
+            next_backlog_number: expected_number(Lane::Backlog),
         });
         self.effects.push_back(Effect::Established { region: welcome.region.clone() });
     }
@@ -249,7 +249,7 @@ impl Session {
         }
 
         let Some(lane) = Lane::from_wire(rejection.lane) else {
-            return self.handle_unattributed_rejection(rejection, boot_ms);
+            return self.handle_general_rejection(rejection, boot_ms);
         };
         let number = rejection.number;
         match code {
@@ -267,7 +267,7 @@ impl Session {
 
     /// Handles a rejection that doesn't identify a batch. It could apply to any batch in flight, so
     /// all of them are resent after a backoff.
-    fn handle_unattributed_rejection(&mut self, rejection: &Refusal, boot_ms: i64) {
+    fn handle_general_rejection(&mut self, rejection: &Refusal, boot_ms: i64) {
         let backoff_ms = match rejection.code() {
             RefusalCode::Busy | RefusalCode::Internal => busy_backoff_ms(rejection),
             _ => REJECTED_BACKOFF_MS,
@@ -329,10 +329,10 @@ impl Session {
             return None;
         }
 
-        if let Some(number) = self.live.send_next(LIVE_WINDOW, boot_ms) {
+        if let Some(number) = self.live_sender.send_next(LIVE_WINDOW, boot_ms) {
             return Some(Effect::SendBatch { lane: Lane::Live, number });
         }
-        let number = self.backlog.send_next(self.backlog_credit, boot_ms)?;
+        let number = self.backlog_sender.send_next(self.backlog_credit, boot_ms)?;
         Some(Effect::SendBatch { lane: Lane::Backlog, number })
     }
 
@@ -341,7 +341,7 @@ impl Session {
         match self.phase {
             Phase::Handshaking { since_ms } => Some(since_ms + WELCOME_TIMEOUT_MS),
             Phase::Established => {
-                let resume_times = [&self.live, &self.backlog]
+                let resume_times = [&self.live_sender, &self.backlog_sender]
                     .into_iter()
                     .filter_map(|sender| sender.paused_until(boot_ms));
                 Some(resume_times.fold(self.next_heartbeat_ms, i64::min))
@@ -358,16 +358,16 @@ impl Session {
     /// Returns the number of unacknowledged batches in `lane`.
     pub fn unacked_count(&self, lane: Lane) -> usize {
         match lane {
-            Lane::Live => self.live.unacked_count(),
-            Lane::Backlog => self.backlog.unacked_count(),
+            Lane::Live => self.live_sender.unacked_count(),
+            Lane::Backlog => self.backlog_sender.unacked_count(),
         }
     }
 
     /// Returns the lowest unacknowledged sequence number in `lane`.
     pub fn first_unacked(&self, lane: Lane) -> Option<u64> {
         match lane {
-            Lane::Live => self.live.first_unacked(),
-            Lane::Backlog => self.backlog.first_unacked(),
+            Lane::Live => self.live_sender.first_unacked(),
+            Lane::Backlog => self.backlog_sender.first_unacked(),
         }
     }
 
@@ -380,8 +380,8 @@ impl Session {
     }
 
     fn reset_connection(&mut self) {
-        self.live.rewind();
-        self.backlog.rewind();
+        self.live_sender.rewind();
+        self.backlog_sender.rewind();
         self.backlog_credit = 0;
         self.unanswered_heartbeats.clear();
         self.next_heartbeat_ms = i64::MAX;

@@ -39,7 +39,7 @@ fn sent_batches(effects: &[Effect]) -> Vec<(Lane, u64)> {
 }
 
 #[test]
-fn no_batches_are_sent_before_reconciliation() {
+fn no_batches_are_sent_before_handshake_completes() {
     let mut session = Session::new([3], [1]);
     session.handle_connected(0);
     assert_eq!(drain_effects(&mut session, 0), [Effect::SendHello { boot_ms: 0 }]);
@@ -49,15 +49,15 @@ fn no_batches_are_sent_before_reconciliation() {
         drain_effects(&mut session, 0),
         [
             Effect::ClockSample { sent_boot_ms: 0, control_ms: 5_000 },
-            Effect::Reconcile { live: Some(3), backlog: None },
+            Effect::Reconcile { next_live_number: Some(3), next_backlog_number: None },
             Effect::Established { region: "eu".into() },
         ]
     );
 
     session.handle_reconciled(0);
-    let emitted = drain_effects(&mut session, 0);
-    assert_eq!(emitted[0], Effect::SendHeartbeat { boot_ms: 0 });
-    assert_eq!(sent_batches(&emitted), [(Lane::Live, 3)], "the backlog has no credit yet");
+    let effects = drain_effects(&mut session, 0);
+    assert_eq!(effects[0], Effect::SendHeartbeat { boot_ms: 0 });
+    assert_eq!(sent_batches(&effects), [(Lane::Live, 3)], "the backlog has no credit yet");
     session.handle_heartbeat_reply(&reply(0, 5));
     assert_eq!(sent_batches(&drain_effects(&mut session, 1)), [(Lane::Backlog, 1)]);
 }
@@ -91,9 +91,9 @@ fn sequence_mismatch_resends_from_expected_number() {
         [(Lane::Live, 4), (Lane::Live, 5), (Lane::Live, 6)]
     );
 
-    let missing =
+    let missing_batch_rejection =
         Refusal { expected_number: 2, ..rejection(RefusalCode::WrongNumber, Lane::Live, 4) };
-    session.handle_rejection(&missing, resume_at);
+    session.handle_rejection(&missing_batch_rejection, resume_at);
     assert_eq!(
         drain_effects(&mut session, resume_at),
         [Effect::Disconnect(DisconnectReason::SequenceMismatch)]
@@ -104,22 +104,22 @@ fn sequence_mismatch_resends_from_expected_number() {
 fn busy_rejection_honours_retry_after() {
     let mut session = Session::new([1, 2], []);
     establish(&mut session, 0);
-    let busy = Refusal { retry_after_ms: 700, ..rejection(RefusalCode::Busy, Lane::Live, 1) };
-    session.handle_rejection(&busy, 100);
+    let busy_rejection = Refusal { retry_after_ms: 700, ..rejection(RefusalCode::Busy, Lane::Live, 1) };
+    session.handle_rejection(&busy_rejection, 100);
     assert_eq!(drain_effects(&mut session, 799), []);
     assert_eq!(session.next_wakeup(100), Some(800));
     assert_eq!(sent_batches(&drain_effects(&mut session, 800)), [(Lane::Live, 1), (Lane::Live, 2)]);
 }
 
 #[test]
-fn unattributed_rejection_resends_all_in_flight_batches() {
+fn rejection_without_batch_number_resends_all_in_flight_batches() {
     let mut session = Session::new([4, 5], [9]);
     establish(&mut session, 0);
     session.handle_heartbeat_reply(&reply(0, 2));
     assert_eq!(sent_batches(&drain_effects(&mut session, 0)), [(Lane::Backlog, 9)]);
-    let busy =
+    let busy_rejection =
         Refusal { code: RefusalCode::Busy.into(), retry_after_ms: 300, ..Refusal::default() };
-    session.handle_rejection(&busy, 0);
+    session.handle_rejection(&busy_rejection, 0);
     assert_eq!(drain_effects(&mut session, 299), []);
     assert_eq!(
         sent_batches(&drain_effects(&mut session, 300)),
@@ -144,7 +144,7 @@ fn rejected_agent_disconnects_and_keeps_batches() {
 }
 
 #[test]
-fn heartbeat_and_welcome_timeouts_close_session() {
+fn heartbeat_or_handshake_timeout_closes_session() {
     let mut session = Session::new([], []);
     establish(&mut session, 0);
     let mut now = 0;
@@ -206,7 +206,7 @@ proptest! {
                 sim.process_effects();
             }
         }
-        prop_assert_eq!(&sim.acknowledged, &sim.sealed, "all that was sealed arrived");
+        prop_assert_eq!(&sim.acked_batches, &sim.sealed_batches, "all that was sealed arrived");
     }
 }
 
@@ -214,10 +214,10 @@ proptest! {
 struct Simulation {
     session: Session,
     now: i64,
-    wire: VecDeque<(Lane, u64)>,
-    sealed: BTreeSet<(Lane, u64)>,
-    stored: BTreeSet<(Lane, u64)>,
-    acknowledged: BTreeSet<(Lane, u64)>,
+    in_transit: VecDeque<(Lane, u64)>,
+    sealed_batches: BTreeSet<(Lane, u64)>,
+    stored_batches: BTreeSet<(Lane, u64)>,
+    acked_batches: BTreeSet<(Lane, u64)>,
 }
 
 impl Simulation {
@@ -225,35 +225,35 @@ impl Simulation {
         let mut sim = Self {
             session: Session::new([], []),
             now: 0,
-            wire: VecDeque::new(),
-            sealed: BTreeSet::new(),
-            stored: BTreeSet::new(),
-            acknowledged: BTreeSet::new(),
+            in_transit: VecDeque::new(),
+            sealed_batches: BTreeSet::new(),
+            stored_batches: BTreeSet::new(),
+            acked_batches: BTreeSet::new(),
         };
         sim.apply(Step::Reconnect);
         sim
     }
 
     fn next_expected(&self, lane: Lane) -> u64 {
-        self.stored.iter().filter(|(l, _)| *l == lane).count() as u64 + 1
+        self.stored_batches.iter().filter(|(l, _)| *l == lane).count() as u64 + 1
     }
 
     fn apply(&mut self, step: Step) {
         match step {
             Step::Seal(live) => {
                 let lane = if live { Lane::Live } else { Lane::Backlog };
-                let number = self.sealed.iter().filter(|(l, _)| *l == lane).count() as u64 + 1;
-                self.sealed.insert((lane, number));
-                self.session.handle_sealed(lane, number);
+                let number = self.sealed_batches.iter().filter(|(l, _)| *l == lane).count() as u64 + 1;
+                self.sealed_batches.insert((lane, number));
+                self.session.enqueue_batch(lane, number);
             }
             Step::Deliver => {
-                if let Some((lane, number)) = self.wire.pop_front() {
+                if let Some((lane, number)) = self.in_transit.pop_front() {
                     self.deliver(lane, number);
                 }
             }
-            Step::Drop => drop(self.wire.pop_back()),
+            Step::Drop => drop(self.in_transit.pop_back()),
             Step::Busy => {
-                if let Some((lane, number)) = self.wire.pop_front() {
+                if let Some((lane, number)) = self.in_transit.pop_front() {
                     let busy = Refusal {
                         retry_after_ms: 50,
                         ..rejection(RefusalCode::Busy, lane, number)
@@ -262,7 +262,7 @@ impl Simulation {
                 }
             }
             Step::Reconnect => {
-                self.wire.clear();
+                self.in_transit.clear();
                 self.session.handle_disconnected();
                 self.session.handle_connected(self.now);
                 self.session.handle_welcome(&welcome());
@@ -281,7 +281,7 @@ impl Simulation {
             };
             return self.session.handle_rejection(&mismatch, self.now);
         }
-        self.stored.insert((lane, number));
+        self.stored_batches.insert((lane, number));
         self.session.handle_acknowledged(&ack(lane, number));
     }
 
@@ -294,14 +294,14 @@ impl Simulation {
                     assert!(
                         last_sent.insert(lane, number).is_none_or(|previous| previous < number)
                     );
-                    self.wire.push_back((lane, number));
+                    self.in_transit.push_back((lane, number));
                 }
                 Effect::SendHeartbeat { .. } => {
                     self.session.handle_heartbeat_reply(&reply(self.now, 4))
                 }
                 Effect::Acknowledged { lane, number, .. } => {
-                    assert!(self.stored.contains(&(lane, number)), "forgot what is not stored");
-                    assert!(self.acknowledged.insert((lane, number)), "forgot twice");
+                    assert!(self.stored_batches.contains(&(lane, number)), "forgot what is not stored");
+                    assert!(self.acked_batches.insert((lane, number)), "forgot twice");
                 }
                 Effect::Disconnect(_) => {
                     self.apply(Step::Reconnect);

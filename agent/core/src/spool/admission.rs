@@ -34,15 +34,15 @@ impl Spool {
     /// Decides which results a batch of up to `bytes` may contain. `now_ms` is control plane time.
     pub fn admit(&self, bytes: u64, now_ms: i64) -> Admission {
         let new_size = self.bytes.saturating_add(bytes);
-        if new_size > self.limits.bytes {
+        if new_size > self.limits.max_bytes {
             return Admission::Nothing;
         }
 
-        let routine_quota = self.limits.bytes / 8 * SPOOL_ROUTINE_QUOTA_EIGHTHS;
+        let success_quota_bytes = self.limits.max_bytes / 8 * SPOOL_ROUTINE_QUOTA_EIGHTHS;
         let oldest = self.oldest_unacked_ms();
         let exceeds_max_age =
-            oldest.is_some_and(|oldest| now_ms.saturating_sub(oldest) > self.limits.age_ms);
-        if new_size > routine_quota || exceeds_max_age {
+            oldest.is_some_and(|oldest| now_ms.saturating_sub(oldest) > self.limits.max_age_ms);
+        if new_size > success_quota_bytes || exceeds_max_age {
             Admission::FailuresOnly
         } else {
             Admission::All
@@ -52,8 +52,8 @@ impl Spool {
     fn oldest_unacked_ms(&self) -> Option<i64> {
         Lane::ALL
             .into_iter()
-            .filter_map(|lane| self.lane(lane).unacked.values().find(|batch| batch.sealed_ms > 0))
-            .map(|batch| batch.sealed_ms)
+            .filter_map(|lane| self.lane(lane).unacked.values().find(|batch| batch.sealed_at_ms > 0))
+            .map(|batch| batch.sealed_at_ms)
             .min()
     }
 }
@@ -67,12 +67,12 @@ pub fn apply_admission(
     admission: Admission,
     gaps: &mut Vec<MissedRange>,
 ) -> Vec<ResultRow> {
-    let mut kept = Vec::new();
+    let mut kept_rows = Vec::new();
     for row in rows {
         let is_success = row.outcome == Outcome::Ok as i32;
         if !row.burst_id.is_empty() {
             if admission != Admission::Nothing {
-                kept.push(row);
+                kept_rows.push(row);
             }
             continue;
         }
@@ -86,8 +86,8 @@ pub fn apply_admission(
         let monitor = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
         match reason {
             Some(reason) => gaps.push(MissedRange::single(monitor, row.revision, row.slot, reason)),
-            None => kept.push(row),
+            None => kept_rows.push(row),
         }
     }
-    kept
+    kept_rows
 }

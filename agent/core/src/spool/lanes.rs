@@ -39,12 +39,12 @@ impl Spool {
     ///
     /// Live batches overtake the backlog, so they can only report up to the start of the backlog.
     /// Otherwise the control plane would treat failures that are still in the backlog as successes.
-    pub fn complete_through(&self, lane: Lane, through: i64) -> Option<i64> {
+    pub fn complete_through(&self, lane: Lane, written_through_ms: i64) -> Option<i64> {
         match lane {
             Lane::Live if !self.backlog.unacked.is_empty() => {
-                self.backlog_start_ms.map(|backlog_start| backlog_start.min(through))
+                self.backlog_start_ms.map(|backlog_start| backlog_start.min(written_through_ms))
             }
-            Lane::Live | Lane::Backlog => Some(through),
+            Lane::Live | Lane::Backlog => Some(written_through_ms),
         }
     }
 

@@ -20,8 +20,8 @@ use std::collections::BTreeMap;
 /// Size and age limits for the spool.
 #[derive(Debug, Clone, Copy)]
 pub struct SpoolLimits {
-    pub bytes: u64,
-    pub age_ms: i64,
+    pub max_bytes: u64,
+    pub max_age_ms: i64,
 }
 
 /// The location and metadata of a batch on disk.
@@ -36,7 +36,7 @@ pub struct SealedBatch {
     pub rows: u32,
     /// The control plane time at which the batch was written, or 0 if the clock was not
     /// synchronised.
-    pub sealed_ms: i64,
+    pub sealed_at_ms: i64,
     /// The latest due time of any check in the batch, or `i64::MIN` if none ran with a synchronised
     /// clock.
     pub max_due_ms: i64,
@@ -110,9 +110,9 @@ impl Spool {
 
     /// Indexes a batch that was written to disk. Set `acknowledged` if it was acknowledged during a
     /// previous run.
-    pub fn handle_sealed(&mut self, batch: SealedBatch, acknowledged: bool) {
-        let joins_backlog = !acknowledged && batch.lane == Lane::Backlog;
-        if joins_backlog && self.backlog.unacked.is_empty() {
+    pub fn insert_batch(&mut self, batch: SealedBatch, acknowledged: bool) {
+        let is_pending_backlog = !acknowledged && batch.lane == Lane::Backlog;
+        if is_pending_backlog && self.backlog.unacked.is_empty() {
             self.backlog_start_ms = self.sealed_through_ms;
         }
         if batch.complete_through_ms.is_some() {
@@ -167,13 +167,13 @@ impl Spool {
     /// Removes a segment that is no longer needed from the index, and returns its ID so that the
     /// file can be deleted.
     pub fn poll_deletable(&mut self) -> Option<u64> {
-        let current = *self.segments.last_key_value()?.0;
-        let through = self.complete_through_ms.unwrap_or(i64::MIN);
+        let current_segment = *self.segments.last_key_value()?.0;
+        let complete_through_ms = self.complete_through_ms.unwrap_or(i64::MIN);
         let (id, bytes) = self
             .segments
             .iter()
             .find(|(id, segment)| {
-                **id != current && segment.unacked_count == 0 && segment.max_due_ms <= Some(through)
+                **id != current_segment && segment.unacked_count == 0 && segment.max_due_ms <= Some(complete_through_ms)
             })
             .map(|(id, segment)| (*id, segment.bytes))?;
 
@@ -198,9 +198,9 @@ impl Spool {
     /// The previous value is discarded if it is well after `sealed_ms`, because the clock must have
     /// been stepped back.
     pub fn handle_complete_through(&mut self, complete_through_ms: Option<i64>, sealed_ms: i64) {
-        let Some(through) = complete_through_ms else { return };
-        let latest = sealed_ms.saturating_add(CLOCK_JUMP_THRESHOLD_MS);
-        let previous = self.complete_through_ms.filter(|previous| *previous <= latest);
-        self.complete_through_ms = previous.max(Some(through));
+        let Some(new_watermark_ms) = complete_through_ms else { return };
+        let max_plausible_ms = sealed_ms.saturating_add(CLOCK_JUMP_THRESHOLD_MS);
+        let previous = self.complete_through_ms.filter(|previous| *previous <= max_plausible_ms);
+        self.complete_through_ms = previous.max(Some(new_watermark_ms));
     }
 }

@@ -59,7 +59,7 @@ pub struct TokenState<T, E> {
     token: Option<Token<T>>,
     error: Option<E>,
     is_fetching: bool,
-    is_replacing_rejected: bool,
+    is_replacing_rejected_token: bool,
     /// Minimum token age before repeated rejections trigger a refresh. Token servers often have
     /// quotas.
     min_refresh_age_ms: i64,
@@ -75,7 +75,7 @@ impl<T, E> Default for TokenState<T, E> {
             token,
             error,
             is_fetching: false,
-            is_replacing_rejected: false,
+            is_replacing_rejected_token: false,
             min_refresh_age_ms: REJECTION_COOLDOWN_MS,
             backoff_ms: 0,
             retry_at: 0,
@@ -109,9 +109,9 @@ impl<T: PartialEq, E> TokenState<T, E> {
 
     /// Records the result of a fetch: an error, or a token and its lifetime in milliseconds from
     /// `now`.
-    pub fn handle_fetched(&mut self, fetched: Result<(T, i64), E>, now: i64) {
+    pub fn handle_fetched(&mut self, fetch_result: Result<(T, i64), E>, now: i64) {
         self.is_fetching = false;
-        match fetched {
+        match fetch_result {
             Ok((value, lifetime_ms)) => {
                 let expiry = now.saturating_add(lifetime_ms);
                 let token = Token {
@@ -119,7 +119,7 @@ impl<T: PartialEq, E> TokenState<T, E> {
                     fetched_at: now,
                     refresh_at: expiry - REFRESH_AHEAD_MS.min(lifetime_ms / 3),
                     expires_at: expiry - EXPIRY_MARGIN_MS.min(lifetime_ms / 10),
-                    cooldown_until: if self.is_replacing_rejected {
+                    cooldown_until: if self.is_replacing_rejected_token {
                         now + REJECTION_COOLDOWN_MS
                     } else {
                         now
@@ -148,7 +148,7 @@ impl<T: PartialEq, E> TokenState<T, E> {
         // Keep using the token for other targets until its replacement arrives.
         let should_refresh = token.cooldown_until <= now;
         if should_refresh {
-            (token.refresh_at, self.is_replacing_rejected) = (now, true);
+            (token.refresh_at, self.is_replacing_rejected_token) = (now, true);
         }
         should_refresh
     }
@@ -162,7 +162,7 @@ impl<T: PartialEq, E> TokenState<T, E> {
             token.value == *sent_token && now - token.fetched_at >= self.min_refresh_age_ms
         };
         if self.token.as_ref().is_some_and(is_old)
-            && !self.is_replacing_rejected
+            && !self.is_replacing_rejected_token
             && self.handle_rejection(sent_token, now)
         {
             self.min_refresh_age_ms = self.min_refresh_age_ms.saturating_mul(2);

@@ -52,9 +52,9 @@ fn expires_in_accepts_numbers_and_strings() {
 }
 
 #[test]
-fn repeated_rejections_refresh_with_exponential_backoff() {
+fn repeatedly_rejected_token_is_refreshed_with_exponential_backoff() {
     let mut state = State::default();
-    let mut fetched = Vec::new();
+    let mut fetch_seconds = Vec::new();
     for second in 0..86_400 {
         let now = second * 1_000;
         if let Some(&sent_token) = state.token(now) {
@@ -63,9 +63,9 @@ fn repeated_rejections_refresh_with_exponential_backoff() {
         }
         if state.try_start_fetch(now) {
             state.handle_fetched(Ok((second, 86_400_000)), now);
-            fetched.push(second);
+            fetch_seconds.push(second);
         }
     }
-    let minutes: Vec<_> = fetched.iter().map(|second| second / 60).collect();
+    let minutes: Vec<_> = fetch_seconds.iter().map(|second| second / 60).collect();
     assert_eq!(minutes, [0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 1_023]);
 }

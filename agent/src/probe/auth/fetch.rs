@@ -26,7 +26,7 @@ struct TokenRequest {
     probe: HttpProbe,
     /// A fallback that uses the public roots, because the monitor's `tls.ca` may only cover its
     /// target.
-    with_public_roots: Option<HttpProbe>,
+    public_roots_probe: Option<HttpProbe>,
 }
 
 #[derive(Debug)]
@@ -36,7 +36,7 @@ pub(super) struct TokenServer {
     /// in which they accept.
     requests: [TokenRequest; 2],
     /// Index of the request that last succeeded.
-    preferred: AtomicUsize,
+    preferred_index: AtomicUsize,
 }
 
 /// An OAuth error response (RFC 6749, section 5.2).
@@ -69,11 +69,11 @@ impl TokenServer {
             let probe = HttpProbe::prepare(context, &request_spec)?;
             let fallback =
                 request_spec.tls.ca.take().map(|_| HttpProbe::prepare(context, &request_spec));
-            Ok::<_, Failure>(TokenRequest { probe, with_public_roots: fallback.transpose()? })
+            Ok::<_, Failure>(TokenRequest { probe, public_roots_probe: fallback.transpose()? })
         };
         let requests = [prepare(in_header)?, prepare(in_body)?];
         let display_name = spec.token_server().unwrap_or_default();
-        Ok((key, Self { display_name, requests, preferred: 0.into() }))
+        Ok((key, Self { display_name, requests, preferred_index: 0.into() }))
     }
 
     /// Fetches a token, returning the `Authorization` value and its lifetime in milliseconds.
@@ -84,15 +84,15 @@ impl TokenServer {
         context: &'a ProbeContext,
     ) -> BoxFuture<'a, Result<(HeaderValue, i64), Failure>> {
         Box::pin(async move {
-            let preferred = self.preferred.load(Relaxed);
-            let mut response = self.send_request(context, &self.requests[preferred]).await?;
+            let preferred_index = self.preferred_index.load(Relaxed);
+            let mut response = self.send_request(context, &self.requests[preferred_index]).await?;
             // Some servers reject credentials with HTTP 200 and an `error` field.
             if matches!(response.0, 400 | 401 | 403)
                 || parse_error_code(&response.1).is_some() && response.0 == 200
             {
-                let retry = self.send_request(context, &self.requests[1 - preferred]).await?;
+                let retry = self.send_request(context, &self.requests[1 - preferred_index]).await?;
                 if parse_token_response(retry.0, &retry.1).is_ok() {
-                    self.preferred.store(1 - preferred, Relaxed);
+                    self.preferred_index.store(1 - preferred_index, Relaxed);
                     response = retry;
                 }
             }
@@ -110,7 +110,7 @@ impl TokenServer {
         let is_untrusted_issuer = |failure: &Failure| {
             matches!(failure.reason, Reason::TlsUnknownIssuer | Reason::TlsIncompleteChain)
         };
-        if let Some(probe) = &token_request.with_public_roots
+        if let Some(probe) = &token_request.public_roots_probe
             && response.as_ref().is_err_and(is_untrusted_issuer)
         {
             response = send(context, probe).await.or(response);
@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn token_request_to_other_host_keeps_certificate_but_not_pins() {
+    fn oauth_request_to_other_host_keeps_client_cert_and_drops_pins() {
         let mut spec = MonitorSpec::http("a", "https://api.example/");
         (spec.tls.certificate, spec.tls.key) = (Some("chain".into()), Some("key".into()));
         spec.tls.pins = vec!["00".repeat(32)];

@@ -78,8 +78,8 @@ impl AuthSession<'_> {
                 .map(|token| (::http::header::AUTHORIZATION, token.clone()))
                 .collect();
         };
-        let signed = sigv4::sign(keys, &request(), context.0.time.unix_ms()).into_iter();
-        signed
+        let signature_headers = sigv4::sign(keys, &request(), context.0.time.unix_ms()).into_iter();
+        signature_headers
             .filter_map(|(name, value)| {
                 Some((HeaderName::from_static(name), sensitive_header(value)?))
             })
@@ -108,7 +108,7 @@ impl AuthSession<'_> {
         else {
             return Ok(false);
         };
-        let Some(new_token) = client.replace(context, sent_token, deadline).await? else {
+        let Some(new_token) = client.replace_rejected_token(context, sent_token, deadline).await? else {
             return Ok(false);
         };
         self.rejected_token = self.token.replace(new_token);

@@ -32,7 +32,7 @@ pub(in crate::probe) struct TokenClient {
     client: Arc<Client>,
     /// Whether this monitor's target is rejecting tokens. Prevents it from forcing a refresh of the
     /// shared token on every check.
-    is_rejected: AtomicBool,
+    target_rejects_tokens: AtomicBool,
 }
 
 impl TokenClient {
@@ -53,7 +53,7 @@ impl TokenClient {
         let new_client = || Arc::new(Client { server, state: watch::Sender::default() });
         Ok(Self {
             client: Arc::clone(clients.entry(key).or_insert_with(new_client)),
-            is_rejected: false.into(),
+            target_rejects_tokens: false.into(),
         })
     }
 
@@ -71,13 +71,13 @@ impl TokenClient {
     }
 
     /// Returns a replacement for a rejected token, or `None` if there is no other token to try.
-    pub(super) async fn replace(
+    pub(super) async fn replace_rejected_token(
         &self,
         context: &ProbeContext,
         sent_token: &HeaderValue,
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<HeaderValue>, Failure> {
-        let is_first_rejection = !self.is_rejected.swap(true, Relaxed);
+        let is_first_rejection = !self.target_rejects_tokens.swap(true, Relaxed);
         self.update_state(|state| {
             if is_first_rejection {
                 _ = state.handle_rejection(sent_token, clock::boot_ms());
@@ -85,8 +85,8 @@ impl TokenClient {
                 state.handle_repeated_rejection(sent_token, clock::boot_ms())
             }
         });
-        if let Some(other) = self.cached_token(context).filter(|token| token != sent_token) {
-            return Ok(Some(other));
+        if let Some(newer_token) = self.cached_token(context).filter(|token| token != sent_token) {
+            return Ok(Some(newer_token));
         }
 
         let token = Box::pin(self.wait_for_token(deadline)).await?;
@@ -101,7 +101,7 @@ impl TokenClient {
 
     /// Records that the target accepted `sent_token`.
     pub(super) fn mark_accepted(&self, sent_token: &HeaderValue) {
-        if self.is_rejected.swap(false, Relaxed) {
+        if self.target_rejects_tokens.swap(false, Relaxed) {
             self.update_state(TokenState::handle_recovery);
         }
         self.update_state(|state| state.handle_acceptance(sent_token));
@@ -129,8 +129,8 @@ impl TokenClient {
             let client = Arc::clone(&self.client);
             let context = context.clone();
             tokio::spawn(async move {
-                let fetched = client.server.fetch(&context).await;
-                client.state.send_modify(|state| state.handle_fetched(fetched, clock::boot_ms()));
+                let fetch_result = client.server.fetch(&context).await;
+                client.state.send_modify(|state| state.handle_fetched(fetch_result, clock::boot_ms()));
             });
         }
         token

@@ -1,6 +1,6 @@
 //! The IMAP client (RFC 9051), for `kind: imap`.
 
-use super::{Client, Dialogue, find_line, has_greeted, login_rejected, unexpected_response};
+use super::{Client, Dialogue, find_line, has_received_greeting, login_rejected, unexpected_response};
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -35,7 +35,7 @@ impl Dialogue for Imap {
         deadline: &mut Deadline<'_>,
         _: &mut Observation,
     ) -> Result<(), Failure> {
-        if !has_greeted(conn) {
+        if !has_received_greeting(conn) {
             let greeting = find_line(conn, deadline, |line| Some(line.to_owned())).await?;
             if !greeting.starts_with("* OK") && !greeting.starts_with("* PREAUTH") {
                 return Err(unexpected_response(conn, &greeting));

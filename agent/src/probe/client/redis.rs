@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn command_length_prefixes_count_bytes() {
+    fn redis_command_lengths_count_bytes_not_characters() {
         assert_eq!(encode_command(&["AUTH", "ü"]), "*2\r\n$4\r\nAUTH\r\n$2\r\nü\r\n".as_bytes());
     }
 }

@@ -13,7 +13,7 @@ use hyperverge_protocol::redaction::excerpt;
 const MAX_QUOTED_CHARS: usize = 200;
 
 /// Returns `true` if the server's greeting was already received, before STARTTLS.
-pub(super) fn has_greeted(conn: &Conversation<'_>) -> bool {
+pub(super) fn has_received_greeting(conn: &Conversation<'_>) -> bool {
     !conn.received().is_empty()
 }
 

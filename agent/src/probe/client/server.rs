@@ -65,8 +65,8 @@ impl Server {
         let display_name = &self.target.display_name;
         let mut conn = if let Some(tunnel) = &self.tunnel {
             // Box this large future, since most checks don't use a proxy.
-            let opened = Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, observation));
-            Conversation::from_tunnel(opened.await?, display_name)
+            let open_future = Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, observation));
+            Conversation::from_tunnel(open_future.await?, display_name)
         } else {
             Conversation::new(
                 dial(context, &self.route, destination, port, deadline, observation).await?,

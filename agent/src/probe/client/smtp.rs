@@ -1,7 +1,7 @@
 //! The SMTP client (RFC 5321, RFC 4954), for `kind: smtp`.
 
 use super::{
-    Client, Dialogue, find_line, has_greeted, login_rejected, unexpected_response, unsupported,
+    Client, Dialogue, find_line, has_received_greeting, login_rejected, unexpected_response, unsupported,
 };
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
@@ -39,7 +39,7 @@ impl Dialogue for Smtp {
         deadline: &mut Deadline<'_>,
         _: &mut Observation,
     ) -> Result<(), Failure> {
-        if !has_greeted(conn) {
+        if !has_received_greeting(conn) {
             expect_code(220, conn, deadline).await?;
         }
         conn.send(b"EHLO hyperverge-agent\r\n", deadline).await?;
@@ -49,17 +49,17 @@ impl Dialogue for Smtp {
         let ehlo_response = String::from_utf8_lossy(conn.response()).to_uppercase();
         let auth_lines =
             ehlo_response.lines().filter_map(|line| line.get(4..)?.strip_prefix("AUTH "));
-        let offered: Vec<&str> = auth_lines.flat_map(str::split_whitespace).collect();
-        let offers = |mechanism: &str| offered.contains(&mechanism);
-        let commands: Vec<String> = if offers("PLAIN") {
+        let offered_mechanisms: Vec<&str> = auth_lines.flat_map(str::split_whitespace).collect();
+        let supports_mechanism = |mechanism: &str| offered_mechanisms.contains(&mechanism);
+        let commands: Vec<String> = if supports_mechanism("PLAIN") {
             vec![format!("AUTH PLAIN {}", STANDARD.encode(format!("\0{user}\0{password}")))]
-        } else if offers("LOGIN") {
+        } else if supports_mechanism("LOGIN") {
             vec!["AUTH LOGIN".to_owned(), STANDARD.encode(user), STANDARD.encode(password)]
         } else {
-            return Err(if offered.is_empty() {
+            return Err(if offered_mechanisms.is_empty() {
                 login_rejected(conn, &smtp::LOGIN, "it offers no login")
             } else {
-                unsupported(conn, &format!("a login with {}", offered.join(" or ")))
+                unsupported(conn, &format!("a login with {}", offered_mechanisms.join(" or ")))
             });
         };
 
@@ -85,7 +85,7 @@ async fn expect_code(
     deadline: &mut Deadline<'_>,
 ) -> Result<(), Failure> {
     match read_reply(conn, deadline).await? {
-        (found, _) if found == code => Ok(()),
+        (actual_code, _) if actual_code == code => Ok(()),
         (_, text) => Err(unexpected_response(conn, &text)),
     }
 }
@@ -109,12 +109,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_final_line_completes_reply() {
+    fn multiline_smtp_reply_ends_at_final_line() {
         assert_eq!(parse_reply_line("250-SIZE"), None);
         assert_eq!(parse_reply_line("250 HELP"), Some((250, "250 HELP".to_owned())));
         assert_eq!(parse_reply_line("250"), Some((250, "250".to_owned())));
-        for other in ["", "SSH-2.0-x", "2é0"] {
-            assert_eq!(parse_reply_line(other).map(|reply| reply.0), Some(0), "{other}");
+        for invalid_line in ["", "SSH-2.0-x", "2é0"] {
+            assert_eq!(parse_reply_line(invalid_line).map(|reply| reply.0), Some(0), "{invalid_line}");
         }
     }
 }

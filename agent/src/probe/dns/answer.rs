@@ -91,10 +91,10 @@ fn matching_records<'a>(message: &'a Sections, question: &Question) -> Vec<&'a R
             let records = message.answers.iter();
             records.filter(|record| record.dns_class == DNSClass::IN && record.name == *owner)
         };
-        let found: Vec<&Record> =
+        let typed_records: Vec<&Record> =
             owner_records().filter(|record| record.record_type() == query_type).collect();
-        if !found.is_empty() {
-            return found;
+        if !typed_records.is_empty() {
+            return typed_records;
         }
 
         let alias = owner_records().find_map(|record| match &record.data {
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn unformattable_record_is_counted() {
+    fn dns_record_without_text_form_is_counted_separately() {
         let www = "www.example.test.";
         let opaque = record(www, RData::Update0(RecordType::A));
         let records = [&a_record(www, 1), &a_record(www, 1), &opaque];
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn lowest_ttl_is_reported_and_invalid_ttl_is_zero() {
+    fn dns_reply_reports_lowest_ttl_and_treats_invalid_ttl_as_zero() {
         let ttl = |ttls: [u32; 2]| {
             let records = ttls.iter().enumerate().map(|(n, ttl)| {
                 let mut record = a_record("www.example.test.", u8::try_from(n).expect("small"));
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn mismatched_response_is_unrelated_or_malformed() {
+    fn dns_response_not_matching_query_is_rejected() {
         let is_unrelated = |modify: fn(&mut Message)| {
             matches!(round_trip(Vec::new(), modify), Err(ResponseError::Unrelated(_)))
         };
@@ -382,23 +382,23 @@ mod tests {
     }
 
     #[test]
-    fn corrupt_messages_are_malformed() {
+    fn corrupt_dns_response_is_rejected_as_malformed() {
         let question = question(monitor::RecordType::A);
         let request = question.with_random_id();
-        let good = encode_response(&request, vec![a_record("www.example.test.", 1)], |_| {});
+        let valid_response = encode_response(&request, vec![a_record("www.example.test.", 1)], |_| {});
         let read = |bytes: &[u8]| Reply::parse(bytes, &request, &question);
-        assert!(read(&good).is_ok());
+        assert!(read(&valid_response).is_ok());
         let patched = |offset: usize, bytes: &[u8]| {
-            let mut broken = good.clone();
-            broken[offset..offset + bytes.len()].copy_from_slice(bytes);
-            broken
+            let mut patched_bytes = valid_response.clone();
+            patched_bytes[offset..offset + bytes.len()].copy_from_slice(bytes);
+            patched_bytes
         };
         let records_offset = 12 + question_len(&request);
-        let broken = [
-            ("only an id", good[..2].to_vec()),
-            ("half a header", good[..11].to_vec()),
-            ("cut", good[..records_offset + 1].to_vec()),
-            ("cut in its data", good[..records_offset + 15].to_vec()),
+        let corrupt_cases = [
+            ("only an id", valid_response[..2].to_vec()),
+            ("half a header", valid_response[..11].to_vec()),
+            ("cut", valid_response[..records_offset + 1].to_vec()),
+            ("cut in its data", valid_response[..records_offset + 15].to_vec()),
             ("65535 questions", patched(4, &[0xff, 0xff])),
             ("65535 answers", patched(6, &[0xff, 0xff])),
             ("65535 everything", patched(4, &[0xff; 8])),
@@ -408,7 +408,7 @@ mod tests {
             ),
             ("a name that points forward", patched(records_offset, &[0xc0, 0xff])),
         ];
-        for (case, bytes) in broken {
+        for (case, bytes) in corrupt_cases {
             assert!(
                 matches!(read(&bytes), Err(ResponseError::Malformed(_))),
                 "{case}: {:?}",
@@ -419,10 +419,10 @@ mod tests {
     }
 
     #[test]
-    fn errors_in_additional_section_are_ignored() {
+    fn errors_in_dns_additional_section_are_ignored() {
         let question = question(monitor::RecordType::A);
         let request = question.with_random_id();
-        let code = |additional: &[&[u8]]| {
+        let rcode_for = |additional: &[&[u8]]| {
             let www = a_record("www.example.test.", 1);
             let mut bytes = encode_response(&request, vec![www], |message| message.edns = None);
             bytes[10..12].copy_from_slice(&[0, u8::try_from(additional.len()).expect("few")]);
@@ -437,13 +437,13 @@ mod tests {
         let opt_badvers = [0, 0, 41, 4, 0xd0, 1, 0, 0, 0, 0, 0];
         let non_root_opt = [0xc0, 12, 0, 41, 4, 0xd0, 1, 0, 0, 0, 0, 0];
         let truncated = [0, 0, 16, 0, 1, 0, 0, 0, 9, 0xff, 0xff, 1];
-        assert_eq!(code(&[&empty]), "NOERROR");
-        assert_eq!(code(&[&non_root_opt]), "NOERROR");
-        assert_eq!(code(&[&truncated, &opt_badvers]), "NOERROR");
-        assert_eq!(code(&[&[0xc0, 0xff]]), "NOERROR");
-        assert_eq!(code(&[&[]]), "NOERROR");
-        assert_eq!(code(&[&opt_badvers]), "BADVERS");
-        assert_eq!(code(&[&empty, &opt_badvers, &[0, 0, 41, 4]]), "BADVERS");
+        assert_eq!(rcode_for(&[&empty]), "NOERROR");
+        assert_eq!(rcode_for(&[&non_root_opt]), "NOERROR");
+        assert_eq!(rcode_for(&[&truncated, &opt_badvers]), "NOERROR");
+        assert_eq!(rcode_for(&[&[0xc0, 0xff]]), "NOERROR");
+        assert_eq!(rcode_for(&[&[]]), "NOERROR");
+        assert_eq!(rcode_for(&[&opt_badvers]), "BADVERS");
+        assert_eq!(rcode_for(&[&empty, &opt_badvers, &[0, 0, 41, 4]]), "BADVERS");
     }
 
     #[test]
@@ -451,11 +451,11 @@ mod tests {
         let question = question(monitor::RecordType::A);
         let request = question.with_random_id();
         let records = || vec![a_record("www.example.test.", 1), a_record("www.example.test.", 2)];
-        let complete = encode_response(&request, records(), |_| {});
+        let complete_response = encode_response(&request, records(), |_| {});
         let truncated =
             encode_response(&request, records(), |message| message.metadata.truncation = true);
         let read = |bytes: &[u8]| Reply::parse_datagram(bytes, &request, &question);
-        assert!(matches!(read(&complete), Ok(Some(_))));
+        assert!(matches!(read(&complete_response), Ok(Some(_))));
         for length in 12 + question_len(&request)..=truncated.len() {
             assert!(matches!(read(&truncated[..length]), Ok(None)), "{length}");
         }
@@ -464,11 +464,11 @@ mod tests {
             matches!(without_question, Err(ResponseError::Malformed(_))),
             "{without_question:?}"
         );
-        let other = encode_response(&request, records(), |message| {
+        let unrelated_response = encode_response(&request, records(), |message| {
             message.metadata.truncation = true;
             message.queries[0].set_query_type(RecordType::AAAA);
         });
-        assert!(matches!(read(&other), Err(ResponseError::Unrelated(_))));
+        assert!(matches!(read(&unrelated_response), Err(ResponseError::Unrelated(_))));
     }
 
     fn question_len(request: &[u8]) -> usize {

@@ -18,7 +18,7 @@ mod stream;
 mod system;
 mod udp;
 
-use super::connect::connect_allowed;
+use super::connect::connect_to_allowed_address;
 use super::deadline::Deadline;
 use super::dial::{add_duration, dial, elapsed_since, handshake_tls};
 use super::failure::Failure;
@@ -93,8 +93,8 @@ impl Probe for DnsProbe {
     }
 
     async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
-        let started = clock::monotonic();
-        let end = started + self.timeout.0;
+        let started_at = clock::monotonic();
+        let end = started_at + self.timeout.0;
         let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
         let mut deadline = Deadline::new(end, self.timeout, timer);
         let mut observation = Observation::new(Outcome::Ok, None, "");
@@ -110,13 +110,13 @@ impl Probe for DnsProbe {
                     // If the retry gets no response, report the original rejection. Local and
                     // policy errors pass through, so that the target isn't blamed for them.
                     Err(failure) if failure.outcome == Outcome::Fail => Ok(rejection),
-                    retried => retried,
+                    retry_result => retry_result,
                 }
             }
             (response, _) => response,
         };
 
-        let elapsed = elapsed_since(started);
+        let elapsed = elapsed_since(started_at);
         let result = response
             .and_then(|reply| self.evaluate_reply(context, reply, &mut observation))
             .map_err(|failure| failure.ignore_if_stalled(elapsed, self.timeout));
@@ -155,17 +155,17 @@ impl DnsProbe {
                 let endpoint = (&server.destination, server.port);
                 let addresses =
                     self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
-                let order = interleave_families(&addresses);
+                let ordered_addresses = interleave_families(&addresses);
                 let servers: Vec<SocketAddr> =
-                    order.map(|address| (address, server.port).into()).collect();
+                    ordered_addresses.map(|address| (address, server.port).into()).collect();
                 self.query_any(question, &servers, deadline, observation).await
             }
             (Server::Custom(server), DnsTransport::Tcp) => {
                 let destination = &server.destination;
                 let port = server.port;
-                let wire =
+                let tcp_stream =
                     dial(context, &self.route, destination, port, deadline, observation).await?;
-                stream::send_query(question, wire, &server.display_name, deadline, observation)
+                stream::send_query(question, tcp_stream, &server.display_name, deadline, observation)
                     .await
             }
             (Server::Custom(server), DnsTransport::Tls) => {
@@ -174,7 +174,7 @@ impl DnsProbe {
                     .await
             }
             (Server::Custom(server), DnsTransport::Https) => {
-                let resource = server.resource.as_ref().ok_or_else(missing_transport)?;
+                let resource = server.doh_endpoint.as_ref().ok_or_else(missing_transport)?;
                 let stream = self.connect_tls(context, server, deadline, observation).await?;
                 let endpoint = (resource, server.display_name.as_str());
                 https::send_query(context, question, endpoint, stream, deadline, observation).await
@@ -207,16 +207,16 @@ impl DnsProbe {
         let tls = self.tls.as_ref().ok_or_else(missing_transport)?;
         let destination = &server.destination;
         let port = server.port;
-        let wire = dial(context, &self.route, destination, port, deadline, observation).await?;
-        let secured = handshake_tls(
+        let tcp_stream = dial(context, &self.route, destination, port, deadline, observation).await?;
+        let verified_stream = handshake_tls(
             &tls.new_handshake(&server.server_name),
             &server.display_name,
-            wire,
+            tcp_stream,
             deadline,
             observation,
         )
         .await?;
-        Ok(secured.stream)
+        Ok(verified_stream.stream)
     }
 
     /// Races the query across `servers`, which must already have passed the egress policy. The
@@ -228,8 +228,8 @@ impl DnsProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<Reply, Failure> {
-        if let [only] = servers {
-            return self.query_one(question, *only, deadline, observation).await;
+        if let [single_server] = servers {
+            return self.query_one(question, *single_server, deadline, observation).await;
         }
 
         let start = clock::monotonic();
@@ -277,15 +277,15 @@ impl DnsProbe {
         }
 
         let start = clock::monotonic();
-        let connected = connect_allowed(server, deadline).await;
-        let elapsed = connected
+        let connect_result = connect_to_allowed_address(server, deadline).await;
+        let elapsed = connect_result
             .as_ref()
             .map_or_else(|_| elapsed_since(start), |connected| connected.duration);
         add_duration(&mut observation.phases.connect, elapsed);
         let display_name = server.to_string();
-        let result = match connected {
+        let result = match connect_result {
             Ok(connected) => {
-                stream::send_query(question, connected.wire, &display_name, deadline, observation)
+                stream::send_query(question, connected.stream, &display_name, deadline, observation)
                     .await
             }
             Err(failure) => Err(failure),

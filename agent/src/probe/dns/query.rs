@@ -39,10 +39,10 @@ impl Question {
             }
             _ => target.parse()?,
         };
-        let mut absolute = Name::from_labels(name.labels())?;
-        absolute.set_fqdn(true);
+        let mut fqdn = Name::from_labels(name.labels())?;
+        fqdn.set_fqdn(true);
         Self::from_query(
-            Query::query(absolute, record_type(options.record)),
+            Query::query(fqdn, record_type(options.record)),
             options.recursion,
             Some(edns()),
         )

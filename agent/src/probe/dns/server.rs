@@ -17,15 +17,15 @@ use url::Url;
 #[derive(Debug)]
 pub struct NameServers {
     servers: WatchedFile<Result<Vec<SocketAddr>, String>>,
-    pub(super) last_response: NameServerHealth,
+    pub(super) health: NameServerHealth,
 }
 
 impl NameServers {
     /// Reads the name servers from `resolv.conf`. Their responses are recorded in `health`.
-    pub fn from_system(last_response: NameServerHealth) -> Self {
+    pub fn from_system(health: NameServerHealth) -> Self {
         Self {
             servers: WatchedFile::new(&[Path::new(RESOLV_CONF)], read_resolv_conf),
-            last_response,
+            health,
         }
     }
 
@@ -33,7 +33,7 @@ impl NameServers {
     pub fn new(servers: Vec<SocketAddr>) -> Self {
         Self {
             servers: WatchedFile::fixed(Ok(servers), read_resolv_conf),
-            last_response: NameServerHealth::default(),
+            health: NameServerHealth::default(),
         }
     }
 
@@ -51,12 +51,12 @@ impl NameServers {
         if servers.is_empty() {
             return Err(agent_fault("name servers"));
         }
-        let matching = servers.iter().copied().filter(|server| family.allows(server.ip()));
-        let matching: Vec<SocketAddr> = matching.collect();
-        if matching.is_empty() {
+        let matching_servers = servers.iter().copied().filter(|server| family.allows(server.ip()));
+        let matching_servers: Vec<SocketAddr> = matching_servers.collect();
+        if matching_servers.is_empty() {
             Err(agent_fault("name servers of this address family"))
         } else {
-            Ok(matching)
+            Ok(matching_servers)
         }
     }
 }
@@ -88,7 +88,7 @@ pub(super) struct CustomServer {
     /// The `host:port` to show in messages.
     pub(super) display_name: String,
     /// The DNS over HTTPS endpoint, or `None` for other transports.
-    pub(super) resource: Option<PostEndpoint>,
+    pub(super) doh_endpoint: Option<PostEndpoint>,
 }
 
 /// The DNS over HTTPS path to use if the server's URL doesn't specify one.
@@ -123,7 +123,7 @@ impl Server {
         let server_name =
             server_name(&host).ok_or_else(|| invalid_server(&"must be a host name"))?;
         let display_name = format!("{host}:{port}");
-        let resource = match options.transport {
+        let doh_endpoint = match options.transport {
             DnsTransport::Https => Some(PostEndpoint::new(url, egress)?),
             _ => None,
         };
@@ -132,7 +132,7 @@ impl Server {
             port,
             server_name,
             display_name,
-            resource,
+            doh_endpoint,
         })))
     }
 }
@@ -153,18 +153,18 @@ mod tests {
     const METADATA_IP: &str = "169.254.169.254";
 
     #[test]
-    fn system_name_server_may_be_metadata_address() {
+    fn system_dns_server_at_cloud_metadata_address_is_allowed() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("resolv.conf");
         std::fs::write(&file, format!("nameserver {METADATA_IP}\n")).expect("written");
         let servers = WatchedFile::new(&[&file], read_resolv_conf);
-        let name_servers = NameServers { servers, last_response: NameServerHealth::default() };
+        let name_servers = NameServers { servers, health: NameServerHealth::default() };
         let addresses = name_servers.for_family(Family::Any).expect("a name server");
         assert_eq!(addresses, [SocketAddr::new(METADATA_IP.parse().expect("an address"), 53)]);
     }
 
     #[test]
-    fn custom_server_at_metadata_address_is_rejected() {
+    fn custom_dns_server_at_cloud_metadata_address_is_rejected() {
         let all_networks = ["0.0.0.0/0", "::/0"].map(|network| network.parse().expect("a network"));
         let egress = EgressPolicy { allow: all_networks.to_vec() };
         for transport in [DnsTransport::Udp, DnsTransport::Tcp, DnsTransport::Tls] {

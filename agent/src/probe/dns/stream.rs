@@ -27,13 +27,13 @@ pub(super) async fn send_query(
 ) -> Result<Reply, Failure> {
     let request = question.with_random_id();
     let start = clock::monotonic();
-    let written = deadline.run_phase(Phase::Processing, write(&mut stream, &request)).await;
-    let sent_at = match written {
+    let write_result = deadline.run_phase(Phase::Processing, write(&mut stream, &request)).await;
+    let sent_at = match write_result {
         Ok(Ok(())) => stream.last_written_at().unwrap_or_else(clock::monotonic),
-        failed => {
+        write_failure => {
             add_duration(&mut observation.phases.processing, elapsed_since(start));
             let detail = "closed the connection before it was asked";
-            return Err(match failed {
+            return Err(match write_failure {
                 Ok(Err(error)) => io_failure(display_name, &error, Reason::ResetProcessing, detail),
                 _ => query_timeout(display_name),
             });
@@ -57,8 +57,8 @@ pub(super) async fn send_query(
         Ok(Ok(_)) => {}
     }
 
-    let rest = deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
-    let last_byte_at = match rest {
+    let read_result = deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
+    let last_byte_at = match read_result {
         Ok(Ok(())) => self::last_arrival(&stream, first_byte_at),
         _ => clock::monotonic(),
     };
@@ -66,7 +66,7 @@ pub(super) async fn send_query(
         &mut observation.phases.transfer,
         last_byte_at.saturating_duration_since(first_byte_at),
     );
-    rest?.map_err(|error| {
+    read_result?.map_err(|error| {
         let detail = "closed the connection in the middle of its answer";
         io_failure(display_name, &error, Reason::ResetTransfer, detail)
     })?;
@@ -111,9 +111,9 @@ pub(super) fn expected_frame_len(received: &[u8]) -> usize {
 /// announced length.
 async fn read_rest(stream: &mut impl TimedStream, response: &mut Vec<u8>) -> io::Result<()> {
     while response.len() < expected_frame_len(response) {
-        let missing = expected_frame_len(response) - response.len();
-        response.reserve(missing.min(limits::MAX_DNS_UDP_BYTES));
-        if (&mut *stream).take(missing as u64).read_buf(response).await? == 0 {
+        let missing_bytes = expected_frame_len(response) - response.len();
+        response.reserve(missing_bytes.min(limits::MAX_DNS_UDP_BYTES));
+        if (&mut *stream).take(missing_bytes as u64).read_buf(response).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }

@@ -53,11 +53,11 @@ impl DnsProbe {
         let health_check = any_server_responds(&servers, deadline.expires_at(), self.timeout);
         let lookup = self.query_any(question, &servers, deadline, observation);
         let reply =
-            match name_servers.last_response.run_with_health_check(lookup, health_check).await {
+            match name_servers.health.run_with_health_check(lookup, health_check).await {
                 Ok(reply) => reply,
                 Err(failure)
                     if failure.reason == Reason::DnsTimeout
-                        && name_servers.last_response.is_stale(start_ms) =>
+                        && name_servers.health.is_stale(start_ms) =>
                 {
                     return Err(own_servers::unresponsive_failure());
                 }
@@ -66,7 +66,7 @@ impl DnsProbe {
 
         let code = reply.facts.rcode.as_str();
         if HEALTHY_RCODES.contains(&code) {
-            name_servers.last_response.record_response();
+            name_servers.health.record_response();
         }
         if AMBIGUOUS_RCODES.contains(&code)
             && !self.is_server_healthy(context, start_ms, deadline, observation).await
@@ -92,17 +92,17 @@ impl DnsProbe {
         deadline: &mut Deadline<'_>,
         observation: &Observation,
     ) -> bool {
-        let last_response = &context.0.name_servers.last_response;
+        let server_health = &context.0.name_servers.health;
         let end = clock::monotonic() + limits::DNS_TEST_QUERY_TIMEOUT;
         let health_check = any_server_responds(observation.address.as_slice(), end, self.timeout);
         match deadline.run_phase(Phase::Processing, health_check).await {
             Ok(true) => {
-                last_response.record_response();
+                server_health.record_response();
                 true
             }
             Ok(false) => false,
             // The check ran out of time, so rely on whether any server has responded recently.
-            Err(_) => !last_response.is_stale(start_ms),
+            Err(_) => !server_health.is_stale(start_ms),
         }
     }
 }
@@ -119,8 +119,8 @@ async fn any_server_responds(servers: &[SocketAddr], end: Instant, timeout: Span
         Box::pin(async move {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, timeout, timer);
-            let mut scratch = Observation::new(Outcome::Ok, None, "");
-            match udp::send_query(question, *server, &mut deadline, &mut scratch).await {
+            let mut scratch_observation = Observation::new(Outcome::Ok, None, "");
+            match udp::send_query(question, *server, &mut deadline, &mut scratch_observation).await {
                 // A truncated response (`None`) also shows that the server is working.
                 Ok(reply) if reply.as_ref().is_none_or(|reply| reply.facts.rcode == NOERROR) => {
                     Ok(())

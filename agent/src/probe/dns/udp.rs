@@ -33,17 +33,17 @@ pub(super) async fn send_query(
         .await
         .map_err(|error| classify_datagram_error(server, &error))?;
 
-    let mut ignored = IgnoredDatagrams::default();
-    let receiving = receive(&mut socket, server, &request, question, &mut ignored);
-    let received = deadline.run_phase(Phase::Processing, receiving).await;
-    let end = match &received {
+    let mut ignored_datagrams = IgnoredDatagrams::default();
+    let recv_future = receive(&mut socket, server, &request, question, &mut ignored_datagrams);
+    let recv_result = deadline.run_phase(Phase::Processing, recv_future).await;
+    let end = match &recv_result {
         Ok(Ok((_, arrival))) => arrival.arrived_at.max(start),
         _ => clock::monotonic(),
     };
     add_duration(&mut observation.phases.processing, end.saturating_duration_since(start));
 
     let (reply, arrival) =
-        received.unwrap_or_else(|_| Err(ignored.into_timeout_failure(server)))?;
+        recv_result.unwrap_or_else(|_| Err(ignored_datagrams.into_timeout_failure(server)))?;
     observation.body_bytes = arrival.bytes as u64;
     Ok(reply)
 }
@@ -60,8 +60,8 @@ impl IgnoredDatagrams {
     fn into_timeout_failure(self, server: SocketAddr) -> Failure {
         match self.last_error {
             None => Failure::target(Reason::DnsTimeout, format!("{server} did not answer")),
-            Some(last) => {
-                let failure = last.into_failure(&server.to_string());
+            Some(last_error) => {
+                let failure = last_error.into_failure(&server.to_string());
                 let count = self.count;
                 let message =
                     format!("{}; {count} such datagrams and no answer came", failure.message);
@@ -75,25 +75,25 @@ impl IgnoredDatagrams {
 async fn receive(
     socket: &mut DatagramSocket,
     server: SocketAddr,
-    sent: &[u8],
+    request: &[u8],
     question: &Question,
-    ignored: &mut IgnoredDatagrams,
+    ignored_datagrams: &mut IgnoredDatagrams,
 ) -> Result<(Option<Reply>, Arrival), Failure> {
     let mut buffer = vec![0; limits::MAX_DNS_UDP_BYTES + 1];
     loop {
-        let received = socket.receive(&mut buffer).await;
-        let arrival = received.map_err(|error| classify_datagram_error(server, &error))?;
+        let recv_result = socket.receive(&mut buffer).await;
+        let arrival = recv_result.map_err(|error| classify_datagram_error(server, &error))?;
         if arrival.bytes > limits::MAX_DNS_UDP_BYTES {
             let message = format!("{server} sent a datagram larger than was asked for");
             return Err(Failure::target(Reason::DnsMalformed, message));
         }
-        match Reply::parse_datagram(&buffer[..arrival.bytes], sent, question) {
+        match Reply::parse_datagram(&buffer[..arrival.bytes], request, question) {
             Ok(reply) => return Ok((reply, arrival)),
             Err(unrelated @ ResponseError::Unrelated(_))
-                if ignored.count < limits::MAX_STRAY_DATAGRAMS =>
+                if ignored_datagrams.count < limits::MAX_STRAY_DATAGRAMS =>
             {
-                ignored.count += 1;
-                ignored.last_error = Some(unrelated);
+                ignored_datagrams.count += 1;
+                ignored_datagrams.last_error = Some(unrelated);
             }
             Err(error) => return Err(error.into_failure(&server.to_string())),
         }

@@ -80,9 +80,9 @@ impl DomainProbe {
 
         let mut request_spec = self.request_spec.clone();
         request_spec.target = format!("{}/domain/{name}", server.trim_end_matches('/'));
-        let not_rdap =
+        let not_rdap_failure =
             || Failure::unsupported(Reason::Response, "the registry's answer is not RDAP");
-        let not_registered = || {
+        let not_registered_failure = || {
             Failure::target(
                 Reason::Of(&domain::NOT_REGISTERED),
                 format!("nobody has registered {name}"),
@@ -94,16 +94,16 @@ impl DomainProbe {
         match fetch::get_body(context, check, &request_spec, deadline, observation).await {
             Ok(body) => match serde_json::from_slice::<Registration>(&body) {
                 Ok(registration) if registration.is_domain_object() => Ok(registration),
-                Ok(Registration { error_code: Some(NOT_FOUND), .. }) => Err(not_registered()),
-                _ => Err(not_rdap()),
+                Ok(Registration { error_code: Some(NOT_FOUND), .. }) => Err(not_registered_failure()),
+                _ => Err(not_rdap_failure()),
             },
             // An HTML 404 page means that the server doesn't serve RDAP at this path, not that the
             // domain is unregistered.
             Err(_) if observation.status == Some(NOT_FOUND) => {
                 Err(if observation.sample.trim_ascii_start().starts_with(b"<") {
-                    not_rdap()
+                    not_rdap_failure()
                 } else {
-                    not_registered()
+                    not_registered_failure()
                 })
             }
             Err(failure) if failure.outcome == Outcome::Policy => Err(failure),

@@ -59,8 +59,8 @@ pub(super) fn registrable_domain(host: &str) -> &str {
     while let Some(suffix) =
         psl::suffix(name.as_bytes()).filter(|suffix| suffix.typ() == Some(psl::Type::Private))
     {
-        let private = &name[name.len() - suffix.as_bytes().len()..];
-        name = private.split_once('.').map_or("", |(_, parent)| parent);
+        let private_suffix = &name[name.len() - suffix.as_bytes().len()..];
+        name = private_suffix.split_once('.').map_or("", |(_, parent)| parent);
     }
     let labels = psl::suffix_str(name).unwrap_or(name).split('.').count();
     host.rmatch_indices('.').nth(labels).map_or(host, |(dot, _)| &host[dot + 1..])

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-const BUILT_IN: &str = include_str!("registries.txt");
+const BUILT_IN_REGISTRIES: &str = include_str!("registries.txt");
 const REFRESH_INTERVAL: Duration = Duration::from_secs(86_400);
 const RETRY_DELAY: Duration = Duration::from_secs(3_600);
 
@@ -89,19 +89,19 @@ impl Registries {
 
 impl BootstrapFile {
     fn into_servers(self) -> BTreeMap<String, String> {
-        let mut by_tld = BTreeMap::new();
+        let mut servers_by_tld = BTreeMap::new();
         for (tlds, servers) in self.services {
             let Some(server) = servers.iter().min_by_key(|url| !url.starts_with("https:")) else {
                 continue;
             };
-            by_tld.extend(tlds.iter().map(|tld| (tld.to_ascii_lowercase(), server.clone())));
+            servers_by_tld.extend(tlds.iter().map(|tld| (tld.to_ascii_lowercase(), server.clone())));
         }
-        by_tld
+        servers_by_tld
     }
 }
 
 fn built_in_server(tld: &str) -> Option<String> {
-    let lines = BUILT_IN.lines().filter(|line| !line.starts_with('#'));
+    let lines = BUILT_IN_REGISTRIES.lines().filter(|line| !line.starts_with('#'));
     lines.filter_map(|line| line.split_once(' ')).find_map(|(server, tlds)| {
         tlds.split(' ').any(|candidate| candidate == tld).then(|| server.replace("{}", tld))
     })
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn built_in_list_is_used_before_first_refresh() {
+    fn built_in_rdap_servers_are_used_before_first_refresh() {
         let server_for = |name| Registries::new(None).server_for(name);
         assert_eq!(server_for("example.com").as_deref(), Some("https://rdap.verisign.com/com/v1/"));
         assert_eq!(

@@ -50,7 +50,7 @@ impl FlowProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let mut passed = 0;
+        let mut passed_count = 0;
         let mut steps = Vec::new();
         let mut flow_result = Ok::<_, Failure>(());
         let mut warning = None;
@@ -96,11 +96,11 @@ impl FlowProbe {
             if let (Err(first_failure), Err(_)) = (&mut flow_result, &step_result) {
                 *first_failure = first_failure
                     .clone()
-                    .followed_by(&format!("; the clean-up {} failed too", step.spec.name));
+                    .with_suffix(&format!("; the clean-up {} failed too", step.spec.name));
             } else if flow_result.is_ok() {
                 merge(observation, step_observation);
                 flow_result = step_result.map_err(add_step_prefix);
-                passed += i64::from(flow_result.is_ok());
+                passed_count += i64::from(flow_result.is_ok());
             }
         }
 
@@ -108,7 +108,7 @@ impl FlowProbe {
             steps.iter().map(|step| format!("{} {} ms", step.name, step.duration_ms)).collect();
         observation.details_mut().steps = steps;
         let facts = &mut observation.details_mut().facts;
-        facts.add(&flow::PASSED, FactValue::Number(passed));
+        facts.add(&flow::PASSED, FactValue::Number(passed_count));
         facts.add(&flow::TIMES, FactValue::Text(times.join(", ")));
 
         let response = ResponseData { values: Some(&session.values), ..ResponseData::default() };

@@ -51,10 +51,10 @@ impl Step {
 
         // Don't expand placeholders in the flow's own credentials, because a password may contain
         // `{{`.
-        let inherited =
+        let inherited_auth =
             request_spec.http.auth.take().filter(|_| step.auth.is_none() && !has_auth_header);
         request_spec.http = template.fill_placeholders(dummy_value).options;
-        request_spec.http.auth = request_spec.http.auth.take().or(inherited);
+        request_spec.http.auth = request_spec.http.auth.take().or(inherited_auth);
 
         (request_spec.expect.status, request_spec.assert) =
             (step.status.clone(), step.assert.clone());
@@ -129,7 +129,7 @@ impl Step {
         }
 
         let mut tries = 0;
-        let mut last_pending = None;
+        let mut last_unmet_attempt = None;
         // When polling, retry on an unexpected status too, because the resource may not exist or be
         // ready yet.
         let is_not_ready =
@@ -153,16 +153,16 @@ impl Step {
                     if std::mem::take(&mut session.is_pending) || is_not_ready(&failure) =>
                 {
                     tries += 1;
-                    let last = (observation, Err(failure.with_context(Context::Retries { tries })));
+                    let attempt_result = (observation, Err(failure.with_context(Context::Retries { tries })));
                     if remaining <= self.spec.pause() {
-                        return last;
+                        return attempt_result;
                     }
-                    last_pending = Some(last);
+                    last_unmet_attempt = Some(attempt_result);
                 }
                 // Report the step's unmet `until` condition, which is more useful than the final
                 // attempt's timeout.
                 Err(_) if remaining.is_zero() => {
-                    return last_pending.unwrap_or((observation, result));
+                    return last_unmet_attempt.unwrap_or((observation, result));
                 }
                 _ => return (observation, result),
             }

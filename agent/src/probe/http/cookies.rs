@@ -92,24 +92,24 @@ mod tests {
         Url::parse(text).expect(text)
     }
 
-    fn jar_with(from: &str, cookies: &[&str]) -> CookieJar {
+    fn jar_with(origin_url: &str, cookies: &[&str]) -> CookieJar {
         let mut headers = HeaderMap::new();
         for cookie in cookies {
             headers.append(SET_COOKIE, HeaderValue::from_str(cookie).expect("a value"));
         }
         let mut jar = CookieJar::default();
-        jar.store_cookies(&url(from), &headers);
+        jar.store_cookies(&url(origin_url), &headers);
         jar
     }
 
-    fn cookie_header(jar: &CookieJar, to: &str) -> String {
-        let value = jar.header(&url(to), None);
+    fn cookie_header(jar: &CookieJar, request_url: &str) -> String {
+        let value = jar.header(&url(request_url), None);
         value.map_or_else(String::new, |value| value.to_str().expect("text").to_owned())
     }
 
     #[test]
-    fn cookie_scope_follows_attributes() {
-        for (from, cookie, to, is_sent) in [
+    fn cookie_is_sent_only_where_its_attributes_allow() {
+        for (origin_url, cookie, request_url, is_sent) in [
             ("https://a.example.com/", "s=1", "https://a.example.com/x", true),
             ("https://a.example.com/", "s=1", "https://b.example.com/", false),
             ("https://a.example.com/", "s=1", "https://x.a.example.com/", false),
@@ -132,8 +132,8 @@ mod tests {
             ),
             ("http://a.example.com/", "=1", "http://a.example.com/", false),
         ] {
-            let header = cookie_header(&jar_with(from, &[cookie]), to);
-            assert_eq!(header, if is_sent { "s=1" } else { "" }, "{from} {cookie} {to}");
+            let header = cookie_header(&jar_with(origin_url, &[cookie]), request_url);
+            assert_eq!(header, if is_sent { "s=1" } else { "" }, "{origin_url} {cookie} {request_url}");
         }
     }
 
@@ -146,8 +146,8 @@ mod tests {
         assert_eq!(cookies, ["s=3", "t=2"]);
 
         let configured = HeaderValue::from_static("mine=0");
-        let combined = jar.header(&url("http://a.test/"), Some(&configured)).expect("cookies");
-        assert!(combined.to_str().expect("text").starts_with("mine=0; "), "{combined:?}");
+        let combined_header = jar.header(&url("http://a.test/"), Some(&configured)).expect("cookies");
+        assert!(combined_header.to_str().expect("text").starts_with("mine=0; "), "{combined_header:?}");
     }
 
     #[test]

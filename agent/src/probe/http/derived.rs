@@ -10,10 +10,10 @@ use hyperverge_protocol::probes::websocket::as_http;
 /// Credentials, the client certificate and pins are inherited only if the origin matches. Fixed
 /// addresses are inherited only if the host matches.
 pub(in crate::probe) fn derive_request_spec(spec: &MonitorSpec, url: &str) -> MonitorSpec {
-    let mut derived = MonitorSpec::http("request", url);
-    derived.http = spec.http.shared();
-    derived.tls = spec.tls.clone();
-    derived.network = spec.network.clone();
+    let mut request_spec = MonitorSpec::http("request", url);
+    request_spec.http = spec.http.shared();
+    request_spec.tls = spec.tls.clone();
+    request_spec.network = spec.network.clone();
 
     let monitor_url = match spec.kind {
         Kind::Websocket => as_http(&spec.target),
@@ -21,13 +21,13 @@ pub(in crate::probe) fn derive_request_spec(spec: &MonitorSpec, url: &str) -> Mo
     };
     let urls = parse_url(&monitor_url).ok().zip(parse_url(url).ok());
     if urls.as_ref().is_none_or(|(monitor_url, url)| monitor_url.origin() != url.origin()) {
-        derived.http.auth = None;
-        derived.tls = tls::cross_origin_options(&spec.tls);
+        request_spec.http.auth = None;
+        request_spec.tls = tls::cross_origin_options(&spec.tls);
     }
     if urls.is_none_or(|(monitor_url, url)| monitor_url.host() != url.host()) {
-        derived.network.addresses.clear();
+        request_spec.network.addresses.clear();
     }
 
-    derived.network.each_address = false;
-    derived
+    request_spec.network.each_address = false;
+    request_spec
 }

@@ -118,7 +118,7 @@ pub(super) fn add_stream_hint(failure: Failure, head: &Parts, probe: &HttpProbe)
     let hint_applies = !probe.is_stream && probe.step_name.is_none();
     match failure.reason {
         Reason::TimeoutTransfer if is_stream && hint_applies => {
-            failure.followed_by("; for a stream that does not end, set `http.stream`")
+            failure.with_suffix("; for a stream that does not end, set `http.stream`")
         }
         _ => failure,
     }

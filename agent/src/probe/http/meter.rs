@@ -161,8 +161,8 @@ impl Meter {
         } else {
             (&self.head_bytes, limits::MAX_HEADER_PHASE_BYTES, ResponseTooLarge::Head)
         };
-        let previous = counter.fetch_add(bytes.len() as u64, Relaxed);
-        if previous + bytes.len() as u64 > limit {
+        let previous_total = counter.fetch_add(bytes.len() as u64, Relaxed);
+        if previous_total + bytes.len() as u64 > limit {
             return Err(io::Error::new(io::ErrorKind::InvalidData, error));
         }
         Ok(())
@@ -254,8 +254,8 @@ impl AsyncRead for MeteredStream {
     ) -> Poll<io::Result<()>> {
         let filled_before = buffer.filled().len();
         let this = &mut *self;
-        let read = ready!(Pin::new(&mut this.stream).poll_read(cx, buffer));
-        let result = read.and_then(|()| {
+        let read_result = ready!(Pin::new(&mut this.stream).poll_read(cx, buffer));
+        let result = read_result.and_then(|()| {
             let received = &buffer.filled()[filled_before..];
             let received_at = this.stream.last_received_at();
             this.meter.record_read(received, received_at, &mut this.scanner)
@@ -270,9 +270,9 @@ impl AsyncWrite for MeteredStream {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let written = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
+        let write_result = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
         self.meter.record_write(self.stream.last_written_at());
-        Poll::Ready(written)
+        Poll::Ready(write_result)
     }
 
     fn poll_write_vectored(
@@ -280,9 +280,9 @@ impl AsyncWrite for MeteredStream {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let written = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, slices));
+        let write_result = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, slices));
         self.meter.record_write(self.stream.last_written_at());
-        Poll::Ready(written)
+        Poll::Ready(write_result)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -303,20 +303,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scanner_distinguishes_interim_from_final_response() {
-        let started = ScanState::InHeaders { just_started: true };
-        let continued = ScanState::InHeaders { just_started: false };
+    fn header_scanner_distinguishes_1xx_from_final_response() {
+        let headers_started = ScanState::InHeaders { just_started: true };
+        let headers_continued = ScanState::InHeaders { just_started: false };
         for (reads, expected) in [
-            (&["HTTP/1.1 200 OK\r\n", "A: b\r\n\r\n"][..], &[started, ScanState::Inactive][..]),
-            (&["HTTP/1.1 100 Go\r\n\r\n", "HTTP/1.1 200"], &[ScanState::AfterInterim, started]),
-            (&["HTTP/1.1 100 Go\r\n\r\nHTTP/1.1 2"], &[started]),
+            (&["HTTP/1.1 200 OK\r\n", "A: b\r\n\r\n"][..], &[headers_started, ScanState::Inactive][..]),
+            (&["HTTP/1.1 100 Go\r\n\r\n", "HTTP/1.1 200"], &[ScanState::AfterInterim, headers_started]),
+            (&["HTTP/1.1 100 Go\r\n\r\nHTTP/1.1 2"], &[headers_started]),
             (
                 &["HTTP/1.1 103 E\nLink: x\n", "\n", "H"],
-                &[started, ScanState::AfterInterim, started],
+                &[headers_started, ScanState::AfterInterim, headers_started],
             ),
             (
                 &["HTTP/1.1", " 103 E\r\nA: b", "\r\n\r", "\n"],
-                &[started, continued, continued, ScanState::AfterInterim],
+                &[headers_started, headers_continued, headers_continued, ScanState::AfterInterim],
             ),
         ] {
             let mut scanner = HeaderScanner { is_http1: true, ..HeaderScanner::default() };

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn repeated_large_value_exceeds_size_limit() {
+    fn repeated_placeholder_counts_towards_size_limit_each_time() {
         let fits = |repeats| {
             let options = HttpOptions { body: Some("{{v}}".repeat(repeats)), ..Default::default() };
             RawRequest { url: String::new(), options }
@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_escaped_for_url_header_and_body() {
+    fn placeholder_values_are_escaped_in_url_header_and_body() {
         let options =
             serde_json::json!({ "headers": { "a": "b {{v}}" }, "body": "{\"v\": \"{{v}}\"}" });
         let options = serde_json::from_value(options).expect("options");

@@ -96,7 +96,7 @@ impl Proxy {
         let destination = route
             .policy(context)
             .check_url_host(&proxy.url)
-            .map_err(|rule| Failure::policy(Reason::PolicyAddress, &rule))?;
+            .map_err(|violation| Failure::policy(Reason::PolicyAddress, &violation))?;
         let host = proxy.url.host().ok_or_else(|| invalid_proxy("must name a host"))?;
         let display_name = format!("{host}:{}", proxy.port);
 
@@ -156,7 +156,7 @@ impl Proxy {
 
     /// Returns the failure for a 407 response from the proxy (RFC 9110, section 15.5.8).
     pub(super) fn auth_failure(&self) -> Failure {
-        self.attribute_to_host(self.failure("wants other credentials (407)")).before_target()
+        self.attribute_to_agent(self.failure("wants other credentials (407)")).before_target()
     }
 
     /// Connects to the proxy and, unless it forwards requests, opens a tunnel to `target`.
@@ -183,7 +183,7 @@ impl Proxy {
         context.check_port_allowed(target.port)?;
         let result = self.connect_to_proxy(context, deadline, observation).await;
         let mut stream =
-            result.map_err(|failure| self.attribute_to_host(self.attribute_to_proxy(failure)))?;
+            result.map_err(|failure| self.attribute_to_agent(self.attribute_to_proxy(failure)))?;
         if self.forwards_requests(target) {
             return Ok(stream);
         }
@@ -260,7 +260,7 @@ impl Proxy {
                 Err(Failure::policy(Reason::PolicyAddress, failure.message))
             }
             Some(status) => Err(self.failure(&format!("answered {status} when asked to connect"))),
-            None => Err(self.malformed()),
+            None => Err(self.protocol_failure()),
         }
     }
 
@@ -277,7 +277,7 @@ impl Proxy {
             if let Some(end) = head.windows(4).position(|window| window == b"\r\n\r\n") {
                 let success = matches!(parse_status(&head), Some(200..=299));
                 return if success && end + 4 < head.len() {
-                    Err(self.malformed())
+                    Err(self.protocol_failure())
                 } else {
                     Ok(head)
                 };
@@ -286,7 +286,7 @@ impl Proxy {
                 return Err(self.failure("closed the connection"));
             }
             if head.len() > limits::MAX_CONNECT_RESPONSE_BYTES {
-                return Err(self.malformed());
+                return Err(self.protocol_failure());
             }
         }
     }
@@ -305,23 +305,23 @@ impl Proxy {
                 let user = user.as_bytes();
                 let password = password.as_bytes();
                 let lengths = u8::try_from(user.len()).ok().zip(u8::try_from(password.len()).ok());
-                let Some((user_len, password_len)) = lengths else { return Err(self.malformed()) };
+                let Some((user_len, password_len)) = lengths else { return Err(self.protocol_failure()) };
                 let message = [&[1, user_len], user, &[password_len], password].concat();
                 if self.send_and_read(stream, &message).await? != [1, 0] {
                     return Err(self.failure("refused user and password"));
                 }
             }
             ([5, 0xff] | [5, 2], _) => return Err(self.failure("wants other credentials")),
-            _ => return Err(self.malformed()),
+            _ => return Err(self.protocol_failure()),
         }
 
         let mut request = vec![5, 1, 0];
-        request.extend(socks_address(target).ok_or_else(|| self.malformed())?);
+        request.extend(socks_address(target).ok_or_else(|| self.protocol_failure())?);
         request.extend(target.port.to_be_bytes());
         let [version, reply, _, address_type]: [u8; 4] =
             self.send_and_read(stream, &request).await?;
         if version != 5 {
-            return Err(self.malformed());
+            return Err(self.protocol_failure());
         }
         if reply != 0 {
             return Err(self.failure(&format!("did not connect: {}", describe_socks_reply(reply))));
@@ -331,10 +331,10 @@ impl Proxy {
             1 => 4,
             4 => 16,
             3 => usize::from(self.send_and_read::<1>(stream, &[]).await?[0]),
-            _ => return Err(self.malformed()),
+            _ => return Err(self.protocol_failure()),
         };
-        let mut rest = vec![0; address_len + 2];
-        stream.read_exact(&mut rest).await.map_err(|error| self.io_failure(&error))?;
+        let mut bound_address = vec![0; address_len + 2];
+        stream.read_exact(&mut bound_address).await.map_err(|error| self.io_failure(&error))?;
         Ok(())
     }
 
@@ -355,7 +355,7 @@ impl Proxy {
         Failure::target(Reason::Proxy, format!("the proxy {} {description}", self.display_name))
     }
 
-    fn malformed(&self) -> Failure {
+    fn protocol_failure(&self) -> Failure {
         self.failure("does not speak its protocol")
     }
 
@@ -363,7 +363,7 @@ impl Proxy {
         Failure::from_local_error(error).unwrap_or_else(|| self.failure("closed the connection"))
     }
 
-    fn attribute_to_host(&self, failure: Failure) -> Failure {
+    fn attribute_to_agent(&self, failure: Failure) -> Failure {
         if !self.is_host_proxy {
             return failure;
         }
@@ -384,8 +384,8 @@ impl Proxy {
     }
 }
 
-fn invalid_proxy(rule: &str) -> Failure {
-    Failure::unsupported(Reason::UnsupportedSpec, format!("http.proxy {rule}"))
+fn invalid_proxy(message: &str) -> Failure {
+    Failure::unsupported(Reason::UnsupportedSpec, format!("http.proxy {message}"))
 }
 
 fn proxy_authorization(proxy: &egress::Proxy) -> Option<HeaderValue> {

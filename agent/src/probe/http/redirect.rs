@@ -47,7 +47,7 @@ impl Hop {
 /// A redirect whose target has not yet been checked against the egress policy.
 #[derive(Debug)]
 pub(super) struct Redirect<'a> {
-    from: &'a Hop,
+    previous_hop: &'a Hop,
     url: Url,
     method: Method,
     include_body: bool,
@@ -57,11 +57,11 @@ pub(super) struct Redirect<'a> {
 /// Parses the redirect in `head`. Returns `None` if the response isn't a redirect or has no
 /// `Location`.
 pub(super) fn parse<'a>(
-    from: &'a Hop,
+    previous_hop: &'a Hop,
     head: &Parts,
     has_body: bool,
 ) -> Result<Option<Redirect<'a>>, Failure> {
-    let (method, include_body) = match (head.status, &from.method) {
+    let (method, include_body) = match (head.status, &previous_hop.method) {
         (StatusCode::SEE_OTHER, method) if method != Method::HEAD => (Method::GET, false),
         // Change POST to GET on a 301 or 302, as all browsers do, although RFC 9110 advises against
         // it.
@@ -75,25 +75,25 @@ pub(super) fn parse<'a>(
             | StatusCode::TEMPORARY_REDIRECT
             | StatusCode::PERMANENT_REDIRECT,
             method,
-        ) => (method.clone(), from.include_body),
+        ) => (method.clone(), previous_hop.include_body),
         _ => return Ok(None),
     };
 
     let Some(location) = head.headers.get(LOCATION) else { return Ok(None) };
-    let display_name = &from.target.display_name;
-    let invalid = |rule: &str| {
-        let message = format!("{display_name} redirected to a location that {rule}");
+    let display_name = &previous_hop.target.display_name;
+    let invalid_location = |problem: &str| {
+        let message = format!("{display_name} redirected to a location that {problem}");
         Failure::target(Reason::RedirectInvalid, message)
     };
-    let decoded = decode_location(location.as_bytes());
-    let joined = from.target.url.join(&decoded).map_err(|_| invalid("must be a URL"))?;
-    let url = parse_url(joined.as_str()).map_err(|rule| invalid(&rule.to_string()))?;
+    let decoded_location = decode_location(location.as_bytes());
+    let absolute_url = previous_hop.target.url.join(&decoded_location).map_err(|_| invalid_location("must be a URL"))?;
+    let url = parse_url(absolute_url.as_str()).map_err(|error| invalid_location(&error.to_string()))?;
 
-    if from.target.url.scheme() == "https" && url.scheme() != "https" {
+    if previous_hop.target.url.scheme() == "https" && url.scheme() != "https" {
         let message = format!("{display_name} redirected from https to http");
         return Err(Failure::target(Reason::RedirectDowngrade, message));
     }
-    Ok(Some(Redirect { from, url, method, include_body, has_body }))
+    Ok(Some(Redirect { previous_hop, url, method, include_body, has_body }))
 }
 
 /// Converts a `Location` header to a string.
@@ -121,9 +121,9 @@ impl Redirect<'_> {
         allowed_prefix: Option<&UrlPrefix>,
         egress: &EgressPolicy,
     ) -> Result<Hop, Failure> {
-        let display_name = &self.from.target.display_name;
+        let display_name = &self.previous_hop.target.display_name;
         if let Some(prefix) = allowed_prefix
-            && !prefix.allows_redirect(&self.from.target.url, &self.url)
+            && !prefix.allows_redirect(&self.previous_hop.target.url, &self.url)
         {
             let origin = self.url.origin().ascii_serialization();
             let message =
@@ -131,20 +131,20 @@ impl Redirect<'_> {
             return Err(Failure::target(Reason::RedirectInvalid, message));
         }
 
-        let invalid = |rule: &str| {
-            let message = format!("{display_name} redirected to a location that {rule}");
+        let invalid_location = |problem: &str| {
+            let message = format!("{display_name} redirected to a location that {problem}");
             Failure::target(Reason::RedirectInvalid, message)
         };
-        let target = Target::new(self.url, egress).map_err(|error| error.into_failure(invalid))?;
-        let from = &self.from.target;
-        let may_resend_body = target.is_same_origin(from) || target.is_https_upgrade_of(from);
+        let target = Target::new(self.url, egress).map_err(|error| error.into_failure(invalid_location))?;
+        let previous_target = &self.previous_hop.target;
+        let may_resend_body = target.is_same_origin(previous_target) || target.is_https_upgrade_of(previous_target);
         if !may_resend_body && self.include_body && self.has_body {
-            return Err(invalid(
+            return Err(invalid_location(
                 "must be of the same origin, or of its host over TLS, while the request carries a body",
             ));
         }
 
-        let is_cross_origin = self.from.is_cross_origin || !target.is_same_origin(from);
+        let is_cross_origin = self.previous_hop.is_cross_origin || !target.is_same_origin(previous_target);
         Ok(Hop {
             target: Arc::new(target),
             method: self.method,

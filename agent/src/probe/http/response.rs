@@ -81,12 +81,12 @@ impl HttpProbe {
         if let Some(http) = observation.details.as_mut().and_then(|details| details.http.as_mut()) {
             http.body_sha256 = reader.sha256();
         }
-        if let Some(last) = session.captured_response.as_mut()
+        if let Some(captured_response) = session.captured_response.as_mut()
             && read_result.is_ok()
         {
-            last.body = body.to_vec();
-            last.headers = head.headers.clone();
-            last.headers.extend(exchange.trailers(deadline).await?);
+            captured_response.body = body.to_vec();
+            captured_response.headers = head.headers.clone();
+            captured_response.headers.extend(exchange.trailers(deadline).await?);
         }
 
         let result = read_result.and_then(|()| {
@@ -103,7 +103,7 @@ impl HttpProbe {
             observation.details_mut().measurements = evaluation.measurements;
             session.is_pending = evaluation.is_pending;
             evaluation
-                .extracted
+                .extracted_values
                 .into_iter()
                 .for_each(|(name, value)| session.store_value(name, value));
             Ok(evaluation.result?)

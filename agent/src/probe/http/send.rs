@@ -30,14 +30,14 @@ impl HttpProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let mut login = match &self.credentials {
+        let mut auth_session = match &self.credentials {
             Some(credentials) => Some(credentials.start_session(context, deadline).await?),
             None => None,
         };
-        let request = (prepared.unwrap_or(&self.request), &mut login);
+        let request = (prepared.unwrap_or(&self.request), &mut auth_session);
         let result =
             self.follow_redirects(context, check, request, session, deadline, observation).await;
-        session.secrets.extend(login.into_iter().flat_map(AuthSession::into_tokens));
+        session.secrets.extend(auth_session.into_iter().flat_map(AuthSession::into_tokens));
         result
     }
 
@@ -45,7 +45,7 @@ impl HttpProbe {
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        (PreparedRequest { first_hop, template }, login): (
+        (PreparedRequest { first_hop, template }, auth_session): (
             &PreparedRequest,
             &mut Option<AuthSession<'_>>,
         ),
@@ -62,10 +62,10 @@ impl HttpProbe {
                 .connect(context, &hop, is_monitor_host, deadline, observation)
                 .await?;
             let proxy = self.connector.proxy_for(context, &hop.target, is_monitor_host)?;
-            let login = login.as_mut().filter(|_| !hop.is_cross_origin);
+            let auth_session = auth_session.as_mut().filter(|_| !hop.is_cross_origin);
             let mut request = template.build_request(&hop, check, &session.jar, proxy);
-            if let Some(login) = &login {
-                let auth_headers = login.headers(context, || template.signed_parts(&hop));
+            if let Some(auth_session) = &auth_session {
+                let auth_headers = auth_session.headers(context, || template.signed_parts(&hop));
                 request
                     .headers_mut()
                     .extend(auth_headers.into_iter().map(|(name, value)| (Some(name), value)));
@@ -83,28 +83,28 @@ impl HttpProbe {
             {
                 return Err(proxy.auth_failure());
             }
-            if let Some(login) = login {
+            if let Some(auth_session) = auth_session {
                 let challenges = auth_challenges(&head).filter(|_| hop.authorization.is_none());
                 if let Some(authorization) = challenges.and_then(|challenge| {
-                    login.digest_response(&challenge, &template.signed_parts(&hop))
+                    auth_session.digest_response(&challenge, &template.signed_parts(&hop))
                 }) {
                     hop.authorization = Some(authorization);
                     continue;
                 }
                 if !self.is_auth_rejected(&head) {
-                    login.mark_accepted();
-                } else if login.refresh_token(context, deadline).await? {
+                    auth_session.mark_accepted();
+                } else if auth_session.refresh_token(context, deadline).await? {
                     observation.phases = previous_phases;
                     continue;
                 }
             }
 
-            let next = match self.max_redirects {
+            let next_redirect = match self.max_redirects {
                 0 => None,
                 _ => redirect::parse(&hop, &head, !template.body.is_empty())
                     .map_err(|failure| record_headers(failure, &head, observation))?,
             };
-            let Some(next) = next else {
+            let Some(next_redirect) = next_redirect else {
                 if self.step_name.is_some() || session.preview.is_some() {
                     session.record_response(&hop.target.url, &head);
                 }
@@ -128,9 +128,9 @@ impl HttpProbe {
                 ));
             }
 
-            let next = next.into_hop(self.redirects_within.as_deref(), &context.0.egress)?;
+            let next_hop = next_redirect.into_hop(self.allowed_redirect_prefix.as_deref(), &context.0.egress)?;
             session.jar.store_cookies(&hop.target.url, &head.headers);
-            hop = next;
+            hop = next_hop;
             observation.redirects += 1;
         }
     }

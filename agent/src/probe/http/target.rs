@@ -38,8 +38,8 @@ impl TargetError {
     /// Converts the error to a check failure, using `on_invalid` if the URL itself is invalid.
     pub(super) fn into_failure(self, on_invalid: impl FnOnce(&str) -> Failure) -> Failure {
         match self {
-            Self::Denied(rule) => Failure::policy(Reason::PolicyAddress, &rule),
-            Self::InvalidUrl(rule) => on_invalid(rule),
+            Self::Denied(violation) => Failure::policy(Reason::PolicyAddress, &violation),
+            Self::InvalidUrl(message) => on_invalid(message),
         }
     }
 }
@@ -47,10 +47,10 @@ impl TargetError {
 impl Target {
     /// Parses a target URL. `label` identifies the URL in error messages.
     pub(super) fn parse(context: &ProbeContext, text: &str, label: &str) -> Result<Self, Failure> {
-        let invalid =
-            |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("{label} {rule}"));
-        let url = parse_url(text).map_err(|rule| invalid(&rule.to_string()))?;
-        Self::new(url, &context.0.egress).map_err(|error| error.into_failure(invalid))
+        let invalid_url_failure =
+            |message: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("{label} {message}"));
+        let url = parse_url(text).map_err(|error| invalid_url_failure(&error.to_string()))?;
+        Self::new(url, &context.0.egress).map_err(|error| error.into_failure(invalid_url_failure))
     }
 
     /// Creates a target from `url`, which must have been validated by `parse_url`.

@@ -56,15 +56,15 @@ impl Probe for IcmpProbe {
     }
 
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let invalid = |rule: String| Failure::unsupported(Reason::UnsupportedSpec, rule);
+        let invalid_spec = |message: String| Failure::unsupported(Reason::UnsupportedSpec, message);
         let endpoint =
-            parse_endpoint(&spec.target).map_err(|rule| invalid(format!("target {rule}")))?;
-        let denied = |rule: EgressViolation| Failure::policy(Reason::PolicyAddress, &rule);
+            parse_endpoint(&spec.target).map_err(|error| invalid_spec(format!("target {error}")))?;
+        let policy_failure = |violation: EgressViolation| Failure::policy(Reason::PolicyAddress, &violation);
         Ok(Self {
-            destination: context.0.egress.check_url_host(&endpoint.url).map_err(denied)?,
+            destination: context.0.egress.check_url_host(&endpoint.url).map_err(policy_failure)?,
             route: Route::new(&spec.network),
             options: spec.icmp.clone(),
-            evaluator: Evaluator::new(spec).map_err(|error| invalid(error.to_string()))?,
+            evaluator: Evaluator::new(spec).map_err(|error| invalid_spec(error.to_string()))?,
             timeout: spec.timeout(),
         })
     }
@@ -131,34 +131,34 @@ impl IcmpProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(PingRound, bool), Failure> {
-        let mut remaining = addresses.iter().copied().take(MAX_CONNECT_ADDRESSES).peekable();
+        let mut remaining_addresses = addresses.iter().copied().take(MAX_CONNECT_ADDRESSES).peekable();
         let mut unanswered_rounds: Vec<PingRound> = Vec::new();
         let (round, all_sent) = loop {
             let mut round = match (
                 self.start_first_reachable(
                     context,
-                    &mut remaining,
+                    &mut remaining_addresses,
                     deadline.expires_at(),
                     observation,
                 ),
                 unanswered_rounds.pop(),
             ) {
-                (Ok(round), previous) => {
-                    unanswered_rounds.extend(previous);
+                (Ok(round), previous_round) => {
+                    unanswered_rounds.extend(previous_round);
                     round
                 }
                 // No other address is reachable, so spend the remaining time waiting for the
                 // previous one.
-                (Err(_), Some(previous)) => {
-                    wait_for_responses(&previous, deadline).await;
-                    break (previous, true);
+                (Err(_), Some(previous_round)) => {
+                    wait_for_responses(&previous_round, deadline).await;
+                    break (previous_round, true);
                 }
                 (Err(failure), None) => return Err(failure),
             };
 
             let all_sent = self.send_remaining(&mut round, deadline).await?;
             let can_try_next =
-                remaining.peek().is_some() && self.has_time_for_next_address(deadline);
+                remaining_addresses.peek().is_some() && self.has_time_for_next_address(deadline);
             if can_try_next {
                 // Ignore a timeout, because the reply count is checked below.
                 let _result =
@@ -172,9 +172,9 @@ impl IcmpProbe {
         };
 
         let has_reply = |round: &PingRound| round.summary().stats.received > 0;
-        let late_round =
+        let late_responder =
             unanswered_rounds.into_iter().find(has_reply).filter(|_| !has_reply(&round));
-        Ok(late_round.map_or((round, all_sent), |late_round| (late_round, true)))
+        Ok(late_responder.map_or((round, all_sent), |late_round| (late_round, true)))
     }
 
     /// Returns `true` if there is time to wait for the current address and then send all requests
@@ -251,8 +251,8 @@ impl IcmpProbe {
     ) -> Result<bool, Failure> {
         let start = clock::monotonic();
         for index in 1..u32::from(self.options.packets) {
-            let due = Instant::from_std(start + self.options.spacing.0 * index);
-            if deadline.run_phase(Phase::Processing, tokio::time::sleep_until(due)).await.is_err() {
+            let send_at = Instant::from_std(start + self.options.spacing.0 * index);
+            if deadline.run_phase(Phase::Processing, tokio::time::sleep_until(send_at)).await.is_err() {
                 return Ok(false);
             }
             round.send().map_err(|error| send_failure(round.address, &error))?;
@@ -328,14 +328,14 @@ pub enum PingPermission {
 /// Checks whether this process can ping over IPv4 or IPv6. If it can't, returns the failure that
 /// every ICMP check would report.
 pub fn check_ping_permission() -> Result<PingPermission, Failure> {
-    let open = |version| {
+    let try_open_socket = |version| {
         let config = SocketConfig { version, ttl: None, dont_fragment: false };
         socket::open(config, 0).map(|(_, is_raw)| {
             if is_raw { PingPermission::RawSockets } else { PingPermission::PingSockets }
         })
     };
-    open(Version::V4)
-        .or_else(|error| open(Version::V6).map_err(|_| error))
+    try_open_socket(Version::V4)
+        .or_else(|error| try_open_socket(Version::V6).map_err(|_| error))
         .map_err(|error| socket_failure(&error))
 }
 

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn reply_contains_request_token() {
+    fn echo_reply_is_parsed_with_its_request_token() {
         for version in [Version::V4, Version::V6] {
             let mut reply = echo_request(version);
             assert_eq!(parse(version, &reply), None, "a request is no reply");
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn parses_fully_and_partially_quoted_requests() {
+    fn icmp_error_is_parsed_with_full_or_truncated_original_packet() {
         for (version, kind, code, destination) in [
             (Version::V4, 3, 1, IpAddr::from([192, 0, 2, 9])),
             (Version::V6, 3, 0, Ipv6Addr::LOCALHOST.into()),
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn unrelated_errors_are_ignored() {
+    fn unrelated_icmp_errors_are_ignored() {
         let mut udp = error_message(Version::V4, 3, 3, 40);
         udp[8 + 9] = 17;
         assert_eq!(parse(Version::V4, &udp), None);

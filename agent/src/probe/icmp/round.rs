@@ -23,7 +23,7 @@ pub(super) enum PingResponse {
 #[derive(Debug)]
 pub(super) struct ResponseCollector {
     state: Mutex<CollectorState>,
-    completed: Notify,
+    completion_signal: Notify,
     /// Responses received after this time are ignored.
     deadline: Instant,
 }
@@ -31,14 +31,14 @@ pub(super) struct ResponseCollector {
 #[derive(Debug)]
 struct CollectorState {
     responses: Vec<Option<PingResponse>>,
-    pending: usize,
+    pending_count: usize,
 }
 
 impl ResponseCollector {
     /// Creates a collector that expects `request_count` responses by `deadline`.
     pub(super) fn new(request_count: usize, deadline: Instant) -> Self {
-        let state = CollectorState { responses: vec![None; request_count], pending: request_count };
-        Self { state: Mutex::new(state), completed: Notify::new(), deadline }
+        let state = CollectorState { responses: vec![None; request_count], pending_count: request_count };
+        Self { state: Mutex::new(state), completion_signal: Notify::new(), deadline }
     }
 
     /// Returns `true` if `at` is after the check's deadline.
@@ -48,7 +48,7 @@ impl ResponseCollector {
 
     /// Returns the number of requests still awaiting a response.
     pub(super) fn pending_count(&self) -> usize {
-        lock(&self.state).pending
+        lock(&self.state).pending_count
     }
 
     /// Records the response to request `index`, and wakes the check once all responses have
@@ -57,10 +57,10 @@ impl ResponseCollector {
         let mut state = lock(&self.state);
         if let Some(slot @ None) = state.responses.get_mut(index) {
             *slot = Some(response);
-            state.pending -= 1;
-            if state.pending == 0 {
+            state.pending_count -= 1;
+            if state.pending_count == 0 {
                 drop(state);
-                self.completed.notify_one();
+                self.completion_signal.notify_one();
             }
         }
     }
@@ -122,7 +122,7 @@ impl PingRound {
     /// Waits until every request has a response.
     pub(super) async fn wait_until_complete(&self) {
         if self.collector.pending_count() > 0 {
-            self.collector.completed.notified().await;
+            self.collector.completion_signal.notified().await;
         }
     }
 
@@ -203,25 +203,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stats_are_computed_in_request_order() {
+    fn ping_stats_include_loss_round_trip_times_and_jitter() {
         let ms = Duration::from_millis;
         let stats = compute_stats(5, [ms(10), ms(30), ms(20)].into_iter());
         assert_eq!((stats.sent, stats.received, stats.loss_percent()), (5, 3, 40));
         assert_eq!((stats.min_us, stats.max_us), (Some(10_000), Some(30_000)));
         assert_eq!((stats.mean_us, stats.jitter_us), (Some(20_000), Some(15_000)));
-        let single = super::compute_stats(1, [ms(7)].into_iter());
-        assert_eq!((single.mean_us, single.jitter_us), (Some(7_000), None));
+        let single_ping_stats = super::compute_stats(1, [ms(7)].into_iter());
+        assert_eq!((single_ping_stats.mean_us, single_ping_stats.jitter_us), (Some(7_000), None));
         assert_eq!(super::compute_stats(2, [].into_iter()).mean_us, None);
     }
 
     #[test]
-    fn duplicate_responses_are_ignored() {
+    fn duplicate_ping_responses_are_ignored() {
         let collector = ResponseCollector::new(2, crate::clock::monotonic());
         collector.record(1, PingResponse::Reply(Duration::from_millis(5)));
         collector.record(1, PingResponse::Reply(Duration::from_millis(9)));
         collector.record(7, PingResponse::Reply(Duration::from_millis(9)));
         let state = lock(&collector.state);
-        assert_eq!(state.pending, 1);
+        assert_eq!(state.pending_count, 1);
         assert_eq!(state.responses[1], Some(PingResponse::Reply(Duration::from_millis(5))));
     }
 }

@@ -80,7 +80,7 @@ pub(super) struct PingSocket {
     recv_state: Mutex<RecvState>,
     drop_count: AtomicU32,
     /// Whether a read has failed with a fatal error.
-    broken: AtomicBool,
+    has_fatal_error: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -116,7 +116,7 @@ impl PingSocket {
                 timestamps: TimestampConverter::new(),
             }),
             drop_count: AtomicU32::new(0),
-            broken: AtomicBool::new(false),
+            has_fatal_error: AtomicBool::new(false),
         })
     }
 
@@ -127,7 +127,7 @@ impl PingSocket {
 
     /// Returns `true` if the socket can no longer be read.
     pub(super) fn is_broken(&self) -> bool {
-        self.broken.load(Relaxed)
+        self.has_fatal_error.load(Relaxed)
     }
 
     /// Sends a check's request number `index` and returns its serial number.
@@ -193,7 +193,7 @@ impl PingSocket {
                     Err(Errno::EAGAIN) => break,
                     Err(errno) if is_transient(errno) => {}
                     Err(_) => {
-                        self.broken.store(true, Relaxed);
+                        self.has_fatal_error.store(true, Relaxed);
                         return true;
                     }
                 }
@@ -213,9 +213,9 @@ impl PingSocket {
 
         if let Some((kind, code, sender)) = datagram.error {
             let error = IcmpError::new(self.version, kind, code);
-            let quoted =
+            let quoted_request =
                 packet::parse_quoted_request(self.version, datagram.bytes, datagram.address);
-            if let (Some(error), Some(quoted)) = (error, quoted) {
+            if let (Some(error), Some(quoted)) = (error, quoted_request) {
                 self.handle_error(error, &quoted, sender);
             }
             return;
@@ -238,17 +238,17 @@ impl PingSocket {
 
     /// Matches an echo reply to its request, ignoring duplicates. The reply must come from the
     /// request's destination (RFC 1122, section 3.2.2.6).
-    fn handle_reply(&self, token: Token, from: Option<IpAddr>, received_at: Option<Instant>) {
-        let matched = {
+    fn handle_reply(&self, token: Token, source_addr: Option<IpAddr>, received_at: Option<Instant>) {
+        let matched_request = {
             let mut in_flight = lock(&self.in_flight);
             let request = in_flight.get(&token.serial);
-            if token.nonce != self.nonce || request.map(|request| request.destination) != from {
+            if token.nonce != self.nonce || request.map(|request| request.destination) != source_addr {
                 return;
             }
             in_flight.remove(&token.serial)
         };
 
-        if let Some(request) = matched {
+        if let Some(request) = matched_request {
             // Ignore a timestamp from before the request was sent, since it must be wrong.
             let at = received_at.filter(|at| *at > request.sent_at);
             if at.is_some_and(|at| request.collector.is_expired(at)) {
@@ -260,18 +260,18 @@ impl PingSocket {
         }
     }
 
-    fn handle_error(&self, fault: IcmpError, quoted: &QuotedRequest, sender: Option<IpAddr>) {
-        let matched = {
+    fn handle_error(&self, icmp_error: IcmpError, quoted_request: &QuotedRequest, sender: Option<IpAddr>) {
+        let matched_request = {
             let mut in_flight = lock(&self.in_flight);
-            let serial = match quoted.token {
+            let serial = match quoted_request.token {
                 Some(token) if token.nonce == self.nonce => Some(token.serial),
                 Some(_) => None,
-                None => find_by_sequence(&in_flight, quoted),
+                None => find_by_sequence(&in_flight, quoted_request),
             };
             serial.and_then(|serial| in_flight.remove(&serial))
         };
-        if let Some(request) = matched {
-            request.collector.record(request.index, PingResponse::Error(fault, sender));
+        if let Some(request) = matched_request {
+            request.collector.record(request.index, PingResponse::Error(icmp_error, sender));
         }
     }
 }
@@ -309,19 +309,19 @@ fn register(socket: Socket) -> io::Result<AsyncFd<Socket>> {
 /// and destination. Used when the error doesn't include the request's payload.
 fn find_by_sequence(
     in_flight: &BTreeMap<u64, InFlightRequest>,
-    quoted: &QuotedRequest,
+    quoted_request: &QuotedRequest,
 ) -> Option<u64> {
     let min_serial = *in_flight.first_key_value()?.0;
     let max_serial = *in_flight.last_key_value()?.0;
     let sequence_period = u64::from(u16::MAX) + 1;
     let candidate = max_serial
-        - (max_serial.wrapping_sub(quoted.sequence.into()) % sequence_period).min(max_serial);
+        - (max_serial.wrapping_sub(quoted_request.sequence.into()) % sequence_period).min(max_serial);
     std::iter::successors(Some(candidate), |serial| serial.checked_sub(sequence_period))
         .take_while(|serial| *serial >= min_serial)
         .find(|serial| {
             in_flight
                 .get(serial)
-                .is_some_and(|request| Some(request.destination) == quoted.destination)
+                .is_some_and(|request| Some(request.destination) == quoted_request.destination)
         })
 }
 
@@ -350,7 +350,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokenless_error_matches_by_sequence_and_destination() {
+    fn truncated_icmp_error_matches_request_by_sequence_and_destination() {
         let host_a: IpAddr = [192, 0, 2, 1].into();
         let host_b: IpAddr = [192, 0, 2, 2].into();
         let collector = Arc::new(ResponseCollector::new(1, clock::monotonic()));

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scrambles_match_pymysql() {
+    fn password_hashes_match_pymysql_output() {
         let password = b"s3cret-pass";
         let challenge = b"challenge-of-20bytes";
         let expected = "4b12cad5d9c59c8fbbfda162bdee531d683e26a399fb27650eab8a6b6cb5376b";

@@ -19,7 +19,7 @@ const PERFORM_FULL_AUTH: u8 = 4;
 const CACHING_SHA2_REQUEST_KEY: u8 = 2;
 const SHA256_REQUEST_KEY: u8 = 1;
 /// Maximum number of server packets in one login.
-const MAX_ROUNDS: u8 = 8;
+const MAX_LOGIN_PACKETS: u8 = 8;
 
 /// The state of a login in progress.
 pub struct Login<'a> {
@@ -29,7 +29,7 @@ pub struct Login<'a> {
     uses_tls: bool,
     plugin: String,
     challenge: Vec<u8>,
-    rounds: u8,
+    packets_received: u8,
 }
 
 impl std::fmt::Debug for Login<'_> {
@@ -94,7 +94,7 @@ impl<'a> Login<'a> {
             uses_tls,
             plugin,
             challenge,
-            rounds: 0,
+            packets_received: 0,
         }
     }
 
@@ -114,9 +114,9 @@ impl<'a> Login<'a> {
 
     /// Handles the payload of a server packet and returns the next action.
     pub fn handle_packet(&mut self, payload: &[u8]) -> LoginStep {
-        self.rounds = self.rounds.saturating_add(1);
+        self.packets_received = self.packets_received.saturating_add(1);
         let reply = match (self.plugin.as_str(), payload) {
-            _ if self.rounds > MAX_ROUNDS => None,
+            _ if self.packets_received > MAX_LOGIN_PACKETS => None,
             (_, [OK, ..]) => return LoginStep::LoggedIn,
             (_, [AUTH_SWITCH]) => return LoginStep::Unsupported("mysql_old_password".to_owned()),
             (_, [AUTH_SWITCH, rest @ ..]) => {
@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn login_and_tls_request_have_same_capabilities() {
+    fn mysql_login_and_tls_request_send_same_capability_flags() {
         assert_eq!(Login::anonymous(true).handshake_response()[4..36], tls_request()[4..]);
     }
 

@@ -85,14 +85,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn greeting_reports_tls_support() {
+    fn mysql_greeting_reports_tls_support() {
         let greeting = |capabilities_high| {
             [b"\x0a8.0.36\0\x01\0\0\0challeng\0\xff", &[capabilities_high][..]].concat()
         };
         let has_tls =
             |content: &[u8]| Greeting::parse(content).map(|greeting| greeting.supports_tls);
         assert_eq!([has_tls(&greeting(0xf7)), has_tls(&greeting(0xff))], [Some(false), Some(true)]);
-        let complete = greeting(0xff);
-        assert!((0..complete.len()).all(|length| has_tls(&complete[..length]).is_none()));
+        let full_greeting = greeting(0xff);
+        assert!((0..full_greeting.len()).all(|length| has_tls(&full_greeting[..length]).is_none()));
     }
 }

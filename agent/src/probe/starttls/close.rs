@@ -21,7 +21,7 @@ pub async fn close_session(
     conn: &mut Conversation<'_>,
     deadline: &Deadline<'_>,
 ) -> Result<(), Failure> {
-    let closing = async {
+    let close_future = async {
         match protocol {
             StartTls::Smtp | StartTls::Pop3 | StartTls::Ftp => {
                 conn.exchange_untimed(b"QUIT\r\n").await
@@ -35,13 +35,13 @@ pub async fn close_session(
         }
         .map(|_| ())
     };
-    let result = with_close_timeout(closing, deadline).await;
+    let result = with_close_timeout(close_future, deadline).await;
     conn.check_untimed_result(result)
 }
 
 /// Cleanly closes a plain TCP connection to the MySQL port, before the greeting has been read.
 pub async fn close_mysql(conn: &mut Conversation<'_>, deadline: &Deadline<'_>) {
-    let closing = async {
+    let close_future = async {
         let greeting = conn.exchange_untimed(&[]).await?;
         match Packet::parse(&greeting).and_then(|packet| Greeting::parse(packet.payload)) {
             Some(_) => mysql::log_in_and_quit(conn, false).await,
@@ -49,7 +49,7 @@ pub async fn close_mysql(conn: &mut Conversation<'_>, deadline: &Deadline<'_>) {
         }
     };
     // Ignore errors, because the check succeeded as soon as the connection was established.
-    let _result = with_close_timeout(closing, deadline).await;
+    let _result = with_close_timeout(close_future, deadline).await;
 }
 
 /// Cleanly closes a MySQL connection whose greeting has already been read.
@@ -76,9 +76,9 @@ pub async fn send_quit(
 
 /// Runs `close_future` with a timeout. Timing out isn't treated as an error.
 async fn with_close_timeout(
-    closing: impl Future<Output = io::Result<()>>,
+    close_future: impl Future<Output = io::Result<()>>,
     deadline: &Deadline<'_>,
 ) -> io::Result<()> {
     let timeout = GRACEFUL_CLOSE_TIMEOUT.min(deadline.remaining(clock::monotonic()));
-    tokio::time::timeout(timeout, closing).await.unwrap_or(Ok(()))
+    tokio::time::timeout(timeout, close_future).await.unwrap_or(Ok(()))
 }

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn request_declares_correct_length() {
+    fn starttls_request_declares_correct_ber_length() {
         assert_eq!(
             parse_length(REQUEST, SEQUENCE),
             BerLength::Known { header_len: 2, content_len: REQUEST.len() - 2 }

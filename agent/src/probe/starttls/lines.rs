@@ -67,7 +67,7 @@ pub(super) async fn negotiate(
     let mut response_len = match read_response(script.greeting, conn, deadline).await? {
         ResponseStatus::Accepted(len) => len,
         ResponseStatus::Rejected(_) => {
-            let description = format!("did not greet as {} server does", with_article(script.name));
+            let description = format!("did not greet as {} server does", with_indefinite_article(script.name));
             return Err(negotiation_failure(conn, &description));
         }
     };
@@ -87,7 +87,7 @@ pub(super) async fn negotiate(
     ensure_no_trailing_data(response_len, conn)
 }
 
-fn with_article(name: &str) -> String {
+fn with_indefinite_article(name: &str) -> String {
     let article = if name.starts_with(['S', 'I', 'F']) { "an" } else { "a" };
     format!("{article} {name}")
 }
@@ -119,7 +119,7 @@ async fn read_response(
 /// Parses the data received so far. Returns `None` if the response is incomplete.
 fn parse_response(expected: ExpectedResponse, received: &[u8]) -> Option<ResponseStatus> {
     let mut multiline_code: Option<&[u8]> = None;
-    let mut consumed = 0;
+    let mut consumed_bytes = 0;
     for line in received.split_inclusive(|byte| *byte == b'\n') {
         if line.last() != Some(&b'\n') {
             // Reject an overlong line immediately instead of waiting for its terminator.
@@ -127,8 +127,8 @@ fn parse_response(expected: ExpectedResponse, received: &[u8]) -> Option<Respons
                 .then(|| ResponseStatus::Rejected(String::new()));
         }
 
-        consumed += line.len();
-        let accept = || Some(ResponseStatus::Accepted(consumed));
+        consumed_bytes += line.len();
+        let accept = || Some(ResponseStatus::Accepted(consumed_bytes));
         match expected {
             ExpectedResponse::Line(prefix) if line.starts_with(prefix.as_bytes()) => {
                 return accept();

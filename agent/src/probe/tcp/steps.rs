@@ -32,8 +32,8 @@ enum Matcher {
 
 impl Steps {
     pub(super) fn new(steps: &[Step]) -> Result<Self, FieldProblem> {
-        let compiled = steps.iter().enumerate().map(|(index, step)| {
-            let step_error = |rule: String| FieldProblem::new(format!("tcp.steps[{index}]"), rule);
+        let actions = steps.iter().enumerate().map(|(index, step)| {
+            let step_error = |message: String| FieldProblem::new(format!("tcp.steps[{index}]"), message);
             let decode_hex = |digits: &str| {
                 hex::decode(digits).map_err(|_| step_error("must be hexadecimal digits".to_owned()))
             };
@@ -47,13 +47,13 @@ impl Steps {
                 }
                 Step::ExpectRegex(source) => {
                     let pattern =
-                        Pattern::parse(source).map_err(|rule| step_error(rule.to_string()));
+                        Pattern::parse(source).map_err(|error| step_error(error.to_string()));
                     expect(Matcher::Pattern(pattern?))
                 }
                 Step::Starttls => Action::StartTls,
             })
         });
-        compiled.collect::<Result<_, _>>().map(Self)
+        actions.collect::<Result<_, _>>().map(Self)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -101,12 +101,12 @@ impl SearchThrottle {
     /// Returns `true` if a response of `len` bytes should be searched now, and if so records the
     /// search's `cost`.
     fn should_search(&mut self, len: usize, cost: usize) -> bool {
-        let due = self.total_cost < limits::SEARCH_STEP_BUDGET || len >= 2 * self.searched_len;
-        if due {
+        let is_search_due = self.total_cost < limits::SEARCH_STEP_BUDGET || len >= 2 * self.searched_len;
+        if is_search_due {
             self.total_cost = self.total_cost.saturating_add(cost);
             self.searched_len = len;
         }
-        due
+        is_search_due
     }
 }
 

@@ -22,18 +22,18 @@ pub(super) fn supported() -> WebPkiSupportedAlgorithms {
         let mut mapping: Vec<(SignatureScheme, &'static [Algorithm])> = defaults.mapping.to_vec();
         // Add P-521 to the existing schemes, because a TLS 1.2 scheme doesn't fix the curve.
         for (scheme, algorithms) in &mut mapping {
-            let extra: Algorithm = match scheme {
+            let p521_algorithm: Algorithm = match scheme {
                 SignatureScheme::ECDSA_NISTP256_SHA256 => &P521_SHA256,
                 SignatureScheme::ECDSA_NISTP384_SHA384 => &P521_SHA384,
                 _ => continue,
             };
-            *algorithms = [*algorithms, &[extra]].concat().leak();
+            *algorithms = [*algorithms, &[p521_algorithm]].concat().leak();
         }
         // Put P-521 with SHA-512 first, because TLS 1.3 uses only the first algorithm listed for a
         // scheme.
         mapping.push((SignatureScheme::ECDSA_NISTP521_SHA512, &EXTRA_ALGORITHMS[..3]));
-        let combined = [defaults.all, &EXTRA_ALGORITHMS].concat();
-        WebPkiSupportedAlgorithms { all: combined.leak(), mapping: mapping.leak() }
+        let all_algorithms = [defaults.all, &EXTRA_ALGORITHMS].concat();
+        WebPkiSupportedAlgorithms { all: all_algorithms.leak(), mapping: mapping.leak() }
     });
     *ALGORITHMS
 }

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn cached_details_match_freshly_parsed_details() {
+    fn cached_certificate_details_match_uncached_details() {
         let cache = ChainCache::default();
         let certificates: Vec<_> =
             ["a.test", "b.test", "c.test"].map(certificate).into_iter().collect();

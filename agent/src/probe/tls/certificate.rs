@@ -144,9 +144,9 @@ static WEAK_SIGNATURES: [(Oid<'static>, &str); 4] = [
 
 fn bit_length(number: &[u8]) -> usize {
     let zero_bytes = number.iter().take_while(|byte| **byte == 0).count();
-    let significant = &number[zero_bytes..];
-    let leading_zeros = significant.first().map_or(0, |first| first.leading_zeros());
-    significant.len() * 8 - usize::try_from(leading_zeros).unwrap_or_default()
+    let significant_bytes = &number[zero_bytes..];
+    let leading_zeros = significant_bytes.first().map_or(0, |first| first.leading_zeros());
+    significant_bytes.len() * 8 - usize::try_from(leading_zeros).unwrap_or_default()
 }
 
 /// Checks only that `now` is within the certificate's validity period.

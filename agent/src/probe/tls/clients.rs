@@ -59,8 +59,8 @@ fn crypto_provider() -> CryptoProvider {
     let mut provider = rustls::crypto::ring::default_provider();
     provider.signature_verification_algorithms = algorithms::supported();
     provider.kx_groups = groups::supported();
-    let preferred = CipherSuite::TLS13_AES_128_GCM_SHA256;
-    provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred);
+    let preferred_suite = CipherSuite::TLS13_AES_128_GCM_SHA256;
+    provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred_suite);
     provider
 }
 
@@ -101,8 +101,8 @@ impl TlsClients {
         ));
 
         let mut caches = self.lock();
-        if let Some(shared) = caches.clients.get(&key) {
-            return Ok(TlsClient { shared, server_name });
+        if let Some(shared_config) = caches.clients.get(&key) {
+            return Ok(TlsClient { shared: shared_config, server_name });
         }
 
         let trust = match &options.ca {
@@ -117,9 +117,9 @@ impl TlsClients {
         ));
         let config =
             options::build_config(&self.provider, &self.time, options, &policy, protocols)?;
-        let shared = Arc::new(SharedConfig { config, policy });
-        caches.clients.insert(key, &shared);
-        Ok(TlsClient { shared, server_name })
+        let shared_config = Arc::new(SharedConfig { config, policy });
+        caches.clients.insert(key, &shared_config);
+        Ok(TlsClient { shared: shared_config, server_name })
     }
 
     /// Returns a trust store for the CAs in `pem`. Stores are cached because many monitors trust
@@ -208,19 +208,19 @@ mod tests {
     }
 
     #[test]
-    fn monitors_with_equal_options_share_config() {
+    fn monitors_with_equal_tls_options_share_tls_config() {
         let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
         let client_for = |options: &TlsOptions, verify, protocols| {
             clients.client(options, verify, protocols).expect("a client")
         };
         let defaults = TlsOptions::default();
-        let with_server_name =
+        let server_name_options =
             TlsOptions { server_name: Some("a.test".to_owned()), ..defaults.clone() };
         let base = client_for(&defaults, true, alpn::HTTP_1);
         let shares_config = |other: &TlsClient| Arc::ptr_eq(&base.shared, &other.shared);
         assert!(shares_config(&client_for(&defaults, true, alpn::HTTP_1)));
         assert!(
-            shares_config(&client_for(&with_server_name, true, alpn::HTTP_1)),
+            shares_config(&client_for(&server_name_options, true, alpn::HTTP_1)),
             "the name is not in the configuration"
         );
         assert!(!shares_config(&client_for(&defaults, false, alpn::HTTP_1)));
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn unused_configs_are_evicted() {
+    fn unused_tls_configs_are_evicted_from_cache() {
         let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
         for number in 0..limits::TLS_CACHE_SWEEP_THRESHOLD * 10 {
             clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client");
@@ -241,7 +241,7 @@ mod tests {
                 clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client")
             })
             .collect();
-        let cached = clients.client(&options_with_pin(0), true, alpn::NONE).expect("a client");
-        assert!(Arc::ptr_eq(&cached.shared, &live_clients[0].shared));
+        let cached_client = clients.client(&options_with_pin(0), true, alpn::NONE).expect("a client");
+        assert!(Arc::ptr_eq(&cached_client.shared, &live_clients[0].shared));
     }
 }

@@ -41,17 +41,17 @@ impl ChainInfo {
     ) -> Option<Self> {
         // `Chain::parse` skips certificates that aren't direct or indirect issuers of the leaf.
         let chain = Chain::parse(leaf, intermediates);
-        let parsed = chain.leaf()?;
+        let parsed_leaf = chain.leaf()?;
         let mut facts = TlsFacts {
             version: String::new(),
             cipher: String::new(),
             fingerprint: hex::encode(Sha256::digest(leaf)),
-            leaf_expires_s: certificate::expiry_secs(parsed),
-            lifetime_s: certificate::lifetime_secs(parsed),
+            leaf_expires_s: certificate::expiry_secs(parsed_leaf),
+            lifetime_s: certificate::lifetime_secs(parsed_leaf),
             chain_expires_s: 0,
             chain_subject: String::new(),
-            subject: certificate::subject(parsed),
-            issuer: certificate::format_name(parsed.issuer()),
+            subject: certificate::subject(parsed_leaf),
+            issuer: certificate::format_name(parsed_leaf.issuer()),
         };
         set_chain_expiry(
             &mut facts,
@@ -81,8 +81,8 @@ impl ChainInfo {
 
 /// Sets the chain's expiry to the earlier of the leaf's expiry and `issuer_expiry`, the first
 /// expiry among its issuers.
-fn set_chain_expiry(facts: &mut TlsFacts, earliest: Option<&Expiry>) {
-    match earliest.filter(|expiry| expiry.expires_secs < facts.leaf_expires_s) {
+fn set_chain_expiry(facts: &mut TlsFacts, issuer_expiry: Option<&Expiry>) {
+    match issuer_expiry.filter(|expiry| expiry.expires_secs < facts.leaf_expires_s) {
         Some(expiry) => {
             facts.chain_expires_s = expiry.expires_secs;
             facts.chain_subject.clone_from(&expiry.subject);
@@ -95,7 +95,7 @@ fn set_chain_expiry(facts: &mut TlsFacts, earliest: Option<&Expiry>) {
 }
 
 /// Records the negotiated TLS version and cipher suite.
-pub(super) fn record_negotiated(facts: &mut TlsFacts, connection: &ClientConnection) {
+pub(super) fn record_version_and_cipher(facts: &mut TlsFacts, connection: &ClientConnection) {
     facts.version = match connection.protocol_version() {
         Some(ProtocolVersion::TLSv1_2) => "1.2".to_owned(),
         Some(ProtocolVersion::TLSv1_3) => "1.3".to_owned(),
@@ -116,15 +116,15 @@ fn iana_cipher_name(name: &str) -> String {
 /// Stores `facts` in the observation. If a check makes several handshakes, the earliest leaf and
 /// chain expiries are kept.
 pub fn record_facts(observation: &mut Observation, facts: TlsFacts) {
-    let earliest = observation
+    let earliest_expiry = observation
         .certificate_expires_s
         .map_or(facts.leaf_expires_s, |previous| previous.min(facts.leaf_expires_s));
-    observation.certificate_expires_s = Some(earliest);
+    observation.certificate_expires_s = Some(earliest_expiry);
 
-    let stored = &mut observation.details_mut().tls;
+    let stored_facts = &mut observation.details_mut().tls;
     let expiry_key = |facts: &TlsFacts| (facts.chain_expires_s, facts.leaf_expires_s);
-    if stored.as_ref().is_none_or(|previous| expiry_key(&facts) < expiry_key(previous)) {
-        *stored = Some(facts);
+    if stored_facts.as_ref().is_none_or(|previous| expiry_key(&facts) < expiry_key(previous)) {
+        *stored_facts = Some(facts);
     }
 }
 
@@ -155,13 +155,13 @@ mod tests {
             CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key"))
                 .expect("an authority")
         };
-        let valid = new_ca("Good", 2040);
-        let expired = new_ca("Good", 2020);
-        let unrelated = new_ca("Stray", 2020);
+        let valid_ca = new_ca("Good", 2040);
+        let expired_ca = new_ca("Good", 2020);
+        let unrelated_ca = new_ca("Stray", 2020);
         let key = KeyPair::generate().expect("a key");
         let mut params = CertificateParams::new(vec!["a.test".to_owned()]).expect("a name");
         params.not_after = date_time_ymd(2050, 1, 1);
-        let leaf = params.signed_by(&key, &valid).expect("a certificate");
+        let leaf = params.signed_by(&key, &valid_ca).expect("a certificate");
         let chain_expiry = |intermediates: &[&CertificateDer<'static>]| {
             let intermediates: Vec<_> = intermediates.iter().map(|der| (*der).clone()).collect();
             ChainInfo::parse(leaf.der(), &intermediates)
@@ -170,21 +170,21 @@ mod tests {
                 .chain_expires_s
         };
 
-        let valid = valid.der();
-        let expired = expired.der();
-        let unrelated = unrelated.der();
-        let in_2020 = 1_577_836_800;
-        let in_2040 = 2_208_988_800;
-        let in_2050 = 2_524_608_000;
-        assert_eq!(chain_expiry(&[]), in_2050);
-        assert_eq!(chain_expiry(&[unrelated]), in_2050);
-        assert_eq!(chain_expiry(&[unrelated, valid]), in_2040);
-        assert_eq!(chain_expiry(&[expired, valid, unrelated]), in_2040);
-        assert_eq!(chain_expiry(&[expired]), in_2020);
+        let valid_der = valid_ca.der();
+        let expired_der = expired_ca.der();
+        let unrelated_der = unrelated_ca.der();
+        let start_of_2020 = 1_577_836_800;
+        let start_of_2040 = 2_208_988_800;
+        let start_of_2050 = 2_524_608_000;
+        assert_eq!(chain_expiry(&[]), start_of_2050);
+        assert_eq!(chain_expiry(&[unrelated_der]), start_of_2050);
+        assert_eq!(chain_expiry(&[unrelated_der, valid_der]), start_of_2040);
+        assert_eq!(chain_expiry(&[expired_der, valid_der, unrelated_der]), start_of_2040);
+        assert_eq!(chain_expiry(&[expired_der]), start_of_2020);
     }
 
     #[test]
-    fn earliest_expiry_is_kept_across_handshakes() {
+    fn multiple_handshakes_report_earliest_certificate_expiry() {
         let facts_with_expiry = |leaf, chain| TlsFacts {
             leaf_expires_s: leaf,
             chain_expires_s: chain,

@@ -53,8 +53,8 @@ impl ActiveKeyExchange for KeyExchange {
         }
 
         let peer_key = PublicKey::from_sec1_bytes(peer_share).map_err(|_| invalid_share())?;
-        let shared = self.secret.diffie_hellman(&peer_key);
-        Ok(SharedSecret::from(shared.raw_secret_bytes().as_slice()))
+        let shared_secret = self.secret.diffie_hellman(&peer_key);
+        Ok(SharedSecret::from(shared_secret.raw_secret_bytes().as_slice()))
     }
 
     fn pub_key(&self) -> &[u8] {
@@ -89,13 +89,13 @@ mod tests {
 
     #[test]
     fn invalid_key_shares_are_rejected() {
-        let valid = Secp521r1.start().expect("a key").pub_key().to_vec();
-        let mut compressed = valid[..67].to_vec();
-        compressed[0] = 2 + (valid[132] & 1);
-        let mut off_curve = valid.clone();
+        let valid_share = Secp521r1.start().expect("a key").pub_key().to_vec();
+        let mut compressed = valid_share[..67].to_vec();
+        compressed[0] = 2 + (valid_share[132] & 1);
+        let mut off_curve = valid_share.clone();
         off_curve[132] ^= 1;
         let infinity = vec![0];
-        for share in [compressed, off_curve, infinity, Vec::new(), valid[..132].to_vec()] {
+        for share in [compressed, off_curve, infinity, Vec::new(), valid_share[..132].to_vec()] {
             assert!(Secp521r1.start().expect("a key").complete(&share).is_err(), "{share:?}");
         }
     }

@@ -39,10 +39,10 @@ pub struct VerifiedStream<S> {
 }
 
 impl Handshake {
-    pub(super) fn new(shared: &SharedConfig, server_name: ServerName<'static>) -> Self {
+    pub(super) fn new(shared_config: &SharedConfig, server_name: ServerName<'static>) -> Self {
         let recorder = Arc::new(HandshakeRecorder::default());
-        let mut config = shared.config.clone();
-        let verifier = Verifier::new(&shared.policy, &recorder);
+        let mut config = shared_config.config.clone();
+        let verifier = Verifier::new(&shared_config.policy, &recorder);
         config.dangerous().set_certificate_verifier(Arc::new(verifier));
         let cert_resolver =
             RecordingCertResolver::new(&config.client_auth_cert_resolver, &recorder);
@@ -95,7 +95,7 @@ impl Handshake {
     pub fn take_facts<S>(&self, stream: Option<&TlsStream<S>>) -> Option<TlsFacts> {
         let mut facts = self.recorder.take_facts()?;
         if let Some(stream) = stream {
-            facts::record_negotiated(&mut facts, stream.get_ref().1);
+            facts::record_version_and_cipher(&mut facts, stream.get_ref().1);
         }
         Some(facts)
     }

@@ -141,10 +141,10 @@ mod tests {
     }
 
     #[test]
-    fn invalid_options_return_specific_errors() {
-        let generated = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
-        let certificate = Some(generated.cert.pem());
-        let key = Some(generated.signing_key.serialize_pem());
+    fn invalid_tls_options_return_specific_errors() {
+        let self_signed_cert = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
+        let certificate = Some(self_signed_cert.cert.pem());
+        let key = Some(self_signed_cert.signing_key.serialize_pem());
         let other_key = Some(KeyPair::generate().expect("a key").serialize_pem());
         let invalid_pem = Some("nonsense".to_owned());
         let defaults = TlsOptions::default;
@@ -179,7 +179,7 @@ mod tests {
         }
 
         let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
-        let valid = TlsOptions { certificate, key, ..defaults() };
-        clients.client(&valid, true, alpn::NONE).expect("a pair");
+        let valid_options = TlsOptions { certificate, key, ..defaults() };
+        clients.client(&valid_options, true, alpn::NONE).expect("a pair");
     }
 }

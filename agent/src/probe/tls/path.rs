@@ -51,16 +51,16 @@ impl PathBuilder<'_> {
     /// original.
     pub(super) fn verify_ca_as_leaf(&self, leaf: &CertificateDer<'_>) -> Result<CertPath, Error> {
         let copy = certificate::clear_ca_flag(leaf).ok_or(Error::CaUsedAsEndEntity)?;
-        let modified = certificate::tbs_bytes(&copy);
-        let original = certificate::tbs_bytes(leaf);
-        let (modified, original) = modified.zip(original).ok_or(Error::CaUsedAsEndEntity)?;
+        let modified_bytes = certificate::tbs_bytes(&copy);
+        let original_bytes = certificate::tbs_bytes(leaf);
+        let (modified_bytes, original_bytes) = modified_bytes.zip(original_bytes).ok_or(Error::CaUsedAsEndEntity)?;
         let verifiers: Vec<SubstitutingVerifier<'_>> = self
             .algorithms
             .iter()
             .map(|inner| SubstitutingVerifier {
                 inner: *inner,
-                modified: &modified,
-                original: &original,
+                modified: &modified_bytes,
+                original: &original_bytes,
             })
             .collect();
         let algorithms: Vec<&dyn SignatureVerificationAlgorithm> = verifiers

@@ -166,9 +166,9 @@ impl<'a> Chain<'a> {
         let mut chain = vec![leaf];
         // Search for each issuer, because servers may send certificates out of order or include
         // unrelated ones.
-        while let Some(last) = chain.last()
-            && !certificate::is_self_signed(last)
-            && let Some(index) = find_issuer(last, &candidates)
+        while let Some(last_cert) = chain.last()
+            && !certificate::is_self_signed(last_cert)
+            && let Some(index) = find_issuer(last_cert, &candidates)
         {
             chain.push(candidates.swap_remove(index));
         }
@@ -186,7 +186,7 @@ impl<'a> Chain<'a> {
 
     /// Returns `true` if the last certificate's issuer is one of `ca_subjects`.
     pub(super) fn is_issued_by_any(&self, ca_subjects: &[Vec<u8>]) -> bool {
-        let issuer = self.0.last().map(|last| last.issuer().as_raw());
+        let issuer = self.0.last().map(|last_cert| last_cert.issuer().as_raw());
         issuer.is_some_and(|issuer| ca_subjects.iter().any(|name| name == issuer))
     }
 
@@ -206,11 +206,11 @@ impl<'a> Chain<'a> {
 
     /// Explains a chain that doesn't end at a trusted CA.
     fn explain_untrusted(&self) -> CertRejection {
-        let Some(last) = self.0.last() else {
+        let Some(last_cert) = self.0.last() else {
             return CertRejection::new(Reason::TlsHandshake, "cannot be read");
         };
-        if !certificate::is_self_signed(last) {
-            let issuer = certificate::format_name(last.issuer());
+        if !certificate::is_self_signed(last_cert) {
+            let issuer = certificate::format_name(last_cert.issuer());
             // A lone leaf almost always means that an intermediate is missing. A longer chain is
             // assumed to be complete, because servers don't send the root.
             let (reason, detail) = match self.0.len() {
@@ -233,7 +233,7 @@ impl<'a> Chain<'a> {
             );
         }
 
-        let root = certificate::subject(last);
+        let root = certificate::subject(last_cert);
         let description = format!("leads to {root:?}, a root that is not trusted{TRUST_HINT}");
         CertRejection::new(Reason::TlsUnknownIssuer, description)
     }
@@ -275,7 +275,7 @@ impl<'a> Chain<'a> {
             .iter()
             .enumerate()
             .find_map(|(index, cert)| Some((index, cert, parse_error(cert)?)));
-        let malformed = "is not written as certificates are (X.509)";
+        let malformed_message = "is not written as certificates are (X.509)";
         let Some((index, certificate, error)) = first_invalid else {
             return match error {
                 // The unparseable certificate isn't part of the chain, so the real cause is the
@@ -285,7 +285,7 @@ impl<'a> Chain<'a> {
                 }
                 _ => {
                     let description =
-                        format!("came with one that {malformed}, or {malformed} itself");
+                        format!("came with one that {malformed_message}, or {malformed_message} itself");
                     CertRejection::new(Reason::TlsHandshake, description)
                 }
             };
@@ -301,7 +301,7 @@ impl<'a> Chain<'a> {
             W::UnsupportedCriticalExtension => {
                 (Reason::TlsHandshake, "has a critical extension that this agent does not know")
             }
-            _ => (Reason::TlsHandshake, malformed),
+            _ => (Reason::TlsHandshake, malformed_message),
         };
         let issuer = (index > 0).then(|| certificate::subject(certificate));
         CertRejection::new(reason, describe_problem(issuer, description))
@@ -344,17 +344,17 @@ fn describe_problem(issuer: Option<String>, problem: &str) -> String {
 
 /// Describes a hostname mismatch by listing the certificate's names, which rustls formats as
 /// `DnsName("a.test")`.
-fn describe_name_mismatch(presented: &[String]) -> String {
-    let mut names = presented.iter().map(|name| match name.split_once("(\"") {
+fn describe_name_mismatch(presented_names: &[String]) -> String {
+    let mut names = presented_names.iter().map(|name| match name.split_once("(\"") {
         Some((_, rest)) => rest.trim_end_matches("\")"),
         None => name.as_str(),
     });
-    let listed: Vec<String> =
+    let listed_names: Vec<String> =
         names.by_ref().take(limits::MAX_DISPLAYED_NAMES).map(certificate::sanitise_name).collect();
-    match (listed.is_empty(), names.next()) {
+    match (listed_names.is_empty(), names.next()) {
         (true, _) => "names no host".to_owned(),
-        (false, None) => format!("is for another host: {}", listed.join(", ")),
-        (false, Some(_)) => format!("is for other hosts: {}, …", listed.join(", ")),
+        (false, None) => format!("is for another host: {}", listed_names.join(", ")),
+        (false, Some(_)) => format!("is for other hosts: {}, …", listed_names.join(", ")),
     }
 }
 
@@ -364,9 +364,9 @@ mod tests {
     use hyperverge_protocol::outcome::Outcome;
 
     #[test]
-    fn unsupported_algorithm_fails_check_unless_ca_is_private() {
-        let generated = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
-        let leaf = generated.cert.der();
+    fn unsupported_signature_algorithm_fails_check_unless_ca_is_private() {
+        let self_signed_cert = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
+        let leaf = self_signed_cert.cert.der();
         let error = E::UnsupportedSignatureAlgorithmContext {
             signature_algorithm_id: Vec::new(),
             supported_algorithms: Vec::new(),

@@ -92,7 +92,7 @@ impl TrustStore {
         // flag. So if the monitor explicitly trusts the leaf, accept it as long as it is currently
         // valid.
         let is_explicitly_trusted = || self.configured_certs.iter().any(|cert| cert == leaf);
-        let parsed = match EndEntityCert::try_from(leaf) {
+        let parsed_leaf = match EndEntityCert::try_from(leaf) {
             Err(W::UnsupportedCertVersion) if is_explicitly_trusted() => {
                 certificate::verify_validity_period(leaf, now)?;
                 // The certificate is trusted, but its X.509 version has no way to specify a host
@@ -109,7 +109,7 @@ impl TrustStore {
 
         let algorithms = self.algorithms.all;
         let builder = PathBuilder { roots: &roots.roots, intermediates, now, algorithms };
-        let path = match builder.verify(&parsed) {
+        let path = match builder.verify(&parsed_leaf) {
             Err(_) if is_explicitly_trusted() => {
                 certificate::verify_validity_period(leaf, now)?;
                 CertPath::new()
@@ -120,7 +120,7 @@ impl TrustStore {
             result => result.map_err(path::to_rustls_error)?,
         };
 
-        parsed.verify_is_valid_for_subject_name(name).map_err(path::to_rustls_error)?;
+        parsed_leaf.verify_is_valid_for_subject_name(name).map_err(path::to_rustls_error)?;
         Ok(Some(path))
     }
 }

@@ -16,24 +16,24 @@ impl Writer {
             self.cache_bytes -= bytes.len();
         }
 
-        let Some(sealed) = self.spool.handle_acknowledged(ack.lane, ack.number) else { return };
+        let Some(batch) = self.spool.handle_acknowledged(ack.lane, ack.number) else { return };
         self.metrics.spool.batches_acknowledged_total.with_label_values(&[ack.lane.as_str()]).inc();
-        self.metrics.spool.results_rejected_total.inc_by(u64::from(ack.rejected));
+        self.metrics.spool.results_rejected_total.inc_by(u64::from(ack.rejected_rows));
         if debug_enabled {
             let slots = format_slots(envelope.as_ref());
             debug!(
                 lane = ack.lane.as_str(),
                 number = ack.number,
-                rows = sealed.rows,
-                stored = ack.stored,
-                duplicates = ack.duplicates,
-                refused = ack.rejected,
+                rows = batch.rows,
+                stored = ack.stored_rows,
+                duplicates = ack.duplicate_rows,
+                refused = ack.rejected_rows,
                 slots,
                 "batch acknowledged"
             );
         }
 
-        self.delete_acknowledged();
+        self.delete_acknowledged_segments();
         self.publish_state();
     }
 }

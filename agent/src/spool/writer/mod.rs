@@ -48,11 +48,11 @@ pub(super) struct Writer {
     spool: Spool,
     active_segment: Option<ActiveSegment>,
     last_segment: u64,
-    numbers_known: bool,
+    has_sequence_numbers: bool,
     poisoned: bool,
     cache: BTreeMap<(Lane, u64), Bytes>,
     cache_bytes: usize,
-    meta_saved_ms: i64,
+    meta_saved_at_ms: i64,
     is_connected: Arc<AtomicBool>,
     next_numbers: watch::Sender<SequenceNumbers>,
     metrics: Arc<Metrics>,
@@ -69,19 +69,19 @@ pub(super) struct WriterContext {
 }
 
 impl Writer {
-    pub(super) fn new(recovered: RecoveredState, context: WriterContext) -> Self {
+    pub(super) fn new(recovered_state: RecoveredState, context: WriterContext) -> Self {
         let writer = Self {
             dir: context.dir,
             key: context.key,
             boot_id: context.boot_id,
-            spool: recovered.spool,
+            spool: recovered_state.spool,
             active_segment: None,
-            last_segment: recovered.last_segment,
-            numbers_known: recovered.numbers_known,
+            last_segment: recovered_state.last_segment,
+            has_sequence_numbers: recovered_state.has_sequence_numbers,
             poisoned: false,
             cache: BTreeMap::new(),
             cache_bytes: 0,
-            meta_saved_ms: crate::clock::boot_ms(),
+            meta_saved_at_ms: crate::clock::boot_ms(),
             is_connected: context.is_connected,
             next_numbers: context.next_numbers,
             metrics: context.metrics,
@@ -113,7 +113,7 @@ impl Writer {
                 }
             }
 
-            if crate::clock::boot_ms() - self.meta_saved_ms >= limits::SPOOL_META_INTERVAL_MS {
+            if crate::clock::boot_ms() - self.meta_saved_at_ms >= limits::SPOOL_META_INTERVAL_MS {
                 self.save_meta();
             }
         }
@@ -131,8 +131,8 @@ impl Writer {
 
         self.metrics.spool.bytes.set(i64::try_from(self.spool.bytes()).unwrap_or(i64::MAX));
         for lane in Lane::ALL {
-            let pending = self.spool.unacked_count(lane) as i64;
-            self.metrics.spool.batches.with_label_values(&[lane.as_str()]).set(pending);
+            let pending_count = self.spool.unacked_count(lane) as i64;
+            self.metrics.spool.batches.with_label_values(&[lane.as_str()]).set(pending_count);
         }
     }
 
@@ -143,8 +143,8 @@ impl Writer {
     }
 
     fn try_save_meta(&mut self) -> io::Result<()> {
-        self.meta_saved_ms = crate::clock::boot_ms();
-        if !self.numbers_known {
+        self.meta_saved_at_ms = crate::clock::boot_ms();
+        if !self.has_sequence_numbers {
             return Ok(()); // Saving would make unverified sequence numbers look valid.
         }
 

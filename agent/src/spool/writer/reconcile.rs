@@ -8,9 +8,9 @@ use hyperverge_agent_core::spool::ReconcileOutcome;
 use hyperverge_logging::{error, info, warn};
 
 impl Writer {
-    pub(super) fn reconcile(&mut self, live: Option<u64>, backlog: Option<u64>) -> Reconciliation {
+    pub(super) fn reconcile(&mut self, expected_live: Option<u64>, expected_backlog: Option<u64>) -> Reconciliation {
         let mut outcome = Reconciliation::default();
-        for (lane, expected) in [(Lane::Live, live), (Lane::Backlog, backlog)] {
+        for (lane, expected) in [(Lane::Live, expected_live), (Lane::Backlog, expected_backlog)] {
             let Some(expected) = expected else { continue };
             let result = self.spool.reconcile(lane, expected);
             match result {
@@ -20,7 +20,7 @@ impl Writer {
                         lane = lane.as_str(),
                         from, to, "batch numbers continue from the control plane's position"
                     );
-                    outcome.skipped_to.push((lane, to));
+                    outcome.advanced_sequences.push((lane, to));
                 }
                 ReconcileOutcome::FillGap { first, last } => {
                     self.fill_gap(lane, first, last, &mut outcome)
@@ -36,8 +36,8 @@ impl Writer {
             }
         }
 
-        if live.is_some() && backlog.is_some() && !self.numbers_known {
-            self.numbers_known = true;
+        if expected_live.is_some() && expected_backlog.is_some() && !self.has_sequence_numbers {
+            self.has_sequence_numbers = true;
             self.save_meta();
         }
         self.publish_state();
@@ -53,10 +53,10 @@ impl Writer {
         );
 
         let checkpoint = self.active_segment.as_ref().map(|segment| (segment.id, segment.bytes));
-        let mut sealed = Vec::new();
+        let mut written_batches = Vec::new();
         for number in first..=last {
             match self.append_with_number(lane, number, &mut DraftBatch::default(), 0, None) {
-                Ok((entry, envelope)) => sealed.push((entry, envelope, DraftBatch::default())),
+                Ok((entry, envelope)) => written_batches.push((entry, envelope, DraftBatch::default())),
                 Err(error) => {
                     error!(%error, "cannot replace a lost batch with an empty one");
                     break;
@@ -65,9 +65,9 @@ impl Writer {
         }
 
         if self.sync().is_err() {
-            self.roll_back(checkpoint, &mut sealed);
+            self.roll_back(checkpoint, &mut written_batches);
         }
-        outcome.replacements.extend(sealed.iter().map(|(entry, _, _)| (lane, entry.number)));
-        self.commit(sealed);
+        outcome.replacements.extend(written_batches.iter().map(|(entry, _, _)| (lane, entry.number)));
+        self.commit(written_batches);
     }
 }

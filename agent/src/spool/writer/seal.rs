@@ -28,7 +28,7 @@ use std::sync::atomic::Ordering;
 impl Writer {
     pub(super) fn seal(&mut self, request: SealRequest) -> SealReport {
         let mut report = SealReport::default();
-        let mut sealed = Vec::new();
+        let mut written_batches = Vec::new();
         let checkpoint = self.active_segment.as_ref().map(|segment| (segment.id, segment.bytes));
         let mut dropped_any = false;
 
@@ -50,14 +50,14 @@ impl Writer {
                 continue;
             }
 
-            let (mut draft, dropped_count) = shed_successes(draft, admission);
+            let (mut draft, dropped_count) = drop_successful_rows(draft, admission);
             self.metrics
                 .spool
                 .results_dropped_total
                 .with_label_values(&[DROPPED_SUCCESS])
                 .inc_by(dropped_count);
-            match self.append(&mut draft, request.set_version, request.now_ms) {
-                Ok((entry, envelope)) => sealed.push((entry, envelope, draft)),
+            match self.append(&mut draft, request.assignments_version, request.now_ms) {
+                Ok((entry, envelope)) => written_batches.push((entry, envelope, draft)),
                 Err(error) => {
                     error!(%error, "a batch cannot be written to the spool");
                     dropped_any = true;
@@ -66,22 +66,22 @@ impl Writer {
             }
         }
 
-        if sealed.is_empty() {
+        if written_batches.is_empty() {
             return report;
         }
         if let Err(error) = self.sync() {
             error!(%error, "the spool cannot be synced to disk");
-            for draft in self.roll_back(checkpoint, &mut sealed) {
+            for draft in self.roll_back(checkpoint, &mut written_batches) {
                 self.drop_draft(draft, &mut report);
             }
         }
-        self.commit(sealed);
+        self.commit(written_batches);
         self.publish_state();
         report
     }
 
     fn admit(&self, bytes: u64, now_ms: Option<i64>) -> Admission {
-        if self.poisoned || !self.numbers_known {
+        if self.poisoned || !self.has_sequence_numbers {
             return Admission::Nothing;
         }
         self.spool.admit(bytes, now_ms.unwrap_or(0))
@@ -92,13 +92,13 @@ impl Writer {
     pub(super) fn append(
         &mut self,
         draft: &mut DraftBatch,
-        set_version: u64,
+        assignments_version: u64,
         now_ms: Option<i64>,
     ) -> io::Result<(SealedBatch, Bytes)> {
-        let established = self.is_connected.load(Ordering::Relaxed);
-        let lane = self.spool.choose_lane(established, draft.complete_through_ms.is_some());
+        let is_connected = self.is_connected.load(Ordering::Relaxed);
+        let lane = self.spool.choose_lane(is_connected, draft.complete_through_ms.is_some());
         let number = self.spool.next_number(lane);
-        self.append_with_number(lane, number, draft, set_version, now_ms)
+        self.append_with_number(lane, number, draft, assignments_version, now_ms)
     }
 
     pub(super) fn append_with_number(
@@ -106,7 +106,7 @@ impl Writer {
         lane: Lane,
         number: u64,
         draft: &mut DraftBatch,
-        set_version: u64,
+        assignments_version: u64,
         now_ms: Option<i64>,
     ) -> io::Result<(SealedBatch, Bytes)> {
         let mut batch = ResultBatch {
@@ -114,13 +114,13 @@ impl Writer {
             boot_id: Bytes::copy_from_slice(&self.boot_id),
             lane: lane.to_wire().into(),
             number,
-            set_version,
+            set_version: assignments_version,
             complete_through_ms: draft
                 .complete_through_ms
-                .and_then(|through| self.spool.complete_through(lane, through)),
+                .and_then(|watermark_ms| self.spool.complete_through(lane, watermark_ms)),
             rows: std::mem::take(&mut draft.rows),
-            missed: draft.missed.iter().map(to_wire).collect(),
-            undated: draft.undated,
+            missed: draft.missed_ranges.iter().map(to_wire).collect(),
+            undated: draft.clock_unsynced,
             redacted: true,
         };
         let payload = batch.encode_to_vec();
@@ -135,7 +135,7 @@ impl Writer {
             number,
             rows: draft.rows.len() as u32,
             sealed_ms: now_ms.unwrap_or(0),
-            max_due_ms: max_due_ms.filter(|_| !draft.undated).unwrap_or(i64::MIN),
+            max_due_ms: max_due_ms.filter(|_| !draft.clock_unsynced).unwrap_or(i64::MIN),
             complete_through_ms: draft.complete_through_ms,
             envelope: envelope.clone(),
         };
@@ -145,13 +145,13 @@ impl Writer {
         let entry = recover::index_entry(&record, segment, offset, bytes.len() as u64);
         // Index the batch now so that the next draft gets the next number. Other threads can't see
         // the batch until after the sync.
-        self.spool.handle_sealed(entry, false);
+        self.spool.insert_batch(entry, false);
         Ok((entry, envelope))
     }
 
-    pub(super) fn commit(&mut self, sealed: Vec<(SealedBatch, Bytes, DraftBatch)>) {
-        for (entry, envelope, _) in sealed {
-            self.spool.handle_complete_through(entry.complete_through_ms, entry.sealed_ms);
+    pub(super) fn commit(&mut self, written_batches: Vec<(SealedBatch, Bytes, DraftBatch)>) {
+        for (entry, envelope, _) in written_batches {
+            self.spool.handle_complete_through(entry.complete_through_ms, entry.sealed_at_ms);
             self.metrics.spool.batches_sealed_total.with_label_values(&[entry.lane.as_str()]).inc();
             if self.cache_bytes + envelope.len() <= limits::SPOOL_CACHE_BYTES {
                 self.cache_bytes += envelope.len();
@@ -164,7 +164,7 @@ impl Writer {
     fn drop_draft(&self, draft: DraftBatch, report: &mut SealReport) {
         let mut gaps = Vec::new();
         let row_count = draft.rows.len();
-        let undated = draft.undated;
+        let undated = draft.clock_unsynced;
         apply_admission(draft.rows, Admission::Nothing, &mut gaps);
         for gap in &gaps {
             let is_success = gap.reason == MissedReason::SpoolFull;
@@ -176,7 +176,7 @@ impl Writer {
         if !undated {
             report.missed.extend(gaps);
         }
-        report.missed.extend(draft.missed);
+        report.missed.extend(draft.missed_ranges);
     }
 }
 
@@ -185,8 +185,8 @@ const MAX_BATCH_OVERHEAD_BYTES: usize = 512;
 
 /// Replaces a draft's routine successful results with compact missed-check ranges if `admission`
 /// requires it. Also returns the number of rows replaced.
-fn shed_successes(mut draft: DraftBatch, admission: Admission) -> (DraftBatch, u64) {
-    if admission == Admission::All || draft.undated {
+fn drop_successful_rows(mut draft: DraftBatch, admission: Admission) -> (DraftBatch, u64) {
+    if admission == Admission::All || draft.clock_unsynced {
         return (draft, 0);
     }
     let mut gaps = Vec::new();
@@ -196,7 +196,7 @@ fn shed_successes(mut draft: DraftBatch, admission: Admission) -> (DraftBatch, u
     for gap in gaps {
         ranges.add(gap);
     }
-    draft.missed.extend(ranges.take(usize::MAX));
+    draft.missed_ranges.extend(ranges.take(usize::MAX));
     (draft, dropped_count)
 }
 
@@ -204,8 +204,8 @@ fn to_wire(missed: &MissedRange) -> MissedSlots {
     MissedSlots {
         monitor_id: Bytes::copy_from_slice(missed.monitor.as_bytes()),
         revision: missed.revision,
-        first_slot: missed.first,
-        last_slot: missed.last,
+        first_slot: missed.first_slot,
+        last_slot: missed.last_slot,
         reason: missed.reason.to_wire().into(),
     }
 }

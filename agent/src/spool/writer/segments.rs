@@ -55,7 +55,7 @@ impl Writer {
         let bytes = record::FILE_HEADER.len() as u64;
         self.spool.add_segment_overhead(id, bytes);
         self.active_segment = Some(ActiveSegment { id, file, bytes });
-        self.delete_acknowledged();
+        self.delete_acknowledged_segments();
         Ok(())
     }
 
@@ -74,16 +74,16 @@ impl Writer {
     pub(super) fn roll_back(
         &mut self,
         checkpoint: Option<(u64, u64)>,
-        sealed: &mut Vec<(SealedBatch, Bytes, DraftBatch)>,
+        written_batches: &mut Vec<(SealedBatch, Bytes, DraftBatch)>,
     ) -> Vec<DraftBatch> {
         self.truncate_to(checkpoint);
         let active = self.active_segment.as_ref().map(|active| active.id);
-        let synced_count = sealed.partition_point(|(entry, ..)| Some(entry.segment) != active);
-        let unwritten = sealed.drain(synced_count..).rev().map(|(entry, _, draft)| {
+        let synced_count = written_batches.partition_point(|(entry, ..)| Some(entry.segment) != active);
+        let unsynced_drafts = written_batches.drain(synced_count..).rev().map(|(entry, _, draft)| {
             self.spool.roll_back(&entry);
             draft
         });
-        unwritten.collect()
+        unsynced_drafts.collect()
     }
 
     /// Truncates the active segment to `checkpoint`. If that fails, the spool stops writing
@@ -104,7 +104,7 @@ impl Writer {
         }
     }
 
-    pub(super) fn delete_acknowledged(&mut self) {
+    pub(super) fn delete_acknowledged_segments(&mut self) {
         let mut meta_saved = false;
         while let Some(id) = self.spool.poll_deletable() {
             // Persist the sequence numbers before deleting the segment that contains them.
@@ -124,10 +124,10 @@ impl Writer {
             return Some(envelope.clone());
         }
 
-        let sealed = self.spool.get(lane, number)?;
-        let mut bytes = vec![0; usize::try_from(sealed.bytes).ok()?];
-        let result = File::open(segment_path(&self.dir, sealed.segment))
-            .and_then(|file| file.read_exact_at(&mut bytes, sealed.offset));
+        let entry = self.spool.get(lane, number)?;
+        let mut bytes = vec![0; usize::try_from(entry.bytes).ok()?];
+        let result = File::open(segment_path(&self.dir, entry.segment))
+            .and_then(|file| file.read_exact_at(&mut bytes, entry.offset));
         let record = Record::decode_exact(&bytes.into());
         if result.is_err() || record.is_none() {
             error!(lane = lane.as_str(), number, "a sealed batch cannot be read back and is lost");

@@ -6,7 +6,7 @@ use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::spool::SpoolLimits;
 use hyperverge_protocol::wire::ResultRow;
 
-const GENEROUS_LIMITS: SpoolLimits = SpoolLimits { bytes: 1 << 30, age_ms: i64::MAX };
+const GENEROUS_LIMITS: SpoolLimits = SpoolLimits { max_bytes: 1 << 30, max_age_ms: i64::MAX };
 
 #[test]
 fn rollback_across_segments_keeps_synced_batches() {
@@ -26,7 +26,7 @@ fn rollback_across_segments_keeps_synced_batches() {
         let row = ResultRow { message: "x".repeat(900_000), ..ResultRow::default() };
         DraftBatch { rows: vec![row], ..DraftBatch::default() }
     };
-    let request = || SealRequest { drafts: [draft()].into(), set_version: 1, now_ms: None };
+    let request = || SealRequest { drafts: [draft()].into(), assignments_version: 1, now_ms: None };
     writer.seal(request());
 
     let checkpoint = writer.active_segment.as_ref().map(|segment| (segment.id, segment.bytes));
@@ -34,8 +34,8 @@ fn rollback_across_segments_keeps_synced_batches() {
         let (entry, envelope) = writer.append(&mut draft(), 1, None).unwrap();
         (entry, envelope, draft())
     };
-    let mut sealed: Vec<_> = (0..5).map(append).collect();
-    assert_eq!((writer.roll_back(checkpoint, &mut sealed).len(), sealed.len()), (2, 3));
+    let mut written_batches: Vec<_> = (0..5).map(append).collect();
+    assert_eq!((writer.roll_back(checkpoint, &mut written_batches).len(), written_batches.len()), (2, 3));
 
     assert!(writer.seal(request()).missed.is_empty());
     let recovered = recover::recover(&dir, GENEROUS_LIMITS).unwrap();

@@ -9,7 +9,7 @@ use ed25519_dalek::SigningKey;
 use hyperverge_protocol::wire::{Assignment, Outcome};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn assigned_monitors_report_signed_results_for_every_slot() {
+async fn agent_reports_signed_result_for_every_scheduled_check() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     server.state().initial_frames =
@@ -50,8 +50,8 @@ async fn assigned_monitors_report_signed_results_for_every_slot() {
             );
             assert!(row.ended_us >= row.started_us);
         }
-        let last_due = rows.last().expect("rows").1.due_us / 1_000;
-        assert!(last_due <= complete_through_ms || complete_through_ms + 1_000 > last_due);
+        let last_due_ms = rows.last().expect("rows").1.due_us / 1_000;
+        assert!(last_due_ms <= complete_through_ms || complete_through_ms + 1_000 > last_due_ms);
     }
 }
 
@@ -97,21 +97,21 @@ async fn hung_panicking_and_unsupported_monitors_do_not_affect_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn forged_or_outdated_assignment_set_is_ignored() {
+async fn forged_or_outdated_assignments_are_ignored() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let forged_key = SigningKey::from_bytes(&[66; 32]);
     let agent_key = host.key();
     let other_agent_key = SigningKey::from_bytes(&[67; 32]);
-    let mut tampered = server.assignment_frames(&agent_key, 12, vec![healthy_monitor(5)]);
-    let last = tampered[1].len() - 1;
-    tampered[1][last] ^= 1;
+    let mut tampered_frames = server.assignment_frames(&agent_key, 12, vec![healthy_monitor(5)]);
+    let last_index = tampered_frames[1].len() - 1;
+    tampered_frames[1][last_index] ^= 1;
     server.state().initial_frames = [
         server.assignment_frames(&agent_key, 10, vec![healthy_monitor(1)]),
         server.assignment_frames(&agent_key, 9, vec![healthy_monitor(2)]),
         server.assignment_frames_signed_by(&forged_key, &agent_key, 11, vec![healthy_monitor(3)]),
         server.assignment_frames(&other_agent_key, 11, vec![healthy_monitor(4)]),
-        tampered,
+        tampered_frames,
     ]
     .concat();
 

@@ -23,12 +23,12 @@ fn hourly_monitor(id: u128, name: &str) -> Assignment {
     }
 }
 
-fn confirmation_request(id: u128, monitor: u128, failures: u32) -> BurstOrder {
+fn confirmation_request(id: u128, monitor: u128, required_failures: u32) -> BurstOrder {
     BurstOrder {
         burst_id: Bytes::copy_from_slice(&id.to_be_bytes()),
         monitor_id: Bytes::copy_from_slice(&monitor.to_be_bytes()),
         revision: 1,
-        failures,
+        failures: required_failures,
         asked_ms: now_ms(),
         expires_ms: now_ms() + 60_000,
         ..BurstOrder::default()
@@ -41,7 +41,7 @@ fn outcomes(server: &MockControlPlane, id: u128) -> Vec<(u32, String)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn confirmation_runs_immediately_and_retries_on_failure() {
+async fn confirmation_check_runs_immediately_and_repeats_on_failure() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let agent_key = host.key();
@@ -99,10 +99,10 @@ async fn invalid_confirmation_requests_are_ignored() {
     let signer = &server.assignment_key;
     let forged_key = SigningKey::from_bytes(&[66; 32]);
     let other_agent_key = SigningKey::from_bytes(&[67; 32]);
-    let mut tampered = confirmation_frame(signer, &agent_key, confirmation_request(3, 1, 1));
-    let last = tampered.len() - 1;
-    tampered[last] ^= 1;
-    let expired = BurstOrder { expires_ms: now_ms() - 1, ..confirmation_request(4, 1, 1) };
+    let mut tampered_frame = confirmation_frame(signer, &agent_key, confirmation_request(3, 1, 1));
+    let last_index = tampered_frame.len() - 1;
+    tampered_frame[last_index] ^= 1;
+    let expired_request = BurstOrder { expires_ms: now_ms() - 1, ..confirmation_request(4, 1, 1) };
     let distant_expiry =
         BurstOrder { expires_ms: now_ms() + 86_400_000, ..confirmation_request(5, 1, 1) };
     let unknown_revision = BurstOrder { revision: 2, ..confirmation_request(6, 1, 1) };
@@ -113,8 +113,8 @@ async fn invalid_confirmation_requests_are_ignored() {
         vec![
             confirmation_frame(&forged_key, &agent_key, confirmation_request(1, 1, 1)),
             confirmation_frame(signer, &other_agent_key, confirmation_request(2, 1, 1)),
-            tampered,
-            confirmation_frame(signer, &agent_key, expired),
+            tampered_frame,
+            confirmation_frame(signer, &agent_key, expired_request),
             confirmation_frame(signer, &agent_key, distant_expiry),
             confirmation_frame(signer, &agent_key, unknown_revision),
             confirmation_frame(signer, &agent_key, invalid_id),
@@ -138,9 +138,9 @@ async fn duplicate_confirmation_request_runs_once() {
     let agent_key = host.key();
     let signer = &server.assignment_key;
     let first_request = confirmation_frame(signer, &agent_key, confirmation_request(1, 1, 1));
-    let set = server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down")]);
+    let assignment_frames = server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down")]);
     server.state().initial_frames =
-        [set.clone(), vec![first_request.clone(), first_request.clone()]].concat();
+        [assignment_frames.clone(), vec![first_request.clone(), first_request.clone()]].concat();
     let agent = host.run();
     server.wait_until("its answer", |state| !state.confirmation_rows(1).is_empty()).await;
 
@@ -159,7 +159,7 @@ async fn duplicate_confirmation_request_runs_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_slot_is_reported_once_during_confirmation() {
+async fn scheduled_checks_are_reported_once_while_confirming_failure() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let agent_key = host.key();
@@ -181,12 +181,12 @@ async fn each_slot_is_reported_once_during_confirmation() {
 
     let state = server.state();
     let reported_slots: Vec<i64> = state.rows().keys().map(|(_, slot)| *slot).collect();
-    let (_, missed) = state.slot_coverage(1);
-    let first_slot = reported_slots.iter().chain(&missed).min().copied().expect("rows");
+    let (_, missed_slots) = state.slot_coverage(1);
+    let first_slot = reported_slots.iter().chain(&missed_slots).min().copied().expect("rows");
     let last_slot = reported_slots.iter().max().copied().expect("rows");
     for slot in first_slot..=last_slot {
         let occurrences =
-            usize::from(reported_slots.contains(&slot)) + usize::from(missed.contains(&slot));
+            usize::from(reported_slots.contains(&slot)) + usize::from(missed_slots.contains(&slot));
         assert_eq!(occurrences, 1, "slot {slot}");
     }
 }

@@ -26,7 +26,7 @@ pub(crate) struct MockState {
     pub(crate) hellos: Vec<Hello>,
     pub(crate) heartbeat_count: usize,
     pub(crate) goodbye_count: usize,
-    pub(crate) trial_results: Vec<TrialAnswer>,
+    pub(crate) test_run_results: Vec<TrialAnswer>,
     pub(crate) trace_results: Vec<TraceAnswer>,
     pub(crate) accepted_versions: Vec<u64>,
     /// The payloads of stored batches, keyed by queue (live or backlog) and sequence number.
@@ -37,7 +37,7 @@ pub(crate) struct MockState {
     pub(crate) received_batches: BTreeMap<(i32, u64), Bytes>,
     /// The queue (live or backlog) and sequence number of each batch in order of arrival, including
     /// resends.
-    pub(crate) arrivals: Vec<(i32, u64)>,
+    pub(crate) batch_arrivals: Vec<(i32, u64)>,
     pub(crate) violations: Vec<String>,
     /// If set, batches are neither stored nor acknowledged.
     pub(crate) ignore_batches: bool,
@@ -78,17 +78,17 @@ impl MockState {
     /// checks reported as missed.
     pub(crate) fn slot_coverage(&self, monitor: u128) -> (BTreeMap<i64, usize>, BTreeSet<i64>) {
         let mut rows = BTreeMap::new();
-        let mut missed = BTreeSet::new();
+        let mut missed_slots = BTreeSet::new();
         for batch in self.decoded_batches() {
             for row in batch.rows.iter().filter(|row| row.monitor_id[..] == monitor.to_be_bytes()) {
                 *rows.entry(row.slot).or_default() += 1;
             }
             for gap in batch.missed.iter().filter(|gap| gap.monitor_id[..] == monitor.to_be_bytes())
             {
-                missed.extend(gap.first_slot..=gap.last_slot);
+                missed_slots.extend(gap.first_slot..=gap.last_slot);
             }
         }
-        (rows, missed)
+        (rows, missed_slots)
     }
 
     pub(crate) fn decoded_batches(&self) -> Vec<ResultBatch> {
@@ -99,14 +99,14 @@ impl MockState {
     }
 
     fn next_number(&self, lane: i32) -> u64 {
-        let stored = self
+        let next_after_stored = self
             .stored_batches
             .keys()
             .filter(|(batch_lane, _)| *batch_lane == lane)
             .map(|(_, number)| number + 1)
             .max();
         let expected = self.expected_numbers.get(&lane).copied().unwrap_or(1);
-        stored.unwrap_or(1).max(expected)
+        next_after_stored.unwrap_or(1).max(expected)
     }
 }
 
@@ -119,7 +119,7 @@ pub(crate) struct MockControlPlane {
     endpoint: Endpoint,
     connections: Arc<Mutex<Vec<Connection>>>,
     state: Arc<Mutex<MockState>>,
-    changed: Arc<Notify>,
+    state_changed: Arc<Notify>,
 }
 
 impl MockControlPlane {
@@ -134,7 +134,7 @@ impl MockControlPlane {
             endpoint,
             connections: Arc::default(),
             state: Arc::default(),
-            changed: Arc::new(Notify::new()),
+            state_changed: Arc::new(Notify::new()),
         };
 
         let listener = server.clone();
@@ -176,7 +176,7 @@ impl MockControlPlane {
     ) {
         let wait = async {
             loop {
-                let notified = self.changed.notified();
+                let notified = self.state_changed.notified();
                 if condition(&self.state()) {
                     return;
                 }
@@ -189,7 +189,7 @@ impl MockControlPlane {
                 "never: {description}; hellos {}, accepted {:?}, arrivals {:?}, wrong {:?}",
                 state.hellos.len(),
                 state.accepted_versions,
-                state.arrivals,
+                state.batch_arrivals,
                 state.violations
             );
         }
@@ -197,10 +197,10 @@ impl MockControlPlane {
 
     /// Returns an enrolment token that tells the agent to trust `pinned_key`, which need not be
     /// this server's key.
-    pub(crate) fn token(&self, pin: &SigningKey) -> String {
+    pub(crate) fn token(&self, pinned_key: &SigningKey) -> String {
         hyperverge_protocol::token::EnrollmentToken::new(
             vec![self.address.to_string()],
-            vec![hex::encode(pin.verifying_key())],
+            vec![hex::encode(pinned_key.verifying_key())],
             hex::encode(self.assignment_key.verifying_key()),
             "eu-test".into(),
             &[77; 32],
@@ -214,7 +214,7 @@ impl MockControlPlane {
         let Ok((mut send, mut recv)) = connection.accept_bi().await else { return };
         while let Some(frame) = read_frame(&mut recv).await {
             let responses = self.handle_frame(frame, &peer);
-            self.changed.notify_waiters();
+            self.state_changed.notify_waiters();
             for bytes in responses {
                 if send.write_all(&bytes).await.is_err() {
                     return;
@@ -276,7 +276,7 @@ impl MockControlPlane {
                 vec![]
             }
             agent_frame::Body::Trial(result) => {
-                state.trial_results.push(result);
+                state.test_run_results.push(result);
                 vec![]
             }
             agent_frame::Body::Trace(result) => {
@@ -348,36 +348,36 @@ impl MockControlPlane {
 pub(crate) fn confirmation_frame(
     signer: &SigningKey,
     agent: &SigningKey,
-    order: BurstOrder,
+    request: BurstOrder,
 ) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
-    let order = BurstOrder { agent_id, ..order };
+    let request = BurstOrder { agent_id, ..request };
     encode_frame(control_frame::Body::Burst(signed_envelope(
         signer,
         "burst-order",
-        order.encode_to_vec(),
+        request.encode_to_vec(),
     )))
 }
 
 /// Returns a frame that requests a test run of an unsaved monitor.
-pub(crate) fn trial_frame(signer: &SigningKey, agent: &SigningKey, order: TrialOrder) -> Vec<u8> {
+pub(crate) fn test_run_frame(signer: &SigningKey, agent: &SigningKey, request: TrialOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
-    let order = TrialOrder { agent_id, ..order };
+    let request = TrialOrder { agent_id, ..request };
     encode_frame(control_frame::Body::Trial(signed_envelope(
         signer,
         "trial-order",
-        order.encode_to_vec(),
+        request.encode_to_vec(),
     )))
 }
 
 /// Returns a frame that requests a traceroute.
-pub(crate) fn trace_frame(signer: &SigningKey, agent: &SigningKey, order: TraceOrder) -> Vec<u8> {
+pub(crate) fn trace_frame(signer: &SigningKey, agent: &SigningKey, request: TraceOrder) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
-    let order = TraceOrder { agent_id, ..order };
+    let request = TraceOrder { agent_id, ..request };
     encode_frame(control_frame::Body::Trace(signed_envelope(
         signer,
         "trace-order",
-        order.encode_to_vec(),
+        request.encode_to_vec(),
     )))
 }
 
@@ -406,16 +406,16 @@ fn handle_batch(state: &mut MockState, envelope: &Envelope, peer: &VerifyingKey)
 
     let batch = ResultBatch::decode(envelope.payload.clone()).expect("a batch");
     let key = (batch.lane, batch.number);
-    state.arrivals.push(key);
+    state.batch_arrivals.push(key);
     let first_payload =
         state.received_batches.entry(key).or_insert_with(|| envelope.payload.clone());
     if *first_payload != envelope.payload {
         state.violations.push(format!("{key:?} with other bytes"));
     }
 
-    let expected = state.next_number(batch.lane);
-    if batch.number > expected {
-        return vec![wrong_number_frame(batch.lane, batch.number, expected)];
+    let expected_number = state.next_number(batch.lane);
+    if batch.number > expected_number {
+        return vec![sequence_mismatch_frame(batch.lane, batch.number, expected_number)];
     }
     if state.ignore_batches {
         return vec![];
@@ -446,7 +446,7 @@ fn rejection_frame(code: RefusalCode, lane: i32, number: u64, fatal: bool) -> Ve
     }))
 }
 
-fn wrong_number_frame(lane: i32, number: u64, expected_number: u64) -> Vec<u8> {
+fn sequence_mismatch_frame(lane: i32, number: u64, expected_number: u64) -> Vec<u8> {
     let code = RefusalCode::WrongNumber.into();
     encode_frame(control_frame::Body::Refusal(Refusal {
         code,

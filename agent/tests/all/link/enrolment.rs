@@ -12,7 +12,7 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 #[tokio::test]
-async fn enrolment_registers_key_and_stores_pins() {
+async fn enrolment_registers_agent_key_and_pins_server_key() {
     let server = MockControlPlane::start();
     let host = TestHost::new();
     let token = server.token(&server.link_key);
@@ -26,8 +26,8 @@ async fn enrolment_registers_key_and_stores_pins() {
     let enrollment = identity::load_enrollment(&host.config.state_dir, &host.key().into())
         .expect("readable")
         .expect("there");
-    assert_eq!(enrollment.pins, [server.link_key.verifying_key()]);
-    assert_eq!(failing_layers(&host).await, [""; 0]);
+    assert_eq!(enrollment.pinned_keys, [server.link_key.verifying_key()]);
+    assert_eq!(failed_diagnostics(&host).await, [""; 0]);
 }
 
 #[tokio::test]
@@ -41,9 +41,9 @@ async fn enrolment_rejects_server_with_wrong_key() {
         "{error:?}"
     );
     assert!(server.state().enrolled_ids.is_empty(), "the secret was not shown");
-    let unenrolled =
+    let unenrolled_run =
         app::run(&host.config, Arc::new(crate::link::agent::FakeProber), CancellationToken::new());
-    assert!(unenrolled.await.expect_err("not enrolled").to_string().contains("enroll TOKEN"));
+    assert!(unenrolled_run.await.expect_err("not enrolled").to_string().contains("enroll TOKEN"));
 }
 
 #[tokio::test]
@@ -60,7 +60,7 @@ async fn enrolment_error_includes_rejection_reason() {
 
 /// Returns the names of the `doctor` diagnostics that fail. The ping permission is ignored, because
 /// not every test machine grants it.
-async fn failing_layers(host: &TestHost) -> Vec<&'static str> {
+async fn failed_diagnostics(host: &TestHost) -> Vec<&'static str> {
     let findings = doctor::diagnose(&host.config).await;
     findings
         .into_iter()
@@ -70,23 +70,23 @@ async fn failing_layers(host: &TestHost) -> Vec<&'static str> {
 }
 
 #[tokio::test]
-async fn doctor_identifies_failing_layer() {
+async fn doctor_command_identifies_cause_of_connection_failure() {
     let server = MockControlPlane::start();
     let host = TestHost::new();
-    assert_eq!(failing_layers(&host).await, ["key"]);
+    assert_eq!(failed_diagnostics(&host).await, ["key"]);
 
     enroll::enroll(&host.config, &server.token(&server.link_key)).await.expect("enrolled");
     server.state().reject_hello_with = Some(RefusalCode::Revoked);
-    assert_eq!(failing_layers(&host).await, ["standing"]);
+    assert_eq!(failed_diagnostics(&host).await, ["standing"]);
 
     let path = host.config.state_dir.join("enrollment.json");
     let record = std::fs::read_to_string(&path).expect("there");
     let pin = hex::encode(server.link_key.verifying_key());
     let wrong_pin = hex::encode(SigningKey::from_bytes(&[99; 32]).verifying_key());
     std::fs::write(&path, record.replace(&pin, &wrong_pin)).expect("written");
-    assert_eq!(failing_layers(&host).await, ["pin"]);
+    assert_eq!(failed_diagnostics(&host).await, ["pin"]);
 
-    let unresolvable = record.replace(&server.address.to_string(), "no-such-host.invalid:1");
-    std::fs::write(&path, unresolvable).expect("written");
-    assert_eq!(failing_layers(&host).await, ["dns"]);
+    let unresolvable_record = record.replace(&server.address.to_string(), "no-such-host.invalid:1");
+    std::fs::write(&path, unresolvable_record).expect("written");
+    assert_eq!(failed_diagnostics(&host).await, ["dns"]);
 }

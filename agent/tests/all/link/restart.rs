@@ -18,21 +18,21 @@ fn assert_all_slots_reported(state: &MockState, assignment: &Assignment) {
         .filter_map(|batch: &ResultBatch| batch.complete_through_ms)
         .max();
     let last_slot = (complete_through_ms.expect("said") - assignment.anchor_ms).div_euclid(1_000);
-    let (rows, missed) = state.slot_coverage(monitor);
+    let (rows, missed_slots) = state.slot_coverage(monitor);
 
     assert!(last_slot > assignment.first_slot, "some time passed");
     for slot in assignment.first_slot..=last_slot {
         match rows.get(&slot) {
             Some(count) => assert_eq!(*count, 1, "slot {slot} has one row"),
-            None => assert!(missed.contains(&slot), "slot {slot} is neither there nor missed"),
+            None => assert!(missed_slots.contains(&slot), "slot {slot} is neither there nor missed"),
         }
     }
-    let double_reported: Vec<_> = missed.iter().filter(|slot| rows.contains_key(slot)).collect();
+    let double_reported: Vec<_> = missed_slots.iter().filter(|slot| rows.contains_key(slot)).collect();
     assert_eq!(double_reported, Vec::<&i64>::new(), "a slot with a row is not missed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sealed_batches_are_delivered_after_crash() {
+async fn persisted_batches_are_delivered_after_crash() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let monitor = closed_port_monitor(1);
@@ -45,13 +45,13 @@ async fn sealed_batches_are_delivered_after_crash() {
     let mut process = host.spawn();
     server.wait_until("three batches", |state| state.received_batches.len() >= 3).await;
     process.kill().await.expect("killed");
-    let sealed: BTreeSet<_> = server.state().received_batches.keys().copied().collect();
+    let persisted_batches: BTreeSet<_> = server.state().received_batches.keys().copied().collect();
 
     server.state().ignore_batches = false;
     let mut process = host.spawn();
     server
         .wait_until("they are stored", |state| {
-            sealed.iter().all(|key| state.stored_batches.contains_key(key))
+            persisted_batches.iter().all(|key| state.stored_batches.contains_key(key))
                 && state.rows().len() >= 5
         })
         .await;
@@ -121,7 +121,7 @@ async fn agent_keeps_checking_after_offline_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn results_are_undated_after_offline_reboot() {
+async fn results_use_boot_clock_after_reboot_while_offline() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let monitor = closed_port_monitor(1);
@@ -134,10 +134,10 @@ async fn results_are_undated_after_offline_reboot() {
     process.kill().await.expect("killed");
 
     // Simulate a reboot by assigning the saved clock offset to a different boot ID.
-    let saved = std::fs::read_to_string(&clock_file).expect("there");
-    let mut saved: serde_json::Value = serde_json::from_str(&saved).expect("JSON");
-    saved["boot_id"] = vec![0u8; 16].into();
-    std::fs::write(&clock_file, saved.to_string()).expect("written");
+    let saved_json = std::fs::read_to_string(&clock_file).expect("there");
+    let mut saved_clock: serde_json::Value = serde_json::from_str(&saved_json).expect("JSON");
+    saved_clock["boot_id"] = vec![0u8; 16].into();
+    std::fs::write(&clock_file, saved_clock.to_string()).expect("written");
 
     let mut process = host.spawn();
     let address = host.wait_for_address(2).await;
@@ -168,18 +168,18 @@ async fn results_are_undated_after_offline_reboot() {
 
     let state = server.state();
     assert_eq!(state.violations, Vec::<String>::new());
-    let (undated, dated): (Vec<_>, Vec<_>) =
+    let (undated_batches, dated_batches): (Vec<_>, Vec<_>) =
         state.decoded_batches().into_iter().partition(|batch| batch.undated);
     assert!(
-        undated.iter().all(|batch| batch.complete_through_ms.is_none() && batch.missed.is_empty())
+        undated_batches.iter().all(|batch| batch.complete_through_ms.is_none() && batch.missed.is_empty())
     );
     let first_slot = monitor.first_slot;
     let due_times = |batches: &[ResultBatch]| -> Vec<i64> {
         batches.iter().flat_map(|batch| &batch.rows).map(|row| row.due_us / 1_000).collect()
     };
-    assert!(due_times(&undated).iter().all(|due_ms| *due_ms < monitor.anchor_ms), "boot time");
+    assert!(due_times(&undated_batches).iter().all(|due_ms| *due_ms < monitor.anchor_ms), "boot time");
     assert!(
-        due_times(&dated).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + first_slot * 1_000)
+        due_times(&dated_batches).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + first_slot * 1_000)
     );
 
     let mut stored_batches = state.stored_batches.clone();
@@ -193,23 +193,23 @@ fn decode(payload: &bytes::Bytes) -> ResultBatch {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn repeated_crashes_lose_no_slots() {
+async fn every_scheduled_check_is_accounted_for_after_repeated_crashes() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let monitors = vec![closed_port_monitor(1), closed_port_monitor(2), closed_port_monitor(3)];
     server.state().initial_frames = server.assignment_frames(&host.key(), 1, monitors.clone());
-    for round in 1..=6 {
+    for crash_number in 1..=6 {
         let mut process = host.spawn();
-        let initial_count = server.state().arrivals.len();
+        let initial_count = server.state().batch_arrivals.len();
         // Vary the crash point by waiting for one, two or three more batches.
-        let target_count = initial_count + 1 + round % 3;
-        server.wait_until("batches", |state| state.arrivals.len() >= target_count).await;
+        let target_count = initial_count + 1 + crash_number % 3;
+        server.wait_until("batches", |state| state.batch_arrivals.len() >= target_count).await;
         process.kill().await.expect("killed");
     }
 
     let mut process = host.spawn();
-    let initial_count = server.state().arrivals.len();
-    server.wait_until("the last round", |state| state.arrivals.len() >= initial_count + 4).await;
+    let initial_count = server.state().batch_arrivals.len();
+    server.wait_until("the last round", |state| state.batch_arrivals.len() >= initial_count + 4).await;
     terminate(&mut process).await;
     let state = server.state();
     monitors.iter().for_each(|monitor| assert_all_slots_reported(&state, monitor));

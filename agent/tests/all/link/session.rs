@@ -40,10 +40,10 @@ async fn heartbeat_timeout_reconnects_and_resends_batches() {
         state.ignore_batches = false;
     }
 
-    let received: Vec<_> = server.state().received_batches.keys().copied().collect();
+    let received_keys: Vec<_> = server.state().received_batches.keys().copied().collect();
     server
         .wait_until("what was heard is stored", |state| {
-            received.iter().all(|key| state.stored_batches.contains_key(key))
+            received_keys.iter().all(|key| state.stored_batches.contains_key(key))
         })
         .await;
     agent.stop().await;
@@ -55,7 +55,7 @@ async fn heartbeat_timeout_reconnects_and_resends_batches() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn deleted_spool_resumes_at_server_sequence_numbers() {
+async fn agent_adopts_server_sequence_numbers_after_spool_is_deleted() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     server.state().initial_frames =
@@ -75,7 +75,7 @@ async fn deleted_spool_resumes_at_server_sequence_numbers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn corrupt_batch_does_not_block_lane() {
+async fn corrupt_batch_does_not_block_later_batches() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     {
@@ -107,8 +107,8 @@ async fn corrupt_batch_does_not_block_lane() {
 
     let state = server.state();
     assert_eq!(state.violations, Vec::<String>::new());
-    let first = &state.decoded_batches()[0];
-    assert!(first.number == 1 && first.rows.is_empty(), "filled with nothing");
+    let first_batch = &state.decoded_batches()[0];
+    assert!(first_batch.number == 1 && first_batch.rows.is_empty(), "filled with nothing");
 }
 
 /// Flips a bit in the middle of the first record of the first segment.

@@ -7,7 +7,7 @@ use ed25519_dalek::SigningKey;
 use hyperverge_protocol::wire::TraceOrder;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_valid_trace_requests_are_executed() {
+async fn only_valid_traceroute_requests_are_executed() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let agent_key = host.key();

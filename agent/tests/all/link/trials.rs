@@ -1,13 +1,13 @@
 //! Tests that a test run of an unsaved monitor executes once and produces only a direct response.
 
 use crate::link::agent::TestHost;
-use crate::link::control_plane::{MockControlPlane, now_ms, trial_frame};
+use crate::link::control_plane::{MockControlPlane, now_ms, test_run_frame};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::wire::{ResultRow, TrialOrder};
 use prost::Message;
 
-fn trial_request(id: u128, expires_ms: i64) -> TrialOrder {
+fn test_run_request(id: u128, expires_ms: i64) -> TrialOrder {
     TrialOrder {
         trial_id: Bytes::copy_from_slice(&id.to_be_bytes()),
         region: "eu-test".into(),
@@ -26,20 +26,20 @@ async fn unsaved_monitor_runs_once_without_storing_results() {
     let forged_key = SigningKey::from_bytes(&[66; 32]);
     let expires_ms = now_ms() + 60_000;
     server.state().initial_frames = vec![
-        trial_frame(&forged_key, &agent_key, trial_request(1, expires_ms)),
-        trial_frame(signer, &agent_key, trial_request(2, now_ms() - 1)),
-        trial_frame(signer, &agent_key, trial_request(3, expires_ms)),
+        test_run_frame(&forged_key, &agent_key, test_run_request(1, expires_ms)),
+        test_run_frame(signer, &agent_key, test_run_request(2, now_ms() - 1)),
+        test_run_frame(signer, &agent_key, test_run_request(3, expires_ms)),
     ];
 
     let agent = host.run();
-    server.wait_until("an answer", |state| !state.trial_results.is_empty()).await;
+    server.wait_until("an answer", |state| !state.test_run_results.is_empty()).await;
     agent.stop().await;
 
     let state = server.state();
     assert!(state.hellos[0].capabilities.contains(&"trial:1".to_owned()));
-    assert_eq!(state.trial_results.len(), 1, "neither forged nor expired orders are carried out");
-    assert_eq!(state.trial_results[0].trial_id[..], 3u128.to_be_bytes());
-    let row = ResultRow::decode(state.trial_results[0].row.clone()).expect("a row");
+    assert_eq!(state.test_run_results.len(), 1, "neither forged nor expired orders are carried out");
+    assert_eq!(state.test_run_results[0].trial_id[..], 3u128.to_be_bytes());
+    let row = ResultRow::decode(state.test_run_results[0].row.clone()).expect("a row");
     assert_eq!((row.reason.as_str(), row.slot), ("connect_refused", 0));
     assert!(state.rows().is_empty());
 }

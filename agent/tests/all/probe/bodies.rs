@@ -75,7 +75,7 @@ async fn buffered_bodies_share_memory_budget() {
 }
 
 #[tokio::test]
-async fn decoder_memory_counts_towards_budget() {
+async fn decompression_memory_counts_towards_memory_budget() {
     let server = Server::with_response(encoded_response("br", &from_hex(BROTLI_BOMB))).await;
     let spec = monitor(&server.url("/"), json!({}));
     // The body isn't buffered, but the brotli window alone takes 4 MiB.

@@ -87,13 +87,13 @@ async fn corrupt_compressed_body_fails_check() {
         if matches!(coding, "identity" | "no-such-coding") {
             continue;
         }
-        let mut corrupted = body.clone();
-        let middle = corrupted.len() / 2;
-        corrupted[middle] ^= 0xff;
-        let truncated = body[..body.len() - 3].to_vec();
+        let mut corrupted_body = body.clone();
+        let middle = corrupted_body.len() / 2;
+        corrupted_body[middle] ^= 0xff;
+        let truncated_body = body[..body.len() - 3].to_vec();
         let text = LINE.as_bytes().to_vec();
         for (case, body) in
-            [("bent", corrupted), ("short", truncated), ("text", text), ("one", vec![0x78])]
+            [("bent", corrupted_body), ("short", truncated_body), ("text", text), ("one", vec![0x78])]
         {
             let server = Server::with_response(encoded_response(coding, &body)).await;
             let observation = check(&server.url("/"), json!({})).await;
@@ -139,7 +139,7 @@ async fn decompression_bomb_stops_at_body_limit() {
 }
 
 #[tokio::test]
-async fn too_many_nested_codings_are_rejected() {
+async fn too_many_nested_content_encodings_are_rejected() {
     let zeros = vec![0; 64 * 1024 * 1024];
     let bomb = gzip(&gzip(&gzip(&zeros)));
     let server = Server::with_response(encoded_response("gzip, gzip, gzip", &bomb)).await;

@@ -47,7 +47,7 @@ async fn graphql_query_is_posted_and_errors_fail_check() {
 }
 
 #[tokio::test]
-async fn stream_succeeds_once_expectations_match() {
+async fn streaming_check_succeeds_as_soon_as_body_matches() {
     let server = event_stream_server("data: price 7\n\n").await;
     let stream_monitor = |expect: Value, timeout| json!({ "http": { "stream": true }, "expect": expect, "timeout": timeout });
     let observation =
@@ -64,26 +64,26 @@ async fn stream_succeeds_once_expectations_match() {
         Reason::Body,
     );
 
-    let missing = check(&server.url("/"), stream_monitor(json!({ "body": "later" }), "2s")).await;
-    assert_eq!(missing.message, r#"after 2s of the stream, the body does not contain "later""#);
+    let missing_text_result = check(&server.url("/"), stream_monitor(json!({ "body": "later" }), "2s")).await;
+    assert_eq!(missing_text_result.message, r#"after 2s of the stream, the body does not contain "later""#);
     assert_failed(
         &check(&event_stream_server("").await.url("/"), stream_monitor(json!({}), "2s")).await,
         Reason::TimeoutTransfer,
     );
 
-    let non_streaming = check(&server.url("/"), json!({ "timeout": "2s" })).await;
-    assert!(non_streaming.message.ends_with("set `http.stream`"), "{}", non_streaming.message);
+    let non_streaming_result = check(&server.url("/"), json!({ "timeout": "2s" })).await;
+    assert!(non_streaming_result.message.ends_with("set `http.stream`"), "{}", non_streaming_result.message);
 }
 
 #[tokio::test]
-async fn empty_body_violates_first_byte_threshold() {
+async fn empty_body_triggers_time_to_first_byte_warning() {
     let overrides = json!({ "warn": { "first_byte": "5s" } });
     assert_outcome(&check_body("a", overrides.clone()).await, Outcome::Ok, None);
     assert_outcome(&check_body("", overrides).await, Outcome::Degraded, Some(Reason::Latency));
 }
 
 #[tokio::test]
-async fn negative_match_on_truncated_body_degrades_check() {
+async fn forbidden_text_check_is_degraded_when_body_is_truncated() {
     let check_truncated = |mut monitor: Value| {
         monitor["http"] = json!({ "body_limit": 4 });
         check_body("all is Fatal", monitor)
@@ -137,7 +137,7 @@ async fn schema_formats_are_validated_only_when_enabled() {
 }
 
 #[tokio::test]
-async fn one_of_error_reports_closest_branch() {
+async fn schema_one_of_mismatch_reports_closest_alternative() {
     let branch =
         |kind, field| json!({ "required": [field], "properties": { "kind": { "const": kind } } });
     let schema = json!({ "oneOf": [branch("card", "digits"), branch("transfer", "account")] });

@@ -40,7 +40,7 @@ fn sent_cookies(requests: &Mutex<Vec<String>>) -> Vec<Option<String>> {
 }
 
 #[tokio::test]
-async fn cookies_persist_across_redirects_but_not_checks() {
+async fn cookies_persist_across_redirects_but_not_between_checks() {
     let (server, requests) = redirect_server(vec![
         "Location: /1\r\nSet-Cookie: session=1; HttpOnly\r\nSet-Cookie: secure=1; Secure\r\n"
             .into(),
@@ -51,8 +51,8 @@ async fn cookies_persist_across_redirects_but_not_checks() {
     for _ in 0..2 {
         let target = format!("http://a.example.test:{}/0", server.address.port());
         assert_outcome(&check(&target, json!({})).await, Outcome::Ok, None);
-        let sent = sent_cookies(&requests);
-        let sent: Vec<&str> = sent.iter().map(|sent| sent.as_deref().unwrap_or("")).collect();
+        let cookies = sent_cookies(&requests);
+        let sent: Vec<&str> = cookies.iter().map(|sent| sent.as_deref().unwrap_or("")).collect();
         assert_eq!(sent, ["", "session=1", "session=2", "in=1"]);
         // The next check must start without cookies.
         requests.lock().expect("the log").clear();
@@ -76,8 +76,8 @@ async fn cookie_is_sent_only_to_matching_domain() {
         .await;
         let target = format!("http://a.example.test:{}/0", server.address.port());
         assert_outcome(&check(&target, json!({})).await, Outcome::Ok, None);
-        let sent = sent_cookies(&other_requests).pop().expect("a request");
-        assert_eq!(sent.as_deref(), is_sent.then_some("s=1"), "{attribute}");
+        let cookie = sent_cookies(&other_requests).pop().expect("a request");
+        assert_eq!(cookie.as_deref(), is_sent.then_some("s=1"), "{attribute}");
     }
 }
 
@@ -87,9 +87,9 @@ async fn configured_cookie_is_merged_with_received_cookies() {
         redirect_server(vec!["Location: /1\r\nSet-Cookie: s=1\r\n".into()]).await;
     let options = json!({ "headers": { "Cookie": "mine=0" } });
     assert_outcome(&check(&server.url("/0"), options).await, Outcome::Ok, None);
-    let sent = sent_cookies(&requests);
-    assert_eq!(sent[0].as_deref(), Some("mine=0"));
-    assert_eq!(sent[1].as_deref(), Some("mine=0; s=1"));
+    let cookies = sent_cookies(&requests);
+    assert_eq!(cookies[0].as_deref(), Some("mine=0"));
+    assert_eq!(cookies[1].as_deref(), Some("mine=0; s=1"));
 }
 
 #[tokio::test]
@@ -97,8 +97,8 @@ async fn cookie_count_is_limited() {
     let set_cookies: String = (0..90).map(|n| format!("Set-Cookie: c{n}=12345678\r\n")).collect();
     let (server, requests) = redirect_server(vec![format!("Location: /1\r\n{set_cookies}")]).await;
     assert_outcome(&check(&server.url("/0"), json!({})).await, Outcome::Ok, None);
-    let sent = sent_cookies(&requests).pop().flatten().expect("cookies");
-    assert_eq!(sent.split("; ").count(), 64, "{sent}");
+    let cookie_header = sent_cookies(&requests).pop().flatten().expect("cookies");
+    assert_eq!(cookie_header.split("; ").count(), 64, "{cookie_header}");
 }
 
 #[tokio::test]

@@ -94,28 +94,28 @@ async fn server_hostname_is_resolved_and_checked_against_policy() {
     ]);
     for transport in ["udp", "tcp"] {
         let settings = || ProbeSettings { resolver: Some(resolver.clone()), ..loopback_settings() };
-        let with_server = |host: &str| {
+        let options_for_server = |host: &str| {
             let server = format!("{host}:{}", server.address.port());
             json!({ "dns": { "server": server, "transport": transport } })
         };
 
-        let observation = check_with(settings(), with_server("ns.test")).await;
+        let observation = check_with(settings(), options_for_server("ns.test")).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert!(observation.phases.resolve.is_some(), "{observation:?}");
-        let observation = check_with(settings(), with_server("inside.test")).await;
+        let observation = check_with(settings(), options_for_server("inside.test")).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
         assert_failed(
-            &check_with(settings(), with_server("nowhere.test")).await,
+            &check_with(settings(), options_for_server("nowhere.test")).await,
             Reason::DnsNxdomain,
         );
 
         // Even a check that expects failure (`invert`) fails if its server can't be resolved,
         // because the server was never queried.
-        let mut inverted = with_server("nowhere.test");
-        inverted["invert"] = json!(true);
-        assert_failed(&check_with(settings(), inverted).await, Reason::DnsNxdomain);
+        let mut inverted_monitor = options_for_server("nowhere.test");
+        inverted_monitor["invert"] = json!(true);
+        assert_failed(&check_with(settings(), inverted_monitor).await, Reason::DnsNxdomain);
 
-        let mut fixed_address = with_server("nowhere.test");
+        let mut fixed_address = options_for_server("nowhere.test");
         fixed_address["network"] = json!({ "addresses": ["127.0.0.1"] });
         assert_outcome(&check_with(settings(), fixed_address).await, Outcome::Ok, None);
         let observation =
@@ -149,8 +149,8 @@ async fn truncated_response_retries_over_tcp() {
     assert!(dns_facts(&observation).truncated && dns_facts(&observation).answers[0].len() > 60_000);
     assert!(observation.phases.connect.is_some() && observation.phases.transfer.is_some());
 
-    let udp_only = NameServer::udp(truncated_response).await;
-    let observation = check(server_options(udp_only.address, "udp")).await;
+    let udp_only_server = NameServer::udp(truncated_response).await;
+    let observation = check(server_options(udp_only_server.address, "udp")).await;
     assert_failed(&observation, Reason::ResetProcessing);
     assert!(
         observation.message.ends_with("(over TCP, after a truncated answer over UDP)"),
@@ -223,21 +223,21 @@ async fn stalled_tcp_response_reports_transfer_timeout() {
 }
 
 #[tokio::test]
-async fn mismatched_response_is_not_accepted() {
+async fn dns_response_with_wrong_id_or_name_is_rejected() {
     let wrong_id = |query: &[u8]| dns_response(query, |message| message.metadata.id ^= 0x55);
     let wrong_name = |query: &[u8]| {
         dns_response(query, |message| {
             message.queries[0].set_name("other.test.".parse().expect("a name"));
         })
     };
-    let strays_then_valid = move |query: &[u8]| {
+    let mismatched_then_valid_responses = move |query: &[u8]| {
         vec![wrong_id(query), wrong_name(query), vec![], vec![1], dns_response(query, |_| {})]
     };
-    let server = NameServer::udp(strays_then_valid).await;
+    let server = NameServer::udp(mismatched_then_valid_responses).await;
     assert_outcome(&check(server_options(server.address, "udp")).await, Outcome::Ok, None);
 
-    let strays_only = move |query: &[u8]| vec![wrong_id(query), wrong_name(query)];
-    let server = NameServer::udp(strays_only).await;
+    let mismatched_responses = move |query: &[u8]| vec![wrong_id(query), wrong_name(query)];
+    let server = NameServer::udp(mismatched_responses).await;
     let observation = check(with_short_timeout(server_options(server.address, "udp"))).await;
     assert_failed(&observation, Reason::DnsMalformed);
     assert_eq!(
@@ -257,10 +257,10 @@ async fn mismatched_response_is_not_accepted() {
 }
 
 #[tokio::test]
-async fn stray_datagram_flood_fails_check() {
+async fn flood_of_unrelated_datagrams_fails_dns_check() {
     let flood = |query: &[u8]| {
-        let stray = dns_response(query, |message| message.metadata.id ^= 1);
-        std::iter::repeat_n(stray, 5_000).collect()
+        let unrelated_response = dns_response(query, |message| message.metadata.id ^= 1);
+        std::iter::repeat_n(unrelated_response, 5_000).collect()
     };
     let server = NameServer::udp(flood).await;
     assert_failed(&check(server_options(server.address, "udp")).await, Reason::DnsMalformed);
@@ -388,9 +388,9 @@ async fn error_rcode_fails_unless_expected() {
 async fn edns_rejection_retries_without_edns() {
     let reject_edns = |code: ResponseCode| {
         move |query: &[u8]| {
-            let parsed = Message::from_vec(query).expect("a question");
+            let parsed_query = Message::from_vec(query).expect("a question");
             vec![dns_response(query, |message| {
-                if parsed.edns.is_some() {
+                if parsed_query.edns.is_some() {
                     message.answers.clear();
                     message.edns = None;
                     message.metadata.response_code = code;
@@ -422,12 +422,12 @@ async fn edns_rejection_retries_without_edns() {
 #[tokio::test]
 async fn original_rcode_is_reported_when_edns_fallback_times_out() {
     let server = NameServer::udp(|query: &[u8]| {
-        let parsed = Message::from_vec(query).expect("a question");
+        let parsed_query = Message::from_vec(query).expect("a question");
         let rejection = dns_response(query, |message| {
             message.answers.clear();
             message.metadata.response_code = ResponseCode::FormErr;
         });
-        parsed.edns.map(|_| rejection).into_iter().collect()
+        parsed_query.edns.map(|_| rejection).into_iter().collect()
     })
     .await;
     let observation = check(with_short_timeout(server_options(server.address, "udp"))).await;

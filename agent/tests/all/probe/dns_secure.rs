@@ -143,7 +143,7 @@ async fn start_dot_server(ca: &TestCa, behaviour: Behaviour) -> Server {
 async fn start_doh_server(ca: &TestCa, behaviour: Behaviour) -> Server {
     start_tls_server(ca, move |stream| async move {
         let Ok(mut connection) = h2::server::handshake(stream).await else { return };
-        while let Some(Ok((request, mut respond))) = connection.accept().await {
+        while let Some(Ok((request, mut responder))) = connection.accept().await {
             tokio::spawn(async move {
                 let (head, mut body) = request.into_parts();
                 assert_eq!((head.method.as_str(), head.uri.path()), ("POST", "/dns-query"));
@@ -159,7 +159,7 @@ async fn start_doh_server(ca: &TestCa, behaviour: Behaviour) -> Server {
                     if behaviour.should_hang() {
                         pending::<()>().await;
                     }
-                    respond.send_reset(h2::Reason::INTERNAL_ERROR);
+                    responder.send_reset(h2::Reason::INTERNAL_ERROR);
                     return;
                 };
 
@@ -168,7 +168,7 @@ async fn start_doh_server(ca: &TestCa, behaviour: Behaviour) -> Server {
                     .header("content-type", media_type)
                     .body(())
                     .expect("a head");
-                let mut send_stream = respond.send_response(head, false).expect("sent");
+                let mut send_stream = responder.send_response(head, false).expect("sent");
                 let part = Bytes::copy_from_slice(behaviour.bytes_to_send(&reply));
                 match behaviour {
                     // Dropping the unfinished stream resets it once the buffered data has been
@@ -298,7 +298,7 @@ fn assert_result_and_phases(
 }
 
 #[tokio::test]
-async fn dns_over_tls_failures_map_to_reasons() {
+async fn dns_over_tls_failures_report_specific_reasons() {
     let ca = TestCa::new();
     for (behaviour, reason) in BEHAVIOUR_CASES {
         let server = start_dot_server(&ca, behaviour).await;
@@ -308,7 +308,7 @@ async fn dns_over_tls_failures_map_to_reasons() {
 }
 
 #[tokio::test]
-async fn dns_over_https_failures_map_to_reasons() {
+async fn dns_over_https_failures_report_specific_reasons() {
     let ca = TestCa::new();
     let http_cases = [
         (Behaviour::NotFound, Reason::Status),
@@ -326,7 +326,7 @@ async fn dns_over_https_failures_map_to_reasons() {
 }
 
 #[tokio::test]
-async fn dns_over_quic_failures_map_to_reasons() {
+async fn dns_over_quic_failures_report_specific_reasons() {
     let ca = TestCa::new();
     for (behaviour, reason) in BEHAVIOUR_CASES {
         let server = start_doq_server(&ca, behaviour);
@@ -345,12 +345,12 @@ async fn idle_connection_reports_timeout_not_reset() {
     ] {
         // QUIC uses the lower of the two peers' idle timeouts, so this also applies to the client.
         let mut transport = TransportConfig::default();
-        let idle = std::time::Duration::from_millis(300).try_into().expect("an idle timeout");
-        transport.max_idle_timeout(Some(idle));
+        let idle_timeout = std::time::Duration::from_millis(300).try_into().expect("an idle timeout");
+        transport.max_idle_timeout(Some(idle_timeout));
         let server = start_doq_server_with(&ca, behaviour, transport);
         let address = server.local_addr().expect("its address");
-        let long_timeout = Some(Behaviour::Valid);
-        assert_failed(&check_with_ca(&ca, address, "quic", long_timeout).await, reason);
+        let non_hanging_behaviour = Some(Behaviour::Valid);
+        assert_failed(&check_with_ca(&ca, address, "quic", non_hanging_behaviour).await, reason);
     }
 }
 
@@ -396,13 +396,13 @@ async fn untrusted_server_is_not_queried() {
 
 #[tokio::test]
 async fn stalled_handshake_reports_tls_timeout() {
-    let silent = Server::spawn(|stream| async move {
+    let silent_server = Server::spawn(|stream| async move {
         let _stream = stream;
         pending().await
     })
     .await;
     for transport in ["tls", "https"] {
-        assert_failed(&check(silent.address, transport, None).await, Reason::TimeoutTls);
+        assert_failed(&check(silent_server.address, transport, None).await, Reason::TimeoutTls);
     }
 
     let silent_socket = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
@@ -420,7 +420,7 @@ async fn doh_server_without_http2_fails_check() {
 }
 
 #[tokio::test]
-async fn refused_connection_and_aborted_handshake_report_reasons() {
+async fn refused_connection_is_distinguished_from_aborted_handshake() {
     let unused_port = ReservedPort::reserve().expect("a free port");
     let address = unused_port.address().parse().expect("its address");
     let closing_server = Server::spawn(|mut stream| async move {

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-fn with_system_servers(servers: &[SocketAddr]) -> ProbeSettings {
+fn settings_with_name_servers(servers: &[SocketAddr]) -> ProbeSettings {
     ProbeSettings {
         // The egress policy doesn't need to allow the name servers' addresses, because the host's
         // own name servers are exempt from it.
@@ -41,43 +41,43 @@ fn error_response(query: &[u8], code: ResponseCode) -> Vec<Vec<u8>> {
 }
 
 #[tokio::test]
-async fn system_servers_are_tried_in_order() {
+async fn system_name_servers_are_tried_in_order() {
     let server = NameServer::new(valid_udp_response, valid_tcp_response).await;
-    let silent = NameServer::udp(|_: &[u8]| Vec::new()).await;
-    let (closed, _socket) = closed_port();
+    let silent_server = NameServer::udp(|_: &[u8]| Vec::new()).await;
+    let (closed_address, _socket) = closed_port();
     for transport in ["udp", "tcp"] {
         let overrides = json!({ "dns": { "transport": transport }, "timeout": "2s" });
         let observation =
-            check_with(with_system_servers(&[closed, server.address]), overrides.clone()).await;
+            check_with(settings_with_name_servers(&[closed_address, server.address]), overrides.clone()).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(observation.address, Some(server.address));
-        let observation = check_with(with_system_servers(&[closed]), overrides.clone()).await;
+        let observation = check_with(settings_with_name_servers(&[closed_address]), overrides.clone()).await;
         assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
-        let observation = check_with(with_system_servers(&[]), overrides.clone()).await;
+        let observation = check_with(settings_with_name_servers(&[]), overrides.clone()).await;
         assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
     }
 
     let observation = check_with(
-        with_system_servers(&[silent.address, server.address]),
+        settings_with_name_servers(&[silent_server.address, server.address]),
         json!({ "timeout": "3s" }),
     )
     .await;
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!(observation.address, Some(server.address));
     let observation = check_with(
-        with_system_servers(&[silent.address, silent.address]),
+        settings_with_name_servers(&[silent_server.address, silent_server.address]),
         json!({ "timeout": "500ms" }),
     )
     .await;
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 
-    let only_v6 = json!({ "network": { "family": "ipv6" } });
-    let observation = check_with(with_system_servers(&[server.address]), only_v6).await;
+    let ipv6_only_options = json!({ "network": { "family": "ipv6" } });
+    let observation = check_with(settings_with_name_servers(&[server.address]), ipv6_only_options).await;
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }
 
 #[tokio::test]
-async fn timeout_is_target_failure_when_system_servers_are_healthy() {
+async fn dns_timeout_is_blamed_on_target_when_resolver_is_healthy() {
     let server =
         NameServer::udp(
             |query: &[u8]| {
@@ -94,15 +94,15 @@ async fn timeout_is_target_failure_when_system_servers_are_healthy() {
 }
 
 #[tokio::test]
-async fn broken_system_servers_are_reported_as_agent_fault() {
+async fn broken_system_resolver_is_reported_as_agent_error() {
     for code in [ResponseCode::Refused, ResponseCode::ServFail] {
-        let broken = NameServer::udp(move |query: &[u8]| error_response(query, code)).await;
-        let healthy = NameServer::udp(valid_udp_response).await;
+        let broken_server = NameServer::udp(move |query: &[u8]| error_response(query, code)).await;
+        let healthy_server = NameServer::udp(valid_udp_response).await;
         // A healthy second server must not hide that the responding server is broken.
-        for servers in [vec![broken.address], vec![broken.address, healthy.address]] {
+        for servers in [vec![broken_server.address], vec![broken_server.address, healthy_server.address]] {
             for expect in [json!({}), json!({ "rcode": [code_name(code)] })] {
                 let observation =
-                    check_with(with_system_servers(&servers), json!({ "expect": expect })).await;
+                    check_with(settings_with_name_servers(&servers), json!({ "expect": expect })).await;
                 assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
                 assert!(
                     observation.details.is_none() && observation.sample.is_empty(),
@@ -118,7 +118,7 @@ fn code_name(code: ResponseCode) -> &'static str {
 }
 
 #[tokio::test]
-async fn error_rcode_is_target_failure_when_system_servers_are_healthy() {
+async fn dns_error_is_blamed_on_target_when_resolver_is_healthy() {
     for (code, reason) in
         [(ResponseCode::Refused, Reason::DnsRefused), (ResponseCode::ServFail, Reason::DnsServfail)]
     {
@@ -130,10 +130,10 @@ async fn error_rcode_is_target_failure_when_system_servers_are_healthy() {
             }
         })
         .await;
-        assert_failed(&check_with(with_system_servers(&[server.address]), json!({})).await, reason);
-        let expected = json!({ "expect": { "rcode": [code_name(code)] } });
+        assert_failed(&check_with(settings_with_name_servers(&[server.address]), json!({})).await, reason);
+        let overrides = json!({ "expect": { "rcode": [code_name(code)] } });
         assert_outcome(
-            &check_with(with_system_servers(&[server.address]), expected).await,
+            &check_with(settings_with_name_servers(&[server.address]), overrides).await,
             Outcome::Ok,
             None,
         );
@@ -141,12 +141,12 @@ async fn error_rcode_is_target_failure_when_system_servers_are_healthy() {
 }
 
 #[tokio::test]
-async fn system_server_health_query_respects_check_timeout() {
+async fn resolver_health_check_respects_monitor_timeout() {
     let server = NameServer::udp(|query: &[u8]| {
         if is_root_query(query) { Vec::new() } else { error_response(query, ResponseCode::Refused) }
     })
     .await;
-    let check = check_with(with_system_servers(&[server.address]), json!({ "timeout": "300ms" }));
+    let check = check_with(settings_with_name_servers(&[server.address]), json!({ "timeout": "300ms" }));
     // The check must finish within one second, before the name server health query reaches its own
     // timeout.
     let observation = tokio::time::timeout(Duration::from_secs(1), check).await.expect("an end");
@@ -173,7 +173,7 @@ fn assert_denied_without_leak(observation: &Observation) {
 }
 
 #[tokio::test]
-async fn denied_addresses_are_not_disclosed() {
+async fn dns_result_hides_addresses_denied_by_egress_policy() {
     type Records = fn(&Name) -> Vec<Record>;
     let cases: [(&str, &str, Records); 4] = [
         ("an address", "A", |name| vec![a_record(name, 10)]),
@@ -204,11 +204,11 @@ async fn denied_addresses_are_not_disclosed() {
                 overrides["dns"] = json!({ "record": record_type, "transport": transport });
                 println!("{case} over {transport}: {overrides}");
                 assert_denied_without_leak(
-                    &check_with(with_system_servers(&[server.address]), overrides.clone()).await,
+                    &check_with(settings_with_name_servers(&[server.address]), overrides.clone()).await,
                 );
                 overrides["invert"] = json!(true);
                 assert_denied_without_leak(
-                    &check_with(with_system_servers(&[server.address]), overrides).await,
+                    &check_with(settings_with_name_servers(&[server.address]), overrides).await,
                 );
             }
         }
@@ -243,13 +243,13 @@ async fn reverse_lookup_of_denied_address_is_rejected() {
     let ptr_monitor = |target: &str| json!({ "target": target, "dns": { "record": "PTR" } });
     for target in ["10.9.8.7", "fd00::1", "7.8.9.10.in-addr.arpa", "7.8.9.10.IN-ADDR.ARPA."] {
         let observation =
-            check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
+            check_with(settings_with_name_servers(&[server.address]), ptr_monitor(target)).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
         assert!(observation.details.is_none() && observation.address.is_none(), "{observation:?}");
     }
     for target in ["192.0.2.1", "1.2.0.192.in-addr.arpa"] {
         let observation =
-            check_with(with_system_servers(&[server.address]), ptr_monitor(target)).await;
+            check_with(settings_with_name_servers(&[server.address]), ptr_monitor(target)).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(dns_facts(&observation).answers, ["inside.test."]);
     }

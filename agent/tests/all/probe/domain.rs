@@ -82,7 +82,7 @@ async fn registry_errors_are_not_domain_failures() {
 }
 
 #[tokio::test]
-async fn domain_on_hold_fails() {
+async fn suspended_domain_fails_check() {
     assert_failed(
         &check_domain("held.com", "2998-09-14T04:00:00Z", (7, 30)).await,
         Reason::Of(&domain::SUSPENDED),
@@ -90,7 +90,7 @@ async fn domain_on_hold_fails() {
 }
 
 #[tokio::test]
-async fn missing_expiry_date_passes_only_without_thresholds() {
+async fn domain_without_expiry_date_passes_only_if_thresholds_are_disabled() {
     let observation = check_domain("silent.com", "", (7, 30)).await;
     assert!(
         observation.message.starts_with("silent.com is registered, but"),
@@ -101,7 +101,7 @@ async fn missing_expiry_date_passes_only_without_thresholds() {
 }
 
 #[tokio::test]
-async fn registry_is_discovered_from_bootstrap_list() {
+async fn rdap_server_is_discovered_from_iana_bootstrap_list() {
     let registry = Server::with_handler(|_| {
         http_response("200 OK", "", &RDAP_RESPONSE.replace("2028", "2998"))
     })

@@ -21,21 +21,21 @@ fn failures(observation: &Observation) -> Vec<(&str, &str)> {
 /// Starts servers such that 127.0.0.1 is healthy, 127.0.0.2 refuses connections and 127.0.0.3
 /// returns 502.
 async fn start_servers() -> (Server, String) {
-    let healthy = Server::with_response(ok_response("")).await;
-    let broken = TcpListener::bind(("127.0.0.3", healthy.address.port())).await.unwrap();
+    let healthy_server = Server::with_response(ok_response("")).await;
+    let broken_listener = TcpListener::bind(("127.0.0.3", healthy_server.address.port())).await.unwrap();
     tokio::spawn(async move {
-        while let Ok((mut stream, _)) = broken.accept().await {
+        while let Ok((mut stream, _)) = broken_listener.accept().await {
             read_request(&mut stream).await;
             stream.write_all(&http_response("502 Bad Gateway", "", "")).await.unwrap();
         }
     });
-    let target = format!("http://shop.test:{}/", healthy.address.port());
-    (healthy, target)
+    let target = format!("http://shop.test:{}/", healthy_server.address.port());
+    (healthy_server, target)
 }
 
 #[tokio::test]
-async fn partial_address_failure_degrades_check() {
-    let (_healthy, target) = start_servers().await;
+async fn check_is_degraded_when_some_addresses_fail() {
+    let (_healthy_server, target) = start_servers().await;
     let resolver =
         FakeResolver::from_entries(&[("shop.test", &[&["127.0.0.1", "127.0.0.3", "127.0.0.2"]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
@@ -51,7 +51,7 @@ async fn partial_address_failure_degrades_check() {
 
 #[tokio::test]
 async fn check_fails_only_when_all_addresses_fail() {
-    let (_healthy, target) = start_servers().await;
+    let (_healthy_server, target) = start_servers().await;
     let with_addresses =
         |addresses| json!({ "network": { "each_address": true, "addresses": addresses } });
     assert_outcome(&check(&target, with_addresses(json!(["127.0.0.1"]))).await, Outcome::Ok, None);
@@ -61,13 +61,13 @@ async fn check_fails_only_when_all_addresses_fail() {
         observation.message.ends_with("; all 2 addresses fail (127.0.0.2, 127.0.0.3)"),
         "{observation:?}"
     );
-    let denied = check(&target, with_addresses(json!(["127.0.0.1", "10.0.0.1"]))).await;
-    assert_outcome(&denied, Outcome::Policy, Some(Reason::PolicyAddress));
+    let denied_result = check(&target, with_addresses(json!(["127.0.0.1", "10.0.0.1"]))).await;
+    assert_outcome(&denied_result, Outcome::Policy, Some(Reason::PolicyAddress));
 }
 
 #[tokio::test]
 async fn failed_address_is_recorded_after_successful_fallback() {
-    let (_healthy, target) = start_servers().await;
+    let (_healthy_server, target) = start_servers().await;
     let observation =
         check(&target, json!({ "network": { "addresses": ["127.0.0.2", "127.0.0.1"] } })).await;
     assert_outcome(&observation, Outcome::Ok, None);
@@ -75,7 +75,7 @@ async fn failed_address_is_recorded_after_successful_fallback() {
 }
 
 #[tokio::test]
-async fn failure_includes_redacted_node_header() {
+async fn failure_message_names_responding_backend_without_leaking_secrets() {
     let server =
         Server::with_response(http_response("502 Bad", "X-Served-By: web-3 k4Jq81Lm\r\n", ""))
             .await;

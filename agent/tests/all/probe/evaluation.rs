@@ -18,18 +18,18 @@ async fn forbidden_text_and_body_regex_are_evaluated() {
         None,
     );
 
-    let forbidden = check_expecting(json!({ "body_without": "errors" })).await;
-    assert_failed(&forbidden, Reason::Body);
-    assert_eq!(forbidden.message, r#"the body contains the forbidden text "errors""#);
-    assert_eq!(forbidden.sample, b"state: up, errors: 12");
+    let forbidden_text_result = check_expecting(json!({ "body_without": "errors" })).await;
+    assert_failed(&forbidden_text_result, Reason::Body);
+    assert_eq!(forbidden_text_result.message, r#"the body contains the forbidden text "errors""#);
+    assert_eq!(forbidden_text_result.sample, b"state: up, errors: 12");
 
-    let unmatched = check_expecting(json!({ "body_regex": "errors: [0-9]$" })).await;
-    assert_failed(&unmatched, Reason::Body);
-    assert_eq!(unmatched.message, r#"the body does not match "errors: [0-9]$""#);
+    let regex_mismatch_result = check_expecting(json!({ "body_regex": "errors: [0-9]$" })).await;
+    assert_failed(&regex_mismatch_result, Reason::Body);
+    assert_eq!(regex_mismatch_result.message, r#"the body does not match "errors: [0-9]$""#);
 
-    let combined =
+    let combined_expectations =
         json!({ "body": "state", "body_without": "down", "body_regex": "^state: (up|ok)" });
-    assert_outcome(&check_expecting(combined).await, Outcome::Ok, None);
+    assert_outcome(&check_expecting(combined_expectations).await, Outcome::Ok, None);
 }
 
 #[tokio::test]
@@ -46,13 +46,13 @@ async fn expected_header_must_be_present_and_match() {
         None,
     );
 
-    let missing = check_headers(json!({ "ETag": "." })).await;
-    assert_failed(&missing, Reason::Header);
-    assert_eq!(missing.message, "the answer has no header etag");
+    let missing_header_result = check_headers(json!({ "ETag": "." })).await;
+    assert_failed(&missing_header_result, Reason::Header);
+    assert_eq!(missing_header_result.message, "the answer has no header etag");
 
-    let mismatched = check_headers(json!({ "x-cache": "^STALE" })).await;
-    assert_failed(&mismatched, Reason::Header);
-    assert_eq!(mismatched.message, "the header x-cache does not match its expected pattern");
+    let wrong_value_result = check_headers(json!({ "x-cache": "^STALE" })).await;
+    assert_failed(&wrong_value_result, Reason::Header);
+    assert_eq!(wrong_value_result.message, "the header x-cache does not match its expected pattern");
 }
 
 #[tokio::test]
@@ -118,11 +118,11 @@ async fn expectations_are_evaluated_in_order() {
 #[tokio::test]
 async fn inverted_monitor_fails_when_assertion_passes() {
     let server = Server::with_response(ok_response("text")).await;
-    for (rule, outcome) in [
+    for (overrides, outcome) in [
         (json!({ "assert": ["1 == 2"], "invert": true }), Outcome::Ok),
         (json!({ "assert": ["1 == 1"], "invert": true }), Outcome::Fail),
     ] {
-        let observation = check(&server.url("/"), rule).await;
+        let observation = check(&server.url("/"), overrides).await;
         assert_eq!(observation.outcome, outcome, "{observation:?}");
         assert_eq!(
             observation.sample.is_empty(),

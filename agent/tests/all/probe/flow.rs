@@ -49,10 +49,10 @@ fn step(name: &str, path: &str, overrides: Value) -> Value {
 #[tokio::test]
 async fn flow_passes_cookies_and_values_between_steps() {
     let server = start_shop().await;
-    let order =
+    let order_options =
         json!({ "assert": ["response.json().id == 7"], "take": { "id": "response.json().id" } });
     let observation =
-        run_after_login(&server, json!([step("order", "/orders/{{token}}?x=1", order)])).await;
+        run_after_login(&server, json!([step("order", "/orders/{{token}}?x=1", order_options)])).await;
     assert_outcome(&observation, Outcome::Ok, None);
     let details =
         serde_json::to_value(observation.details.as_ref().expect("details")).expect("JSON");
@@ -60,7 +60,7 @@ async fn flow_passes_cookies_and_values_between_steps() {
 }
 
 #[tokio::test]
-async fn failure_message_identifies_step() {
+async fn flow_failure_message_identifies_failing_step() {
     let server = start_shop().await;
     for (overrides, path, reason) in [
         (json!({}), "/broken", Reason::Status),
@@ -87,9 +87,9 @@ async fn failure_message_identifies_step() {
 async fn assertion_messages_redact_received_secrets() {
     let assert_step = |assert: &str, take: Value| json!({ "name": "b", "path": "/", "assert": [assert], "take": take });
     let extract_step = |take: &str| json!({ "name": "a", "path": "/", "take": { "token": take } });
-    let token = "response.json().token";
-    let padded = "response.json().padded == \"\"";
-    let is_empty = "response.json().token == \"\"";
+    let token_expression = "response.json().token";
+    let padded_token_assertion = "response.json().padded == \"\"";
+    let empty_token_assertion = "response.json().token == \"\"";
     for length in [8, 80, 4_000] {
         let secret: String = (0..)
             .flat_map(|n| format!("Zq{n}/").into_bytes())
@@ -106,33 +106,33 @@ async fn assertion_messages_redact_received_secrets() {
         let overwrite_step =
             json!({ "name": "c", "path": "/", "take": { "token": "response.status" } });
         for (server, steps) in [
-            (&server, json!([extract_step(token), assert_step(is_empty, json!({}))])),
-            (&server, json!([extract_step(token), assert_step(padded, json!({}))])),
+            (&server, json!([extract_step(token_expression), assert_step(empty_token_assertion, json!({}))])),
+            (&server, json!([extract_step(token_expression), assert_step(padded_token_assertion, json!({}))])),
             (
                 &server,
                 json!([
-                    extract_step(token),
+                    extract_step(token_expression),
                     assert_step("response.json().encoded == \"\"", json!({}))
                 ]),
             ),
             (
                 &server,
-                json!([extract_step(token), assert_step("response.json().end == \"\"", json!({}))]),
+                json!([extract_step(token_expression), assert_step("response.json().end == \"\"", json!({}))]),
             ),
             (
                 &server,
                 json!([
-                    extract_step(&format!("\"Key \" + {token}")),
-                    assert_step(is_empty, json!({}))
+                    extract_step(&format!("\"Key \" + {token_expression}")),
+                    assert_step(empty_token_assertion, json!({}))
                 ]),
             ),
             (
                 &server,
-                json!([extract_step(token), overwrite_step, assert_step(is_empty, json!({}))]),
+                json!([extract_step(token_expression), overwrite_step, assert_step(empty_token_assertion, json!({}))]),
             ),
             (
                 &server,
-                json!([assert_step(is_empty, json!({ "a": "response.json().b", "token": token }))]),
+                json!([assert_step(empty_token_assertion, json!({ "a": "response.json().b", "token": token_expression }))]),
             ),
             (
                 &cookie_server,

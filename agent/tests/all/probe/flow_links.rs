@@ -28,7 +28,7 @@ async fn follow_link(link: &'static str, mut second_step: Value) -> Observation 
 const NEXT_PAGE_LINK: &str = "?after=a%3D&b=c/d";
 
 #[tokio::test]
-async fn link_is_requested_without_re_encoding() {
+async fn flow_follows_link_without_reencoding_url() {
     for link in
         [NEXT_PAGE_LINK, "orders?after=a%3D&b=c/d", "http://OWN/v2/orders?after=a%3D&b=c/d#top"]
     {

@@ -81,7 +81,7 @@ async fn step_repeats_until_condition_is_met() {
 }
 
 #[tokio::test]
-async fn cleanup_runs_after_failure_when_values_are_available() {
+async fn failed_flow_runs_only_cleanup_steps_whose_inputs_exist() {
     let (server, log) = counting_server().await;
     let steps = json!([
         { "name": "create", "path": "/create", "take": { "id": "response.json().count" } },
@@ -138,7 +138,7 @@ async fn schema_violation_still_records_measurements() {
 }
 
 #[tokio::test]
-async fn expected_redirect_is_not_followed() {
+async fn redirect_is_not_followed_when_step_expects_its_status() {
     let server =
         Server::with_response(http_response("303 See Other", "Location: /again\r\n", "")).await;
     assert_outcome(
@@ -149,7 +149,7 @@ async fn expected_redirect_is_not_followed() {
 }
 
 #[tokio::test]
-async fn cleanup_runs_after_unexpected_2xx_and_reports_failure() {
+async fn failed_cleanup_step_is_reported_after_status_mismatch() {
     let (server, log) = counting_server().await;
     let steps = json!([
         { "name": "create", "path": "/create", "status": "201", "take": { "id": "response.json().count" } },
@@ -162,7 +162,7 @@ async fn cleanup_runs_after_unexpected_2xx_and_reports_failure() {
 }
 
 #[tokio::test]
-async fn cleanup_with_invalid_id_is_skipped() {
+async fn cleanup_step_is_skipped_when_extracted_id_is_invalid() {
     for id in ["''", "'..'"] {
         let (server, log) = counting_server().await;
         let steps = json!([

@@ -6,9 +6,9 @@ use serde_json::json;
 
 /// Returns the recorded headers as the control plane would receive them.
 fn recorded_headers(observation: &Observation) -> Vec<String> {
-    let round_tripped =
+    let decoded_details =
         observation.details.as_ref().map(|details| Details::from_wire(&details.to_wire()));
-    let headers = round_tripped.and_then(|details| details.http).unwrap_or_default().headers;
+    let headers = decoded_details.and_then(|details| details.http).unwrap_or_default().headers;
     headers.into_iter().map(|entry| format!("{}: {}", entry.name, entry.value)).collect()
 }
 
@@ -64,8 +64,8 @@ async fn echoed_secrets_are_redacted_even_when_truncated() {
 
     let headers = json!({ "X-Key": "s3cret?2", "X-Tenant": "s3cret-tenant-1" });
     let http = json!({ "headers": headers, "auth": { "bearer": "s3cret-3" } });
-    let recorded = recorded_headers(&check(&server.url("/"), json!({ "http": http })).await);
-    assert_eq!(recorded[0], "x-whole: got ***");
-    assert_eq!(recorded.len(), 7, "{recorded:?}");
-    assert!(!recorded.concat().contains("s3c"), "{recorded:?}");
+    let header_lines = recorded_headers(&check(&server.url("/"), json!({ "http": http })).await);
+    assert_eq!(header_lines[0], "x-whole: got ***");
+    assert_eq!(header_lines.len(), 7, "{header_lines:?}");
+    assert!(!header_lines.concat().contains("s3c"), "{header_lines:?}");
 }

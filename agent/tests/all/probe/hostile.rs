@@ -87,7 +87,7 @@ async fn full_accept_queue_reports_connect_timeout() {
 }
 
 #[tokio::test]
-async fn disconnect_before_response_reports_reset_processing() {
+async fn disconnect_before_response_is_reported_as_reset_while_waiting() {
     let closing_server = send_then_close("", false).await;
     assert_failed(&check(&closing_server.url("/"), json!({})).await, Reason::ResetProcessing);
 
@@ -108,7 +108,7 @@ async fn disconnect_before_response_reports_reset_processing() {
 }
 
 #[tokio::test]
-async fn disconnect_during_response_reports_reset_transfer() {
+async fn disconnect_mid_response_is_reported_as_reset_during_transfer() {
     for text in [
         "HTTP/1.1 20",
         "HTTP/1.1 200 OK\r\nContent-Le",
@@ -134,7 +134,7 @@ async fn disconnect_during_response_reports_reset_transfer() {
 }
 
 #[tokio::test]
-async fn stalled_server_times_out_in_current_phase() {
+async fn timeout_reports_phase_in_which_server_stalled() {
     for (text, reason) in [
         ("", Reason::TimeoutProcessing),
         ("HTTP/1.1 200", Reason::TimeoutTransfer),
@@ -186,7 +186,7 @@ async fn endless_body_is_truncated_at_limit() {
 }
 
 #[tokio::test]
-async fn endless_headers_exceed_size_limit() {
+async fn endless_headers_fail_with_size_limit_error() {
     for (prefix, filler) in [
         ("", "HTTP/1.1 100 Continue\r\n\r\n"),
         ("", "HTTP/1.1 103 Early Hints\r\nLink: </style.css>\r\n\r\n"),
@@ -196,9 +196,9 @@ async fn endless_headers_exceed_size_limit() {
     ] {
         let server = Server::spawn(move |mut stream| async move {
             read_request(&mut stream).await;
-            let repeated = filler.repeat(1_000);
+            let repeated_filler = filler.repeat(1_000);
             if stream.write_all(prefix.as_bytes()).await.is_ok() {
-                while stream.write_all(repeated.as_bytes()).await.is_ok() {}
+                while stream.write_all(repeated_filler.as_bytes()).await.is_ok() {}
             }
         })
         .await;
@@ -233,7 +233,7 @@ async fn invalid_http_response_is_reported_as_malformed() {
 
 #[tokio::test]
 async fn malformed_headers_are_tolerated() {
-    for malformed in [
+    for malformed_header in [
         "X-Policy: a;\r\n b\r\n",
         "X-Policy:\r\n\ta\r\n",
         "Server : x\r\n",
@@ -245,7 +245,7 @@ async fn malformed_headers_are_tolerated() {
     ] {
         let server = Server::with_response(http_response(
             "200 OK",
-            &format!("{malformed}X-Next: 1\r\n"),
+            &format!("{malformed_header}X-Next: 1\r\n"),
             "fine",
         ))
         .await;
@@ -253,8 +253,8 @@ async fn malformed_headers_are_tolerated() {
         assert_outcome(&check(&server.url("/"), overrides).await, Outcome::Ok, None);
     }
 
-    let folded = http_response("200 OK", "X-Policy: a;\r\n\t b\r\nServer : x\r\n", "");
-    let server = Server::with_response(folded).await;
+    let folded_response = http_response("200 OK", "X-Policy: a;\r\n\t b\r\nServer : x\r\n", "");
+    let server = Server::with_response(folded_response).await;
     let overrides = json!({ "expect": { "headers": { "x-policy": "a; b", "server": "x" } } });
     assert_outcome(&check(&server.url("/"), overrides).await, Outcome::Ok, None);
 }
@@ -292,7 +292,7 @@ impl Resolve for HangingResolver {
 }
 
 #[tokio::test]
-async fn stalled_dns_and_tls_report_phase_timeouts() {
+async fn stalled_dns_lookup_and_tls_handshake_report_distinct_timeouts() {
     let context = context_with(ProbeSettings {
         resolver: Some(Arc::new(HangingResolver)),
         ..loopback_settings()
@@ -335,15 +335,15 @@ async fn hung_target_does_not_delay_other_checks() {
     let hung_server = send_then_hang("").await;
     let healthy_server = Server::with_response(ok_response("")).await;
     let context = test_context();
-    let prepared = Arc::new(PreparedMonitor::new(
+    let prepared_monitor = Arc::new(PreparedMonitor::new(
         &context,
         &monitor(&hung_server.url("/"), json!({ "timeout": "20s" })),
     ));
     let hung_checks: Vec<_> = (0..200)
         .map(|_| {
-            let prepared = Arc::clone(&prepared);
+            let prepared_monitor = Arc::clone(&prepared_monitor);
             let context = context.clone();
-            tokio::spawn(async move { prepared.run(&context, &check_id()).await })
+            tokio::spawn(async move { prepared_monitor.run(&context, &check_id()).await })
         })
         .collect();
 

@@ -82,11 +82,11 @@ async fn scripted_server(chunks: Vec<Vec<u8>>, after_send: AfterSend) -> Server 
                 }
                 AfterSend::Repeat => {
                     let (mut reader, mut writer) = stream.into_split();
-                    let reading =
+                    let read_loop =
                         async { while reader.read(&mut request).await.is_ok_and(|n| n > 0) {} };
-                    let repeated = chunks.last().expect("a piece").repeat(100);
-                    let writing = async { while writer.write_all(&repeated).await.is_ok() {} };
-                    tokio::join!(reading, writing);
+                    let repeated_chunk = chunks.last().expect("a piece").repeat(100);
+                    let write_loop = async { while writer.write_all(&repeated_chunk).await.is_ok() {} };
+                    tokio::join!(read_loop, write_loop);
                 }
             }
         }
@@ -108,7 +108,7 @@ async fn check_script(
 }
 
 #[tokio::test]
-async fn valid_frame_sequences_succeed() {
+async fn valid_http2_frame_sequences_pass_check() {
     let trailers = frame(HEADERS, END_HEADERS | END_STREAM, 1, &literal_header("x-sum", "1"));
     let content_length = literal_header("content-length", "8");
     for chunks in [
@@ -150,7 +150,7 @@ async fn valid_frame_sequences_succeed() {
 async fn request_uses_absolute_uri_without_connection_headers() {
     let server = Server::spawn(|stream| async move {
         let mut connection = h2::server::handshake(stream).await.expect("a client");
-        while let Some(Ok((request, mut respond))) = connection.accept().await {
+        while let Some(Ok((request, mut responder))) = connection.accept().await {
             let (head, mut body) = request.into_parts();
             let length = match body.data().await {
                 Some(Ok(data)) => data.len(),
@@ -166,7 +166,7 @@ async fn request_uses_absolute_uri_without_connection_headers() {
                 head.headers.get("content-length"),
             );
             let response = http::Response::new(());
-            let mut send_stream = respond.send_response(response, false).expect("an answer");
+            let mut send_stream = responder.send_response(response, false).expect("an answer");
             send_stream.send_data(summary.into(), true).expect("a body");
         }
     })
@@ -182,7 +182,7 @@ async fn request_uses_absolute_uri_without_connection_headers() {
 }
 
 #[tokio::test]
-async fn aborted_request_reports_reason() {
+async fn aborted_http2_request_reports_failure_reason() {
     let reset = |code: u32| frame(RST_STREAM, 0, 1, &code.to_be_bytes());
     let partial_body = || data_frame(0, b"half");
     let goaway = frame(GOAWAY, 0, 0, &[0; 8]);
@@ -213,7 +213,7 @@ async fn aborted_request_reports_reason() {
 }
 
 #[tokio::test]
-async fn stalled_server_times_out_in_current_phase() {
+async fn timeout_reports_phase_in_which_server_stalled() {
     let content_length = literal_header("content-length", "99");
     for (chunks, reason) in [
         (vec![], Reason::TimeoutProcessing),
@@ -241,11 +241,11 @@ async fn invalid_http2_response_fails_check() {
         assert_failed(&observation, Reason::HttpVersion);
     }
 
-    let push = frame(PUSH_PROMISE, END_HEADERS, 1, &[0, 0, 0, 2, 0x82]);
+    let push_promise = frame(PUSH_PROMISE, END_HEADERS, 1, &[0, 0, 0, 2, 0x82]);
     for chunks in [
         vec![b"SSH-2.0-OpenSSH_9.6\r\n".to_vec()],
         vec![vec![0xff; 64]],
-        vec![settings_frame(), push],
+        vec![settings_frame(), push_promise],
         vec![settings_frame(), headers_frame(0, b"\xff\xff\xff\xff\xff")],
         vec![settings_frame(), frame(HEADERS, END_HEADERS, 1, &literal_header("x", "no status"))],
         vec![settings_frame(), data_frame(0, b"no head")],
@@ -259,10 +259,10 @@ async fn invalid_http2_response_fails_check() {
 
 #[tokio::test]
 async fn frame_flood_before_response_is_rejected() {
-    let interim = frame(HEADERS, END_HEADERS, 1, &[0x08, 3, b'1', b'0', b'3']);
-    let small = frame(CONTINUATION, 0, 1, &literal_header("x-small", "1"));
-    let large = literal_header("x-large", &"x".repeat(120)).repeat(100);
-    let large = frame(CONTINUATION, 0, 1, &large);
+    let interim_response = frame(HEADERS, END_HEADERS, 1, &[0x08, 3, b'1', b'0', b'3']);
+    let small_frame = frame(CONTINUATION, 0, 1, &literal_header("x-small", "1"));
+    let large_headers = literal_header("x-large", &"x".repeat(120)).repeat(100);
+    let large_frame = frame(CONTINUATION, 0, 1, &large_headers);
     let unfinished_headers = frame(HEADERS, 0, 1, &[0x88]);
     for (flood, is_continuation) in [
         (settings_frame(), false),
@@ -270,10 +270,10 @@ async fn frame_flood_before_response_is_rejected() {
         (frame(WINDOW_UPDATE, 0, 1, &[0, 0, 0, 1]), false),
         (frame(PRIORITY, 0, 3, &[0, 0, 0, 0, 1]), false),
         (frame(99, 0, 0, &[0; 100]), false),
-        (interim, false),
+        (interim_response, false),
         (frame(CONTINUATION, 0, 1, &[]), true),
-        (small, true),
-        (large, true),
+        (small_frame, true),
+        (large_frame, true),
     ] {
         let kind = flood[3];
         let mut chunks = vec![settings_frame()];

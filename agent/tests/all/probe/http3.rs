@@ -48,10 +48,10 @@ impl Server {
         handler: Handler,
     ) -> Self {
         let tls = QuicServerConfig::try_from(tls).expect("a configuration");
-        let local = "127.0.0.1:0".parse().expect("an address");
+        let bind_address = "127.0.0.1:0".parse().expect("an address");
         let mut config = ServerConfig::with_crypto(Arc::new(tls));
         config.transport_config(Arc::new(transport));
-        let endpoint = Endpoint::server(config, local).expect("a free port");
+        let endpoint = Endpoint::server(config, bind_address).expect("a free port");
         let address = endpoint.local_addr().expect("its address");
 
         let task = tokio::spawn(async move {
@@ -109,8 +109,8 @@ async fn run_script(
         AfterSend::Reset(code) => drop(send.reset(VarInt::from_u32(code))),
         AfterSend::Close(code) => connection.close(VarInt::from_u32(code), b""),
         AfterSend::Repeat => {
-            let repeated = chunks.last().expect("a piece").repeat(100);
-            while send.write_all(&repeated).await.is_ok() {}
+            let repeated_chunk = chunks.last().expect("a piece").repeat(100);
+            while send.write_all(&repeated_chunk).await.is_ok() {}
         }
     }
 }
@@ -143,7 +143,7 @@ async fn check_script(
 }
 
 #[tokio::test]
-async fn valid_frame_sequences_succeed() {
+async fn valid_http3_frame_sequences_pass_check() {
     for chunks in [
         vec![HEADERS_200.to_vec(), encode_frame(0, b"all good")],
         vec![
@@ -165,7 +165,7 @@ async fn valid_frame_sequences_succeed() {
 }
 
 #[tokio::test]
-async fn aborted_request_reports_reason() {
+async fn aborted_http3_request_reports_failure_reason() {
     for (chunks, after_send, reason) in [
         (vec![], AfterSend::Reset(0x102), Reason::ResetProcessing),
         (vec![], AfterSend::Close(0x100), Reason::ResetProcessing),
@@ -177,8 +177,8 @@ async fn aborted_request_reports_reason() {
 
     // Either reason is possible, because a reset can overtake earlier data (RFC 9000, section 3.2).
     for after_send in [AfterSend::Reset(0x102), AfterSend::Close(0x102)] {
-        let partial = vec![HEADERS_200.to_vec(), encode_frame(0, b"half")];
-        let observation = check_script(partial, after_send, json!({})).await;
+        let partial_response = vec![HEADERS_200.to_vec(), encode_frame(0, b"half")];
+        let observation = check_script(partial_response, after_send, json!({})).await;
         assert!(
             matches!(observation.reason, Some(Reason::ResetTransfer | Reason::ResetProcessing)),
             "{observation:?}"
@@ -194,7 +194,7 @@ async fn aborted_request_reports_reason() {
 }
 
 #[tokio::test]
-async fn stalled_server_times_out_in_current_phase() {
+async fn timeout_reports_phase_in_which_server_stalled() {
     for (chunks, reason) in [
         (vec![], Reason::TimeoutProcessing),
         (vec![vec![1]], Reason::TimeoutProcessing),
@@ -237,7 +237,7 @@ async fn invalid_http3_response_fails_check() {
 }
 
 #[tokio::test]
-async fn endless_headers_exceed_size_limit() {
+async fn endless_headers_fail_with_size_limit_error() {
     // The start of a HEADERS frame that declares a length of 1 GiB.
     let huge_frame_header = [&[1][..], &0xc000_0000_4000_0000_u64.to_be_bytes()].concat();
     for chunks in [
@@ -254,9 +254,9 @@ async fn endless_headers_exceed_size_limit() {
 #[tokio::test]
 async fn endless_body_is_truncated_or_rejected() {
     let chunks = vec![HEADERS_200.to_vec(), encode_frame(0, &[b'x'; 8_192])];
-    let truncated = check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
-    assert_outcome(&truncated, Outcome::Ok, None);
-    assert_eq!(truncated.body_bytes, 1024 * 1024);
+    let truncated_result = check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
+    assert_outcome(&truncated_result, Outcome::Ok, None);
+    assert_eq!(truncated_result.body_bytes, 1024 * 1024);
 
     let reserved_frame = encode_frame(0x21, &[0; 1_000]);
     let observation = check_script(
@@ -276,14 +276,14 @@ fn noop_handler() -> Handler {
 #[tokio::test]
 async fn invalid_certificates_report_specific_reasons() {
     let ca = TestCa::new();
-    let mut expired = leaf_params(&["good.test"]);
-    expired.not_after = rcgen::date_time_ymd(2020, 1, 1);
-    let mut not_yet_valid = leaf_params(&["good.test"]);
-    not_yet_valid.not_before = rcgen::date_time_ymd(2095, 1, 1);
+    let mut expired_params = leaf_params(&["good.test"]);
+    expired_params.not_after = rcgen::date_time_ymd(2020, 1, 1);
+    let mut not_yet_valid_params = leaf_params(&["good.test"]);
+    not_yet_valid_params.not_before = rcgen::date_time_ymd(2095, 1, 1);
     let pin = json!({ "tls": { "pins": ["0".repeat(64)] } });
     for ((certificate, key), overrides, reason) in [
-        (ca.issue_der(expired), json!({}), Reason::TlsExpired),
-        (ca.issue_der(not_yet_valid), json!({}), Reason::TlsNotYetValid),
+        (ca.issue_der(expired_params), json!({}), Reason::TlsExpired),
+        (ca.issue_der(not_yet_valid_params), json!({}), Reason::TlsNotYetValid),
         (ca.issue_der(leaf_params(&["other.test"])), json!({}), Reason::TlsWrongHost),
         (self_signed_der(leaf_params(&["good.test"])), json!({}), Reason::TlsSelfSigned),
         (ca.issue_der(leaf_params(&["good.test"])), pin, Reason::TlsPin),
@@ -310,8 +310,8 @@ async fn idle_connection_reports_timeout_not_reset() {
         tls.alpn_protocols = vec![b"h3".to_vec()];
         // QUIC uses the lower of the two peers' idle timeouts, so this also applies to the client.
         let mut transport = TransportConfig::default();
-        let idle = Duration::from_millis(300).try_into().expect("an idle timeout");
-        transport.max_idle_timeout(Some(idle));
+        let idle_timeout = Duration::from_millis(300).try_into().expect("an idle timeout");
+        transport.max_idle_timeout(Some(idle_timeout));
         let handler: Handler = Arc::new(move |connection, send| {
             Box::pin(run_script(connection, send, chunks.clone(), AfterSend::Hang))
         });
@@ -330,9 +330,9 @@ async fn idle_connection_reports_timeout_not_reset() {
 async fn refused_quic_connection_reports_connect_refused() {
     let ca = TestCa::new();
     let tls = QuicServerConfig::try_from(ca.quic_config(&["good.test"])).expect("TLS");
-    let local = "127.0.0.1:0".parse().expect("an address");
+    let bind_address = "127.0.0.1:0".parse().expect("an address");
     let endpoint =
-        Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), local).expect("a free port");
+        Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), bind_address).expect("a free port");
     let address = endpoint.local_addr().expect("its address");
     let server = tokio::spawn(async move {
         while let Some(incoming) = endpoint.accept().await {
@@ -355,9 +355,9 @@ async fn request_includes_content_length() {
         let mut tls = ca.quic_config(&["good.test"]);
         tls.alpn_protocols = vec![b"h3".to_vec()];
         let tls = QuicServerConfig::try_from(tls).expect("TLS");
-        let local = "127.0.0.1:0".parse().expect("an address");
+        let bind_address = "127.0.0.1:0".parse().expect("an address");
         let endpoint =
-            Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), local).expect("a free port");
+            Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), bind_address).expect("a free port");
         let address = endpoint.local_addr().expect("its address");
 
         let server = tokio::spawn(async move {

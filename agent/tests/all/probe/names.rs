@@ -21,28 +21,28 @@ use tokio::sync::mpsc;
 
 /// Returns the test zone's response code and records for a query, or `None` to drop the query.
 fn test_zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>)> {
-    let a = |text: &str| RData::A(A(text.parse().expect("an address")));
-    let aaaa = |text: &str| RData::AAAA(AAAA(text.parse().expect("an address")));
-    let alias = |to: &str| RData::CNAME(CNAME(Name::from_ascii(to).expect("a name")));
+    let a_record = |text: &str| RData::A(A(text.parse().expect("an address")));
+    let aaaa_record = |text: &str| RData::AAAA(AAAA(text.parse().expect("an address")));
+    let alias = |canonical_name: &str| RData::CNAME(CNAME(Name::from_ascii(canonical_name).expect("a name")));
 
     let text = name.to_ascii().to_ascii_lowercase();
     let (code, records) = match (text.trim_end_matches('.'), kind) {
         (
             "good.test" | "sub.good.test" | "v4.test" | "my_app.test" | r"\-dash-.test",
             RecordType::A,
-        ) => (ResponseCode::NoError, vec![a("127.0.0.1")]),
-        ("mixed.test", RecordType::A) => (ResponseCode::NoError, vec![a("127.0.0.1")]),
-        ("mixed.test", RecordType::AAAA) => (ResponseCode::NoError, vec![aaaa("fd00::1")]),
+        ) => (ResponseCode::NoError, vec![a_record("127.0.0.1")]),
+        ("mixed.test", RecordType::A) => (ResponseCode::NoError, vec![a_record("127.0.0.1")]),
+        ("mixed.test", RecordType::AAAA) => (ResponseCode::NoError, vec![aaaa_record("fd00::1")]),
         ("good.test" | "mixed.test" | "v4.test" | "empty.test", _) => {
             (ResponseCode::NoError, Vec::new())
         }
         ("alias.test", RecordType::A) => {
             let target = Name::from_ascii("inside.test.").expect("a name");
-            let records = vec![record(name, alias("inside.test.")), record(&target, a("10.0.0.1"))];
+            let records = vec![record(name, alias("inside.test.")), record(&target, a_record("10.0.0.1"))];
             return Some((ResponseCode::NoError, records));
         }
         ("alias.test", _) => (ResponseCode::NoError, vec![alias("inside.test.")]),
-        ("inside.test", RecordType::A) => (ResponseCode::NoError, vec![a("10.0.0.1")]),
+        ("inside.test", RecordType::A) => (ResponseCode::NoError, vec![a_record("10.0.0.1")]),
         (host, _) if host.starts_with("ring") => {
             // A CNAME loop of eight names.
             let number: u32 = host[4..5].parse().expect("a digit");
@@ -52,7 +52,7 @@ fn test_zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>
         ("pool.test", _) => (ResponseCode::NoError, vec![alias("loop.test.")]),
         ("half.test", RecordType::A) => (ResponseCode::ServFail, Vec::new()),
         ("half.test", _) => (ResponseCode::NoError, Vec::new()),
-        ("lame6.test", RecordType::A) => (ResponseCode::NoError, vec![a("127.0.0.1")]),
+        ("lame6.test", RecordType::A) => (ResponseCode::NoError, vec![a_record("127.0.0.1")]),
         ("lame6.test", _) => (ResponseCode::ServFail, Vec::new()),
         ("broken.test", _) => (ResponseCode::ServFail, Vec::new()),
         ("refused.test", _) => (ResponseCode::Refused, Vec::new()),
@@ -119,7 +119,7 @@ async fn check_name(context: &ProbeContext, name: &str, port: u16) -> Observatio
 }
 
 #[tokio::test]
-async fn resolved_name_is_connected_to() {
+async fn check_connects_to_resolved_address() {
     let server = Server::with_response(ok_response("")).await;
     let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
     for name in ["good.test", "v4.test.", "GOOD.test", "lame6.test", "my_app.test", "-dash-.test"] {
@@ -154,10 +154,10 @@ async fn dns_failures_report_specific_reasons() {
 }
 
 #[tokio::test]
-async fn unresponsive_system_servers_report_agent_fault() {
-    let silent = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
+async fn unresponsive_system_resolver_is_reported_as_agent_error() {
+    let silent_socket = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
     let context =
-        context_with_server(silent.local_addr().expect("its address"), ConnectionConfig::udp());
+        context_with_server(silent_socket.local_addr().expect("its address"), ConnectionConfig::udp());
     // `.invalid` is resolved locally, so this result must not mark the servers as healthy.
     assert_failed(&check_name(&context, "a.invalid", 80).await, Reason::DnsNxdomain);
     let observation = check_name(&context, "good.test", 80).await;
@@ -165,7 +165,7 @@ async fn unresponsive_system_servers_report_agent_fault() {
 }
 
 #[tokio::test]
-async fn failing_system_servers_report_agent_fault() {
+async fn failing_system_resolver_is_reported_as_agent_error() {
     for code in [ResponseCode::Refused, ResponseCode::ServFail] {
         let dns_server = serve_zone(move |_, _| Some((code, Vec::new()))).await;
         let context = context_with_server(dns_server, ConnectionConfig::udp());
@@ -178,7 +178,7 @@ async fn failing_system_servers_report_agent_fault() {
 }
 
 #[tokio::test]
-async fn error_rcode_is_target_failure_when_servers_are_healthy() {
+async fn dns_error_is_blamed_on_target_when_resolver_is_healthy() {
     for (name, reason) in
         [("refused.test", Reason::DnsRefused), ("broken.test", Reason::DnsServfail)]
     {
@@ -205,7 +205,7 @@ async fn error_rcode_is_target_failure_when_servers_are_healthy() {
 }
 
 #[tokio::test]
-async fn health_query_respects_check_timeout() {
+async fn resolver_health_check_respects_monitor_timeout() {
     let dns_server =
         serve_zone(|name, _| (!name.is_root()).then_some((ResponseCode::Refused, Vec::new())))
             .await;
@@ -255,7 +255,7 @@ async fn dropped_query_does_not_affect_concurrent_lookup() {
 }
 
 #[tokio::test]
-async fn search_list_applies_only_below_ndots() {
+async fn search_domains_apply_only_to_names_with_few_dots() {
     let server = Server::with_response(ok_response("")).await;
     let port = server.address.port();
     let dns_server = start_name_server().await;
@@ -297,7 +297,7 @@ async fn cname_targets_are_subject_to_egress_policy() {
 }
 
 #[tokio::test]
-async fn unreachable_system_servers_report_agent_fault() {
+async fn unreachable_system_resolver_is_reported_as_agent_error() {
     // Use TCP so that the connection is refused. Over UDP, the query would just time out.
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind("127.0.0.1:0".parse().expect("an address")).expect("a free port");

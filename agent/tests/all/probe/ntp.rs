@@ -57,8 +57,8 @@ fn ntp_details(observation: &Observation) -> Value {
 async fn valid_response_reports_offset_and_stratum() {
     let server = Datagrams::udp(|query: &[u8]| vec![ntp_response(query, 0)]).await;
     let limits = json!({ "expect": { "offset": "4s", "stratum": 1 } });
-    let assert = json!(["ntp.stratum == 1 && ntp.offset < 4000 && ntp.round_trip >= 0"]);
-    let observation = check_ntp(&server, json!({ "ntp": limits, "assert": assert })).await;
+    let assertions = json!(["ntp.stratum == 1 && ntp.offset < 4000 && ntp.round_trip >= 0"]);
+    let observation = check_ntp(&server, json!({ "ntp": limits, "assert": assertions })).await;
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!(observation.address, Some(server.address));
     assert!(observation.phases.processing.is_some(), "{observation:?}");
@@ -99,7 +99,7 @@ async fn stratum_above_limit_fails_check() {
 }
 
 #[tokio::test]
-async fn unsynchronised_or_rate_limiting_server_reports_reason() {
+async fn unsynchronised_or_rate_limiting_ntp_server_fails_check() {
     for (patches, reason, expected) in [
         (
             &[(0, 0xe4), (1, 0), (12, b'R'), (13, b'A'), (14, b'T'), (15, b'E')][..],
@@ -168,12 +168,12 @@ async fn slow_response_exceeds_latency_limit() {
 
 #[tokio::test]
 async fn silent_server_times_out_and_closed_port_is_refused() {
-    let silent = Datagrams::udp(|_: &[u8]| Vec::new()).await;
-    let observation = check_ntp(&silent, json!({ "timeout": "100ms" })).await;
+    let silent_server = Datagrams::udp(|_: &[u8]| Vec::new()).await;
+    let observation = check_ntp(&silent_server, json!({ "timeout": "100ms" })).await;
     assert_failed(&observation, Reason::TimeoutProcessing);
 
-    let closed = ReservedPort::reserve().expect("a free port");
-    let target = closed.address();
+    let closed_port = ReservedPort::reserve().expect("a free port");
+    let target = closed_port.address();
     assert_failed(&check(&target, json!({ "kind": "ntp" })).await, Reason::ConnectRefused);
 }
 

@@ -43,7 +43,7 @@ async fn domain_check_ignores_non_rdap_responses() {
 }
 
 #[tokio::test]
-async fn oversized_websocket_message_is_matched_on_prefix() {
+async fn oversized_websocket_message_is_searched_up_to_size_limit() {
     let server = Server::with_handler(|request| {
         let accept = derive_accept_key(header(request, "sec-websocket-key").unwrap().as_bytes());
         let head = format!("HTTP/1.1 101 Go\r\nSec-WebSocket-Accept: {accept}\r\n\r\n");

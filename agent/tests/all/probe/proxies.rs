@@ -130,7 +130,7 @@ async fn check_with_context(context: &ProbeContext, target: &str, overrides: Val
 }
 
 #[tokio::test]
-async fn plaintext_request_uses_absolute_url() {
+async fn proxied_http_request_uses_absolute_url() {
     let log = RequestLog::default();
     let server_log = Arc::clone(&log);
     let proxy = Server::with_handler(move |request| {
@@ -309,7 +309,7 @@ async fn socks5_errors_are_attributed_to_proxy() {
 }
 
 #[tokio::test]
-async fn unresponsive_proxy_fails_even_inverted_checks() {
+async fn unresponsive_proxy_fails_check_even_when_failure_is_expected() {
     let ca = TestCa::new();
     for scheme in ["http", "socks5"] {
         let proxy = Server::spawn(|mut stream| async move {
@@ -384,9 +384,9 @@ async fn egress_policy_applies_to_proxy_and_target() {
     assert_denied(&check("http://far.test/", via_proxy("http", &proxy, json!({}))).await);
     assert_eq!(log.lock().expect("the log").len(), 1);
 
-    let strict = context_with(ProbeSettings { egress: egress_policy(&[]), ..loopback_settings() });
+    let strict_context = context_with(ProbeSettings { egress: egress_policy(&[]), ..loopback_settings() });
     assert_denied(
-        &check_with_context(&strict, "http://far.test/", via_proxy("http", &proxy, json!({})))
+        &check_with_context(&strict_context, "http://far.test/", via_proxy("http", &proxy, json!({})))
             .await,
     );
 

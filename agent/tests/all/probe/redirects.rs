@@ -85,7 +85,7 @@ async fn redirect_loop_stops_at_limit() {
 }
 
 #[tokio::test]
-async fn invalid_location_is_rejected() {
+async fn invalid_redirect_location_is_rejected() {
     for location in [
         "ftp://example.com/",
         "file:///etc/passwd",
@@ -147,7 +147,7 @@ async fn non_utf8_location_is_percent_encoded() {
 }
 
 #[tokio::test]
-async fn redirect_to_denied_address_reports_policy_outcome() {
+async fn redirect_to_denied_address_is_blocked_by_egress_policy() {
     for location in [
         "http://169.254.169.254/latest/meta-data/",
         "http://10.0.0.1/",
@@ -219,7 +219,7 @@ async fn sensitive_headers_are_stripped_on_cross_origin_redirect() {
 }
 
 #[tokio::test]
-async fn removed_headers_stay_removed_after_redirect() {
+async fn disabled_default_headers_are_not_sent_after_redirect() {
     let (other_server, other_requests) = recording_server().await;
     let (server, _) = redirect_server(302, &other_server.url("/next")).await;
     let http = json!({ "headers": { "User-Agent": "", "X-Hyperverge-Check": "" } });
@@ -264,7 +264,7 @@ async fn returning_to_origin_does_not_restore_sensitive_headers() {
 }
 
 #[tokio::test]
-async fn body_headers_are_dropped_with_body() {
+async fn redirect_that_drops_body_also_drops_content_headers() {
     for (status, expected_type) in [(302, None), (303, None), (307, Some("text/plain"))] {
         let (server, requests) = redirect_server(status, "/next").await;
         let headers = json!({ "Content-Type": "text/plain", "Digest": "x" });

@@ -105,9 +105,9 @@ fn assert_blocked(observation: &Observation, case: &str) {
 #[tokio::test]
 async fn denied_hosts_are_blocked_as_targets() {
     let context = test_context();
-    let strict = context_with(ProbeSettings { egress: Default::default(), ..loopback_settings() });
+    let strict_context = context_with(ProbeSettings { egress: Default::default(), ..loopback_settings() });
     let targets = DENIED_HOSTS.iter().map(|host| (&context, format!("http://{host}/")));
-    let loopback = LOOPBACK_HOSTS.iter().map(|host| (&strict, format!("http://{host}/")));
+    let loopback = LOOPBACK_HOSTS.iter().map(|host| (&strict_context, format!("http://{host}/")));
     let invalid_urls = INVALID_URLS.iter().map(|text| (&context, (*text).to_owned()));
 
     for (context, target) in targets.chain(loopback).chain(invalid_urls) {
@@ -126,7 +126,7 @@ async fn denied_hosts_are_blocked_as_targets() {
 #[tokio::test]
 async fn denied_hosts_are_blocked_as_redirect_targets() {
     let hosts = DENIED_HOSTS.iter().map(|host| format!("http://{host}/"));
-    let relative = DENIED_HOSTS.iter().map(|host| format!("//{host}/"));
+    let scheme_relative_urls = DENIED_HOSTS.iter().map(|host| format!("//{host}/"));
     // Skip URLs that are acceptable as locations: `//host` is valid, and `http:///x` and
     // backslashes are normalised as in browsers. The resulting host is then checked as usual.
     let is_normalised =
@@ -134,7 +134,7 @@ async fn denied_hosts_are_blocked_as_redirect_targets() {
     let invalid_urls = INVALID_URLS.iter().filter(|text| !is_normalised(text));
     let invalid_urls = invalid_urls.map(|text| (*text).to_owned());
 
-    for location in hosts.chain(relative).chain(invalid_urls) {
+    for location in hosts.chain(scheme_relative_urls).chain(invalid_urls) {
         let request_count = Arc::new(AtomicUsize::new(0));
         let count = Arc::clone(&request_count);
         let redirect_url = location.clone();
@@ -161,7 +161,7 @@ async fn denied_hosts_are_blocked_as_redirect_targets() {
 }
 
 #[tokio::test]
-async fn denied_hosts_are_blocked_as_fixed_address_or_proxy() {
+async fn denied_hosts_cannot_be_used_as_address_override_or_proxy() {
     let context = test_context();
     for host in DENIED_HOSTS {
         let address = host.trim_matches(['[', ']']);

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex};
 
 /// Runs a check of `path` and returns the request that the server received.
 async fn capture_request(path: &str, http: Value) -> String {
-    let captured = Arc::new(Mutex::new(String::new()));
-    let log = Arc::clone(&captured);
+    let captured_request = Arc::new(Mutex::new(String::new()));
+    let log = Arc::clone(&captured_request);
     let server = Server::with_handler(move |request| {
         request.clone_into(&mut log.lock().expect("the log"));
         ok_response("")
@@ -17,7 +17,7 @@ async fn capture_request(path: &str, http: Value) -> String {
     let observation = check(&server.url(path), json!({ "http": http })).await;
     assert_outcome(&observation, Outcome::Ok, None);
 
-    let request = captured.lock().expect("the log").clone();
+    let request = captured_request.lock().expect("the log").clone();
     let first_header = request.lines().nth(1).map(str::to_ascii_lowercase);
     assert_eq!(first_header, Some(format!("host: {}", server.address)));
     assert_eq!(header(&request, "connection").as_deref(), Some("close"));

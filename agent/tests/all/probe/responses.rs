@@ -54,8 +54,8 @@ async fn missing_body_text_fails_check() {
     let observation = check(&server.url("/"), json!({ "expect": { "body": "all is well" } })).await;
     assert_failed(&observation, Reason::Body);
     assert_eq!(observation.sample, b"everything is broken");
-    let matching = check(&server.url("/"), json!({ "expect": { "body": "is broken" } })).await;
-    assert_outcome(&matching, Outcome::Ok, None);
+    let matching_result = check(&server.url("/"), json!({ "expect": { "body": "is broken" } })).await;
+    assert_outcome(&matching_result, Outcome::Ok, None);
 }
 
 #[tokio::test]
@@ -77,7 +77,7 @@ async fn slow_response_fails_or_degrades_check() {
 }
 
 #[tokio::test]
-async fn inverted_monitor_succeeds_when_target_is_down() {
+async fn monitor_expecting_failure_passes_when_target_is_down() {
     let server = Server::with_response(ok_response("")).await;
     let observation = check(&server.url("/"), json!({ "invert": true })).await;
     assert_failed(&observation, Reason::Inverted);

@@ -43,7 +43,7 @@ async fn only_configured_address_family_is_used() {
 }
 
 #[tokio::test]
-async fn family_filter_does_not_bypass_egress_policy() {
+async fn address_family_filter_does_not_bypass_egress_policy() {
     let server = Server::with_response(ok_response("")).await;
     let target = format!("http://mixed.test:{}/", server.address.port());
     let names: &[(&str, &[&[&str]])] = &[("mixed.test", &[&["127.0.0.1", "fd00::1"]])];
@@ -61,8 +61,8 @@ async fn fixed_addresses_replace_dns_lookup() {
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!((observation.address, observation.phases.resolve), (Some(server.address), None));
 
-    for denied in ["10.0.0.1", "::ffff:10.0.0.1", "64:ff9b::a00:1"] {
-        let observation = check(&target, with_address(denied)).await;
+    for denied_address in ["10.0.0.1", "::ffff:10.0.0.1", "64:ff9b::a00:1"] {
+        let observation = check(&target, with_address(denied_address)).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
         assert!(
             observation.message.contains(" is not a public address"),

@@ -68,10 +68,10 @@ async fn echoed_secrets_are_redacted() {
     for handler in handlers {
         let server = Server::with_handler(handler).await;
         for auth in [&bearer, &basic] {
-            for rule in
+            for failing_expectation in
                 [json!({ "expect": { "body": "all is well" } }), json!({ "assert": ["false"] })]
             {
-                let (path, spec) = monitor_with_secrets(auth.clone(), rule);
+                let (path, spec) = monitor_with_secrets(auth.clone(), failing_expectation);
                 let observation = check(&server.url(&path), spec).await;
                 assert!(
                     observation.reason.is_some() && !observation.sample.is_empty(),
@@ -87,18 +87,18 @@ async fn echoed_secrets_are_redacted() {
 async fn truncated_secrets_in_assertion_messages_are_redacted() {
     let server = Server::with_handler(|request| {
         let key = crate::support::serving::header(request, "x-key").unwrap_or_default();
-        let padded = format!("{}{key}", ".".repeat(50));
+        let padded_key = format!("{}{key}", ".".repeat(50));
         http_response(
             "200 OK",
             "X-Echo: header-s3cret+2\r\n",
-            &json!({ "a": key, "b": padded }).to_string(),
+            &json!({ "a": key, "b": padded_key }).to_string(),
         )
     })
     .await;
 
-    let assert = r#"response.headers["x-echo"] + response.json().a + response.json().b == "b""#;
+    let assertion = r#"response.headers["x-echo"] + response.json().a + response.json().b == "b""#;
     let (path, spec) =
-        monitor_with_secrets(json!({ "bearer": "bearer-s3cret-4" }), json!({ "assert": [assert] }));
+        monitor_with_secrets(json!({ "bearer": "bearer-s3cret-4" }), json!({ "assert": [assertion] }));
     let observation = check(&server.url(&path), spec).await;
     assert_failed(&observation, Reason::Assertion);
     assert!(
@@ -142,7 +142,7 @@ async fn body_secrets_are_redacted_in_any_format() {
 }
 
 #[tokio::test]
-async fn sample_is_fully_redacted_when_body_has_too_many_tokens() {
+async fn response_is_fully_redacted_when_request_has_too_many_possible_secrets() {
     let server = Server::with_handler(|request| http_response("401 No", "", request)).await;
     let parts: Vec<String> = (0..300).map(|n| format!("part-{n:03}")).collect();
     let http = json!({ "method": "POST", "body": parts.join(" ") });

@@ -130,12 +130,12 @@ async fn tls_probe_verifies_server_name_and_alpn() {
 
     let wrong_name = json!({ "tls": { "server_name": "other.test" } });
     assert_failed(&check(&context, "tls", &server, wrong_name).await, Reason::TlsWrongHost);
-    let unverified = json!({ "tls": { "server_name": "other.test", "verify": false } });
-    assert_outcome(&check(&context, "tls", &server, unverified).await, Outcome::Ok, None);
+    let no_verify_options = json!({ "tls": { "server_name": "other.test", "verify": false } });
+    assert_outcome(&check(&context, "tls", &server, no_verify_options).await, Outcome::Ok, None);
 
     // The server doesn't select any of the offered ALPN protocols.
-    let with_alpn = json!({ "tls": { "alpn": ["h2", "http/1.1"] } });
-    assert_failed(&check(&context, "tls", &server, with_alpn).await, Reason::TlsHandshake);
+    let alpn_options = json!({ "tls": { "alpn": ["h2", "http/1.1"] } });
+    assert_failed(&check(&context, "tls", &server, alpn_options).await, Reason::TlsHandshake);
 }
 
 #[tokio::test]

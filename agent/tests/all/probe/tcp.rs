@@ -98,7 +98,7 @@ fn urgent_data_server() -> std::net::SocketAddr {
 }
 
 #[tokio::test]
-async fn data_after_urgent_byte_is_read() {
+async fn data_after_tcp_urgent_byte_is_read() {
     let target = urgent_data_server().to_string();
     let spec = monitor(&target, with_kind(with_steps(json!([{ "expect": "lo ready" }])), "tcp"));
     for _ in 0..50 {
@@ -109,7 +109,7 @@ async fn data_after_urgent_byte_is_read() {
 }
 
 #[tokio::test]
-async fn check_without_steps_succeeds_on_connect() {
+async fn tcp_check_without_steps_succeeds_on_connect() {
     let server = send_then_hang(b"").await;
     let observation = check_plain(&server, json!({})).await;
     assert_outcome(&observation, Outcome::Ok, None);
@@ -215,9 +215,9 @@ async fn tcp_check_over_tls_reports_certificate_details() {
     assert_eq!((facts.version.as_str(), facts.subject.as_str()), ("1.3", "Test Leaf"));
     assert!(observation.phases.tls.is_some() && observation.phases.processing.is_some());
 
-    let mut with_expiry_check = spec;
-    with_expiry_check["expect"] = json!({ "chain_days": 3_650 });
-    let observation = check(&context, "tcp", &server, with_expiry_check).await;
+    let mut expiry_check_spec = spec;
+    expiry_check_spec["expect"] = json!({ "chain_days": 3_650 });
+    let observation = check(&context, "tcp", &server, expiry_check_spec).await;
     assert_outcome(&observation, Outcome::Ok, None);
 }
 

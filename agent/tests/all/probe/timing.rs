@@ -45,7 +45,7 @@ impl Resolve for SlowResolver {
 }
 
 #[tokio::test]
-async fn each_phase_is_timed_separately() {
+async fn each_request_phase_is_timed_separately() {
     let ca = TestCa::new();
     let acceptor = ca.acceptor(&["slow.test"]);
     let server = Server::spawn(move |stream| {
@@ -102,7 +102,7 @@ async fn each_phase_is_timed_separately() {
 }
 
 #[tokio::test]
-async fn interim_response_does_not_end_processing_phase() {
+async fn informational_response_does_not_stop_server_processing_timer() {
     let server = Server::spawn(|mut stream| async move {
         read_request(&mut stream).await;
         stream.write_all(b"HTTP/1.1 103 Early Hints\r\n\r\n").await.expect("a client");
@@ -150,8 +150,8 @@ async fn timed_out_check_reports_phase_times() {
     let observation =
         crate::support::serving::check(&server.url("/"), json!({ "timeout": "200ms" })).await;
     assert_eq!(observation.reason, Some(Reason::TimeoutProcessing));
-    let processing = observation.phases.processing.expect("measured");
+    let processing_time = observation.phases.processing.expect("measured");
     let elapsed = started_at.elapsed();
     assert!(elapsed >= Duration::from_millis(200) && elapsed < TOLERANCE, "{elapsed:?}");
-    assert!(processing > Duration::from_millis(100) && processing <= elapsed, "{processing:?}");
+    assert!(processing_time > Duration::from_millis(100) && processing_time <= elapsed, "{processing_time:?}");
 }

@@ -92,13 +92,13 @@ async fn invalid_certificates_report_specific_reasons() {
     let ca = TestCa::new();
     let other_ca = TestCa::with_name("Stranger");
     let same_name_ca = TestCa::new();
-    let mut expired = leaf_params(&["good.test"]);
-    expired.not_after = rcgen::date_time_ymd(2020, 1, 1);
-    let mut not_yet_valid = leaf_params(&["good.test"]);
-    not_yet_valid.not_before = rcgen::date_time_ymd(2095, 1, 1);
+    let mut expired_params = leaf_params(&["good.test"]);
+    expired_params.not_after = rcgen::date_time_ymd(2020, 1, 1);
+    let mut not_yet_valid_params = leaf_params(&["good.test"]);
+    not_yet_valid_params.not_before = rcgen::date_time_ymd(2095, 1, 1);
     let cases = [
-        (ca.acceptor_with_params(expired), Reason::TlsExpired, Some(start_of_year(2020))),
-        (ca.acceptor_with_params(not_yet_valid), Reason::TlsNotYetValid, None),
+        (ca.acceptor_with_params(expired_params), Reason::TlsExpired, Some(start_of_year(2020))),
+        (ca.acceptor_with_params(not_yet_valid_params), Reason::TlsNotYetValid, None),
         (ca.acceptor(&["other.test"]), Reason::TlsWrongHost, None),
         (ca.acceptor(&["*.good.test"]), Reason::TlsWrongHost, None),
         (other_ca.acceptor(&["good.test"]), Reason::TlsIncompleteChain, None),
@@ -108,7 +108,7 @@ async fn invalid_certificates_report_specific_reasons() {
     ];
 
     let context = context_with_ca(&ca);
-    for (acceptor, reason, expires) in cases {
+    for (acceptor, reason, expected_expiry) in cases {
         let server = https_server(acceptor, ok_response("")).await;
         let observation = check_https(&context, &server, json!({})).await;
         assert_failed(&observation, reason);
@@ -126,7 +126,7 @@ async fn invalid_certificates_report_specific_reasons() {
             "{facts:?}"
         );
         assert!(
-            expires.is_none() || observation.certificate_expires_s == expires,
+            expected_expiry.is_none() || observation.certificate_expires_s == expected_expiry,
             "{observation:?}"
         );
         assert!(observation.phases.tls.is_some() && observation.phases.processing.is_none());
@@ -141,16 +141,16 @@ async fn invalid_certificates_report_specific_reasons() {
 }
 
 #[tokio::test]
-async fn certificate_expiry_threshold_fails_or_degrades() {
+async fn expiring_certificate_fails_or_degrades_check_per_threshold() {
     let ca = TestCa::new();
     let mut leaf = leaf_params(&["good.test"]);
     leaf.not_after = rcgen::date_time_ymd(2020, 1, 1);
     let server = https_server(ca.acceptor_with_params(leaf), ok_response("")).await;
     let context = context_with_ca(&ca);
-    let unverified = json!({ "verify": false });
-    let fail_threshold = json!({ "http": unverified, "expect": { "certificate_days": 7 } });
+    let no_verify_options = json!({ "verify": false });
+    let fail_threshold = json!({ "http": no_verify_options, "expect": { "certificate_days": 7 } });
     assert_failed(&check_https(&context, &server, fail_threshold).await, Reason::CertificateDays);
-    let warn_threshold = json!({ "http": unverified, "warn": { "certificate_days": 30 } });
+    let warn_threshold = json!({ "http": no_verify_options, "warn": { "certificate_days": 30 } });
     let observation = check_https(&context, &server, warn_threshold).await;
     assert_outcome(&observation, Outcome::Degraded, Some(Reason::CertificateDays));
 
@@ -180,19 +180,19 @@ async fn certificate_validity_uses_control_plane_time() {
     // time later.
     let target = format!("https://good.test:{}/", server.address.port());
     let overrides = json!({ "expect": { "certificate_days": 400 } });
-    let prepared = probe::PreparedMonitor::new(&context, &monitor(&target, overrides));
-    assert_failed(&prepared.run(&context, &check_id()).await, Reason::TlsNotYetValid);
+    let prepared_monitor = probe::PreparedMonitor::new(&context, &monitor(&target, overrides));
+    assert_failed(&prepared_monitor.run(&context, &check_id()).await, Reason::TlsNotYetValid);
 
     context.set_clock_offset(clock_offset_for_year(2085));
-    assert_outcome(&prepared.run(&context, &check_id()).await, Outcome::Ok, None);
+    assert_outcome(&prepared_monitor.run(&context, &check_id()).await, Outcome::Ok, None);
     context.set_clock_offset(clock_offset_for_year(2089));
-    assert_failed(&prepared.run(&context, &check_id()).await, Reason::CertificateDays);
+    assert_failed(&prepared_monitor.run(&context, &check_id()).await, Reason::CertificateDays);
     context.set_clock_offset(clock_offset_for_year(2091));
-    assert_failed(&prepared.run(&context, &check_id()).await, Reason::TlsExpired);
+    assert_failed(&prepared_monitor.run(&context, &check_id()).await, Reason::TlsExpired);
 }
 
 #[tokio::test]
-async fn alerts_and_non_tls_responses_map_to_reasons() {
+async fn tls_alerts_and_non_tls_responses_report_specific_reasons() {
     let ca = TestCa::new();
     let context = context_with_ca(&ca);
     let alert = |code: u8| vec![0x15, 3, 3, 0, 2, 2, code];
@@ -296,7 +296,7 @@ async fn incomplete_handshake_reports_timeout_or_reset() {
 }
 
 #[tokio::test]
-async fn large_chain_is_accepted_up_to_size_limit() {
+async fn large_certificate_chain_is_accepted_up_to_size_limit() {
     let ca = TestCa::new();
     let context = context_with_ca(&ca);
     // Pad the chain with an extra certificate that has `count` names.

@@ -55,7 +55,7 @@ fn context_with_root(pem: String) -> ProbeContext {
     })
 }
 
-fn with_chain_days(days: u32, overrides: Value) -> Value {
+fn with_min_chain_validity_days(days: u32, overrides: Value) -> Value {
     let mut monitor = overrides;
     monitor["expect"] = json!({ "chain_days": days });
     monitor
@@ -75,18 +75,18 @@ async fn certificates_beyond_trust_anchor_are_ignored() {
     let cross_signed =
         ca_params("Root X", 2020).signed_by(&shared_key, &old_root).expect("a certificate");
     let context = context_with_root(trusted_root.pem());
-    let unverified = json!({ "http": { "verify": false } });
+    let no_verify_options = json!({ "http": { "verify": false } });
 
     for extra_cert in [expired_root.der(), cross_signed.der()] {
         let server = serve(&trusted_root, &[extra_cert]).await;
-        let observation = check_https(&context, &server, with_chain_days(7, json!({}))).await;
+        let observation = check_https(&context, &server, with_min_chain_validity_days(7, json!({}))).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(chain_expires_s(&observation), start_of_year(2090));
 
         // Without verification there is no trust anchor, so every issuer that the server sends
         // affects the chain's expiry.
         let observation =
-            check_https(&context, &server, with_chain_days(7, unverified.clone())).await;
+            check_https(&context, &server, with_min_chain_validity_days(7, no_verify_options.clone())).await;
         assert_failed(&observation, Reason::ChainDays);
         assert!(
             observation.message.contains("depends on that of \"Root X\", which"),
@@ -125,18 +125,18 @@ async fn expiring_intermediate_is_identified_in_message() {
     let trusted_root = root_ca("Root X", &generate_key(), 2095);
     let intermediate = Issuer::signed_by(ca_params("Between", 2089), generate_key(), &trusted_root);
     let intermediate = intermediate.expect("an intermediate");
-    let unrelated = root_ca("Stray", &generate_key(), 2020);
-    let server = serve(&intermediate, &[unrelated.der(), intermediate.der()]).await;
+    let unrelated_ca = root_ca("Stray", &generate_key(), 2020);
+    let server = serve(&intermediate, &[unrelated_ca.der(), intermediate.der()]).await;
     let context = context_with_root(trusted_root.pem());
 
     // Start an hour after midnight, so that the day count can't change during the test.
     context.set_clock_offset(clock_offset_for_year(2088) + 3_600_000_000);
     assert_outcome(
-        &check_https(&context, &server, with_chain_days(365, json!({}))).await,
+        &check_https(&context, &server, with_min_chain_validity_days(365, json!({}))).await,
         Outcome::Ok,
         None,
     );
-    let observation = check_https(&context, &server, with_chain_days(370, json!({}))).await;
+    let observation = check_https(&context, &server, with_min_chain_validity_days(370, json!({}))).await;
     assert_failed(&observation, Reason::ChainDays);
     let expected = "the certificate depends on that of \"Between\", which is good for 365 more days, \
                 expected at least 370";

@@ -38,14 +38,14 @@ async fn monitor_ca_replaces_default_roots() {
     let monitor_ca = TestCa::new();
     let agent_ca = TestCa::new();
     let context = context_with_ca(&agent_ca);
-    let with_ca = json!({ "tls": { "ca": pem_string(monitor_ca.pem()) } });
+    let custom_ca_options = json!({ "tls": { "ca": pem_string(monitor_ca.pem()) } });
     let server = https_server(monitor_ca.acceptor(&["good.test"]), ok_response("")).await;
-    assert_outcome(&check_https(&context, &server, with_ca.clone()).await, Outcome::Ok, None);
+    assert_outcome(&check_https(&context, &server, custom_ca_options.clone()).await, Outcome::Ok, None);
     assert_failed(&check_https(&context, &server, json!({})).await, Reason::TlsUnknownIssuer);
 
     let server = https_server(agent_ca.acceptor(&["good.test"]), ok_response("")).await;
     assert_outcome(&check_https(&context, &server, json!({})).await, Outcome::Ok, None);
-    assert_failed(&check_https(&context, &server, with_ca).await, Reason::TlsUnknownIssuer);
+    assert_failed(&check_https(&context, &server, custom_ca_options).await, Reason::TlsUnknownIssuer);
 }
 
 #[tokio::test]
@@ -54,13 +54,13 @@ async fn self_signed_certificate_is_trusted_when_configured() {
     for is_ca in [false, true] {
         let (acceptor, pem) = self_signed_acceptor(leaf_params(&["good.test"]), is_ca);
         let server = https_server(acceptor, ok_response("")).await;
-        let with_ca = json!({ "tls": { "ca": pem } });
-        assert_outcome(&check_https(&context, &server, with_ca.clone()).await, Outcome::Ok, None);
+        let custom_ca_options = json!({ "tls": { "ca": pem } });
+        assert_outcome(&check_https(&context, &server, custom_ca_options.clone()).await, Outcome::Ok, None);
         assert_failed(&check_https(&context, &server, json!({})).await, Reason::TlsSelfSigned);
 
         // The host name and validity period are still verified.
         let target = format!("https://{}/", server.address);
-        let observation = probe::run(&context, &monitor(&target, with_ca), &check_id()).await;
+        let observation = probe::run(&context, &monitor(&target, custom_ca_options), &check_id()).await;
         assert_failed(&observation, Reason::TlsWrongHost);
         assert!(
             observation.message.ends_with("is for another host: good.test"),
@@ -68,17 +68,17 @@ async fn self_signed_certificate_is_trusted_when_configured() {
             observation.message
         );
 
-        let mut expired = leaf_params(&["good.test"]);
-        expired.not_after = rcgen::date_time_ymd(2020, 1, 1);
-        let (acceptor, pem) = self_signed_acceptor(expired, is_ca);
+        let mut expired_params = leaf_params(&["good.test"]);
+        expired_params.not_after = rcgen::date_time_ymd(2020, 1, 1);
+        let (acceptor, pem) = self_signed_acceptor(expired_params, is_ca);
         let server = https_server(acceptor, ok_response("")).await;
-        let with_ca = json!({ "tls": { "ca": pem } });
-        assert_failed(&check_https(&context, &server, with_ca).await, Reason::TlsExpired);
+        let custom_ca_options = json!({ "tls": { "ca": pem } });
+        assert_failed(&check_https(&context, &server, custom_ca_options).await, Reason::TlsExpired);
     }
 }
 
 #[tokio::test]
-async fn pins_are_enforced_with_and_without_verification() {
+async fn certificate_pins_are_enforced_with_and_without_verification() {
     let ca = TestCa::new();
     let server = https_server(ca.acceptor(&["good.test"]), ok_response("")).await;
     let context = context_with_ca(&ca);
@@ -88,17 +88,17 @@ async fn pins_are_enforced_with_and_without_verification() {
     for verify in [true, false] {
         let with_pins =
             |pins: &[&str]| json!({ "tls": { "pins": pins }, "http": { "verify": verify } });
-        let matching = with_pins(&[&wrong_pin, &server_pin.to_uppercase()]);
-        assert_outcome(&check_https(&context, &server, matching).await, Outcome::Ok, None);
+        let matching_pin_options = with_pins(&[&wrong_pin, &server_pin.to_uppercase()]);
+        assert_outcome(&check_https(&context, &server, matching_pin_options).await, Outcome::Ok, None);
         let observation = check_https(&context, &server, with_pins(&[&wrong_pin])).await;
         assert_failed(&observation, Reason::TlsPin);
         assert_eq!(fingerprint(&observation), server_pin);
     }
 
     // A verification error takes precedence over a pin mismatch.
-    let pinned = json!({ "tls": { "pins": [wrong_pin] } });
+    let wrong_pin_options = json!({ "tls": { "pins": [wrong_pin] } });
     assert_failed(
-        &check_https(&public_roots_context(), &server, pinned).await,
+        &check_https(&public_roots_context(), &server, wrong_pin_options).await,
         Reason::TlsIncompleteChain,
     );
 }
@@ -152,12 +152,12 @@ async fn mtls_succeeds_only_with_trusted_client_certificate() {
     for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
         let server = https_server(mtls_acceptor(&ca, version), ok_response("welcome")).await;
         assert_outcome(&check_with_client_cert(&context, &server, &ca).await, Outcome::Ok, None);
-        for rejected in [
+        for observation in [
             check_with_client_cert(&context, &server, &other_ca).await,
             check_https(&context, &server, json!({})).await,
         ] {
-            assert_failed(&rejected, Reason::TlsClientCertificate);
-            assert!(rejected.details.is_some_and(|details| details.tls.is_some()));
+            assert_failed(&observation, Reason::TlsClientCertificate);
+            assert!(observation.details.is_some_and(|details| details.tls.is_some()));
         }
     }
 }
@@ -186,7 +186,7 @@ async fn min_version_rejects_older_tls() {
 }
 
 #[tokio::test]
-async fn mismatched_client_key_reports_unsupported_spec() {
+async fn mismatched_client_key_is_reported_as_configuration_error() {
     let ca = TestCa::new();
     let server = https_server(ca.acceptor(&["good.test"]), ok_response("")).await;
     let (certificate, _) = ca.issue(CertificateParams::new([]).expect("parameters"));

@@ -15,8 +15,8 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 /// Starts a token server that issues `s3cret-token-1`, `s3cret-token-2` and so on for requests that
 /// contain `secret`.
 async fn start_token_server(secret: &'static str) -> (Server, Arc<AtomicU32>, Value) {
-    let issued = Arc::new(AtomicU32::new(0));
-    let count = Arc::clone(&issued);
+    let tokens_issued = Arc::new(AtomicU32::new(0));
+    let count = Arc::clone(&tokens_issued);
     let server = Server::with_handler(move |request| {
         if !request.contains(secret) || !request.contains("grant_type=client_credentials&scope=a+b")
         {
@@ -31,7 +31,7 @@ async fn start_token_server(secret: &'static str) -> (Server, Arc<AtomicU32>, Va
     })
     .await;
     let client = json!({ "token_url": server.url("/token"), "client_id": "me", "client_secret": "s3cret+", "scopes": ["a", "b"] });
-    (server, issued, json!({ "auth": { "oauth2": client } }))
+    (server, tokens_issued, json!({ "auth": { "oauth2": client } }))
 }
 
 /// The Basic `Authorization` header for `me:s3cret%2B`.
@@ -62,9 +62,9 @@ async fn start_api(min_token: u32) -> Server {
 }
 
 #[tokio::test]
-async fn monitors_share_one_token() {
+async fn monitors_with_same_credentials_share_oauth_token() {
     for secret in [BASIC_AUTH_HEADER, "client_id=me&client_secret=s3cret%2B"] {
-        let (_provider, issued, http) = start_token_server(secret).await;
+        let (_token_server, tokens_issued, http) = start_token_server(secret).await;
         let api = start_api(1).await;
         let context = test_context();
         let prepare = |n| {
@@ -81,7 +81,7 @@ async fn monitors_share_one_token() {
         {
             assert_outcome(&observation, Outcome::Ok, None);
         }
-        assert_eq!(issued.load(SeqCst), 1);
+        assert_eq!(tokens_issued.load(SeqCst), 1);
     }
 }
 
@@ -92,41 +92,41 @@ async fn rejected_token_is_renewed_for_every_probe_kind() {
     for mut fields in
         [json!({}), flow, json!({ "kind": "websocket", "websocket": { "expect": "ok" } })]
     {
-        let (_provider, issued, http) = start_token_server(BASIC_AUTH_HEADER).await;
+        let (_token_server, tokens_issued, http) = start_token_server(BASIC_AUTH_HEADER).await;
         let api = start_api(2).await;
         fields["http"] = http;
         assert_outcome(&check(&api.url("/"), fields).await, Outcome::Ok, None);
-        assert_eq!(issued.load(SeqCst), 2);
+        assert_eq!(tokens_issued.load(SeqCst), 2);
     }
 }
 
 #[tokio::test]
-async fn persistent_rejection_renews_token_only_once() {
-    let (_provider, issued, http) = start_token_server(BASIC_AUTH_HEADER).await;
+async fn repeatedly_rejected_oauth_token_is_renewed_only_once() {
+    let (_token_server, tokens_issued, http) = start_token_server(BASIC_AUTH_HEADER).await;
     let context = test_context();
-    let accepting = start_api(1).await;
-    let rejecting = start_api(u32::MAX).await;
-    let [accepting, rejecting] = [&accepting, &rejecting].map(|server| {
+    let accepting_server = start_api(1).await;
+    let rejecting_server = start_api(u32::MAX).await;
+    let [accepted_monitor, rejected_monitor] = [&accepting_server, &rejecting_server].map(|server| {
         PreparedMonitor::new(&context, &monitor(&server.url("/"), json!({ "http": http })))
     });
     for _ in 0..5 {
-        assert_outcome(&accepting.run(&context, &check_id()).await, Outcome::Ok, None);
-        let observation = rejecting.run(&context, &check_id()).await;
+        assert_outcome(&accepted_monitor.run(&context, &check_id()).await, Outcome::Ok, None);
+        let observation = rejected_monitor.run(&context, &check_id()).await;
         assert_failed(&observation, Reason::Status);
         assert_eq!(String::from_utf8_lossy(&observation.sample), "Bearer ***");
     }
-    assert_eq!(issued.load(SeqCst), 2);
+    assert_eq!(tokens_issued.load(SeqCst), 2);
 }
 
 #[tokio::test]
 async fn token_server_failure_is_not_attributed_to_target() {
-    let (provider, _, http) = start_token_server("another secret").await;
+    let (token_server, _, http) = start_token_server("another secret").await;
     let api = start_api(1).await;
     let observation = check(&api.url("/"), json!({ "http": http })).await;
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::TokenServer));
     let message = format!(
         "the token server {} gives no token: it answers 401 (invalid_client)",
-        provider.address
+        token_server.address
     );
     assert_eq!(observation.message, message);
 }

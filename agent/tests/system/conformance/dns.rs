@@ -74,9 +74,9 @@ impl DnsTester<'_> {
 
         let phases = observation.phases;
         assert!(phases.processing.is_some() && phases.resolve.is_none(), "{observation:?}");
-        let encrypted = !["udp", "tcp"].contains(&transport);
-        assert_eq!(phases.tls.is_some(), encrypted, "{observation:?}");
-        assert_eq!(observation.certificate_expires_s.is_some(), encrypted, "{observation:?}");
+        let is_encrypted = !["udp", "tcp"].contains(&transport);
+        assert_eq!(phases.tls.is_some(), is_encrypted, "{observation:?}");
+        assert_eq!(observation.certificate_expires_s.is_some(), is_encrypted, "{observation:?}");
         observation
     }
 }
@@ -100,11 +100,11 @@ fn all_transports<'a>(
 }
 
 #[tokio::test]
-async fn bind_serves_all_record_types_over_all_transports() {
+async fn dns_check_reads_all_record_types_over_all_transports() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
     let context = new_context(&ca, Vec::new());
-    for tester in all_transports(&context, bind.plain, bind.tls, bind.https, BIND_NAME) {
+    for tester in all_transports(&context, bind.plaintext_addr, bind.tls_addr, bind.https_addr, BIND_NAME) {
         for (target, record, answers) in [
             ("www.example.test", "A", &["192.0.2.1", "192.0.2.2"][..]),
             ("WWW.Example.Test.", "AAAA", &["2001:DB8:0::1"]),
@@ -166,7 +166,7 @@ async fn truncated_response_retries_over_tcp() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
     let context = new_context(&ca, Vec::new());
-    for tester in all_transports(&context, bind.plain, bind.tls, bind.https, BIND_NAME) {
+    for tester in all_transports(&context, bind.plaintext_addr, bind.tls_addr, bind.https_addr, BIND_NAME) {
         let observation = tester.assert_succeeds("big.example.test", "TXT", json!({})).await;
         assert_eq!(dns_facts(&observation).answers.len(), BIG_TXT_RECORD_COUNT);
         assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
@@ -178,13 +178,13 @@ async fn truncated_response_retries_over_tcp() {
 }
 
 #[tokio::test]
-async fn unbound_returns_non_authoritative_answers() {
+async fn answers_from_recursive_resolver_are_not_authoritative() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
-    let unbound = Unbound::start(&ca, bind.plain);
-    let context = new_context(&ca, vec![unbound.plain]);
+    let unbound = Unbound::start(&ca, bind.plaintext_addr);
+    let context = new_context(&ca, vec![unbound.plaintext_addr]);
     for tester in
-        all_transports(&context, unbound.plain, unbound.tls, unbound.https, UNBOUND_NAME)
+        all_transports(&context, unbound.plaintext_addr, unbound.tls_addr, unbound.https_addr, UNBOUND_NAME)
     {
         let overrides = json!({ "expect": { "answers": ["192.0.2.1"], "authoritative": false } });
         tester.assert_succeeds("alias.example.test", "A", overrides).await;
@@ -198,16 +198,16 @@ async fn unbound_returns_non_authoritative_answers() {
         }
     }
 
-    let wrong_url = format!("https://{}/elsewhere", unbound.https);
+    let wrong_url = format!("https://{}/elsewhere", unbound.https_addr);
     let tester =
-        all_transports(&context, unbound.plain, unbound.tls, unbound.https, UNBOUND_NAME)[3];
+        all_transports(&context, unbound.plaintext_addr, unbound.tls_addr, unbound.https_addr, UNBOUND_NAME)[3];
     let dns = json!({ "dns": { "server": wrong_url, "transport": "https" } });
     tester.assert_fails("www.example.test", dns, Reason::Status).await;
 
     // Query Unbound as the system resolver, which is exempt from the egress policy.
     let system_resolver = json!({ "dns": { "record": "MX" } });
     let observation =
-        all_transports(&context, unbound.plain, unbound.tls, unbound.https, UNBOUND_NAME)[0]
+        all_transports(&context, unbound.plaintext_addr, unbound.tls_addr, unbound.https_addr, UNBOUND_NAME)[0]
             .assert_succeeds("example.test", "MX", system_resolver)
             .await;
     assert_eq!(
@@ -217,13 +217,13 @@ async fn unbound_returns_non_authoritative_answers() {
 }
 
 #[tokio::test]
-async fn dnsdist_errors_map_to_reasons() {
+async fn dnsdist_errors_report_specific_failure_reasons() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
-    let dnsdist = Dnsdist::start(&ca, bind.plain);
+    let dnsdist = Dnsdist::start(&ca, bind.plaintext_addr);
     let context = new_context(&ca, Vec::new());
     for tester in
-        all_transports(&context, dnsdist.plain, dnsdist.tls, dnsdist.https, DNSDIST_NAME)
+        all_transports(&context, dnsdist.plaintext_addr, dnsdist.tls_addr, dnsdist.https_addr, DNSDIST_NAME)
     {
         tester
             .assert_succeeds("www.example.test", "A", expect_answers(&["192.0.2.1", "192.0.2.2"]))
@@ -236,8 +236,8 @@ async fn dnsdist_errors_map_to_reasons() {
         ] {
             tester.assert_fails(name, json!({}), reason).await;
         }
-        let spoofed = json!({ "expect": { "answers": ["192.0.2.1"] } });
-        tester.assert_fails("spoof.test", spoofed, Reason::DnsAnswer).await;
+        let expect_real_address = json!({ "expect": { "answers": ["192.0.2.1"] } });
+        tester.assert_fails("spoof.test", expect_real_address, Reason::DnsAnswer).await;
         let observation =
             tester.assert_succeeds("cut.test", "A", expect_answers(&["192.0.2.77"])).await;
         assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
@@ -245,7 +245,7 @@ async fn dnsdist_errors_map_to_reasons() {
 
     // On stream transports, dnsdist closes the connection when it drops a query.
     let [udp, tcp, tls, _] =
-        all_transports(&context, dnsdist.plain, dnsdist.tls, dnsdist.https, DNSDIST_NAME);
+        all_transports(&context, dnsdist.plaintext_addr, dnsdist.tls_addr, dnsdist.https_addr, DNSDIST_NAME);
     udp.assert_fails("drop.test", json!({ "timeout": "500ms" }), Reason::DnsTimeout).await;
     for tester in [tcp, tls] {
         tester.assert_fails("drop.test", json!({}), Reason::ResetProcessing).await;
@@ -282,14 +282,14 @@ async fn dns_over_quic_interoperates_with_aioquic() {
 }
 
 #[tokio::test]
-async fn frozen_server_times_out_and_closed_port_is_refused() {
+async fn frozen_server_times_out_and_closed_port_refuses_connection() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
     let context = new_context(&ca, Vec::new());
     let short_timeout = || json!({ "timeout": "500ms" });
     bind.daemon.freeze();
     let [udp, tcp, tls, https] =
-        all_transports(&context, bind.plain, bind.tls, bind.https, BIND_NAME);
+        all_transports(&context, bind.plaintext_addr, bind.tls_addr, bind.https_addr, BIND_NAME);
     for tester in [udp, tcp] {
         tester.assert_fails("www.example.test", short_timeout(), Reason::DnsTimeout).await;
     }
@@ -297,14 +297,14 @@ async fn frozen_server_times_out_and_closed_port_is_refused() {
         tester.assert_fails("www.example.test", short_timeout(), Reason::TimeoutTls).await;
     }
 
-    let closed = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
-    for tester in all_transports(&context, closed, closed, closed, BIND_NAME) {
+    let closed_address = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
+    for tester in all_transports(&context, closed_address, closed_address, closed_address, BIND_NAME) {
         tester.assert_fails("www.example.test", json!({}), Reason::ConnectRefused).await;
     }
 
     // QUIC times out instead, because the kernel doesn't report a closed port to an unconnected
     // socket.
     let quic =
-        DnsTester { context: &context, server: closed, transport: "quic", server_name: DOQ_NAME };
+        DnsTester { context: &context, server: closed_address, transport: "quic", server_name: DOQ_NAME };
     quic.assert_fails("www.example.test", short_timeout(), Reason::TimeoutTls).await;
 }

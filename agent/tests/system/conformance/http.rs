@@ -49,24 +49,24 @@ fn version_cases(
 
 /// Asserts the behaviour that is expected from both nginx and Caddy in every HTTP version.
 async fn assert_conformance(site: &Site, supports_http3: bool) {
-    for (scheme, address, configured, negotiated) in version_cases(site, supports_http3) {
+    for (scheme, address, configured_version, negotiated_version) in version_cases(site, supports_http3) {
         let spec_with = |overrides: Value| {
-            let mut spec = json!({ "http": { "version": configured } });
+            let mut spec = json!({ "http": { "version": configured_version } });
             for (key, value) in overrides.as_object().expect("an object") {
                 spec[key] = value.clone();
             }
             spec
         };
-        let observation = site.check(scheme, address, "/", with_version(configured)).await;
+        let observation = site.check(scheme, address, "/", with_version(configured_version)).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(
             (http_version(&observation), observation.status),
-            (negotiated, Some(200)),
+            (negotiated_version, Some(200)),
             "{observation:?}"
         );
         let phases = observation.phases;
         assert_eq!(phases.tls.is_some(), scheme == "https", "{phases:?}");
-        assert_eq!(phases.connect.is_some(), negotiated != "3", "{phases:?}");
+        assert_eq!(phases.connect.is_some(), negotiated_version != "3", "{phases:?}");
         assert!(phases.processing.is_some() && phases.transfer.is_some(), "{phases:?}");
         assert_eq!(observation.certificate_expires_s.is_some(), scheme == "https");
 
@@ -82,11 +82,11 @@ async fn assert_conformance(site: &Site, supports_http3: bool) {
 
         let observation = site.check(scheme, address, "/moved", spec_with(json!({}))).await;
         assert_outcome(&observation, Outcome::Ok, None);
-        assert_eq!((observation.redirects, http_version(&observation)), (1, negotiated));
+        assert_eq!((observation.redirects, http_version(&observation)), (1, negotiated_version));
 
         let observation = site.check(scheme, address, "/gone", spec_with(json!({}))).await;
         // Over HTTP/3, this version of Caddy returns 500 instead of aborting the request.
-        let abort_reason = if negotiated == "3" { Reason::Status } else { Reason::ResetProcessing };
+        let abort_reason = if negotiated_version == "3" { Reason::Status } else { Reason::ResetProcessing };
         assert_failed(&observation, abort_reason);
         let observation = site.check(scheme, address, "/broken", spec_with(json!({}))).await;
         assert_failed(&observation, Reason::ResetTransfer);
@@ -102,15 +102,15 @@ async fn assert_conformance(site: &Site, supports_http3: bool) {
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(observation.body_bytes, 1024 * 1024);
 
-        let head_request = json!({ "http": { "version": configured, "method": "HEAD" } });
+        let head_request = json!({ "http": { "version": configured_version, "method": "HEAD" } });
         let observation = site.check(scheme, address, "/", head_request).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(observation.body_bytes, 0);
     }
 
-    let closed = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
-    for (scheme, configured) in [("http", "auto"), ("http", "2"), ("https", "2")] {
-        let observation = site.check(scheme, closed, "/", with_version(configured)).await;
+    let closed_address = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
+    for (scheme, configured_version) in [("http", "auto"), ("http", "2"), ("https", "2")] {
+        let observation = site.check(scheme, closed_address, "/", with_version(configured_version)).await;
         assert_failed(&observation, Reason::ConnectRefused);
     }
 }
@@ -145,25 +145,25 @@ async fn unsupported_http_version_fails_check() {
 #[tokio::test]
 async fn certificates_are_verified_for_all_http_versions() {
     let site = Site::caddy().await;
-    for configured in ["1.1", "2", "3"] {
+    for configured_version in ["1.1", "2", "3"] {
         let wrong_name =
-            json!({ "http": { "version": configured }, "tls": { "server_name": "other.test" } });
+            json!({ "http": { "version": configured_version }, "tls": { "server_name": "other.test" } });
         let observation = site.check("https", site.https_addr, "/", wrong_name).await;
         assert_failed(&observation, Reason::TlsWrongHost);
 
         let other_ca = crate::conformance::servers::TestCa::new();
         let wrong_ca =
-            json!({ "http": { "version": configured }, "tls": { "ca": other_ca.pem() } });
+            json!({ "http": { "version": configured_version }, "tls": { "ca": other_ca.pem() } });
         let observation = site.check("https", site.https_addr, "/", wrong_ca).await;
         assert_failed(&observation, Reason::TlsUnknownIssuer);
 
-        let observation = site.check("https", site.https_addr, "/", with_version(configured)).await;
+        let observation = site.check("https", site.https_addr, "/", with_version(configured_version)).await;
         let tls =
             observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
         assert_eq!((tls.version.as_str(), tls.fingerprint.len()), ("1.3", 64), "{tls:?}");
-        let unverified = json!({ "http": { "version": configured, "verify": false }, "tls": { "server_name": "other.test" } });
+        let no_verify_options = json!({ "http": { "version": configured_version, "verify": false }, "tls": { "server_name": "other.test" } });
         assert_outcome(
-            &site.check("https", site.https_addr, "/", unverified).await,
+            &site.check("https", site.https_addr, "/", no_verify_options).await,
             Outcome::Ok,
             None,
         );
@@ -174,18 +174,18 @@ async fn certificates_are_verified_for_all_http_versions() {
 async fn client_certificate_grants_access() {
     let site = Site::nginx().await;
     let dir = tempfile::tempdir().expect("a folder");
-    site.ca.issue_into(dir.path(), &["agent.test"]);
+    site.ca.write_certificate(dir.path(), &["agent.test"]);
     let read = |name: &str| std::fs::read_to_string(dir.path().join(name)).expect(name);
-    for configured in ["1.1", "2"] {
-        let with_client_cert = json!({
-            "http": { "version": configured }, "expect": { "body": "all is well" },
+    for configured_version in ["1.1", "2"] {
+        let client_cert_options = json!({
+            "http": { "version": configured_version }, "expect": { "body": "all is well" },
             "tls": { "certificate": read("cert.pem"), "key": read("key.pem") },
         });
-        let observation = site.check("https", site.mtls_addr, "/", with_client_cert).await;
+        let observation = site.check("https", site.mtls_addr, "/", client_cert_options).await;
         assert_outcome(&observation, Outcome::Ok, None);
 
         // Without a client certificate, nginx completes the handshake and then returns HTTP 400.
-        let observation = site.check("https", site.mtls_addr, "/", with_version(configured)).await;
+        let observation = site.check("https", site.mtls_addr, "/", with_version(configured_version)).await;
         assert_failed(&observation, Reason::Status);
         assert_eq!(observation.status, Some(400));
     }
@@ -242,10 +242,10 @@ async fn identification_header_is_sent_unless_disabled() {
         let observation =
             site.check(scheme, address, "/agent", json!({ "expect": { "body": expected } })).await;
         assert_outcome(&observation, Outcome::Ok, None);
-        let anonymous = json!({
+        let no_identification_options = json!({
             "http": { "identify": false }, "expect": { "body": format!("||{SITE_HOST}") },
         });
-        assert_outcome(&site.check(scheme, address, "/agent", anonymous).await, Outcome::Ok, None);
+        assert_outcome(&site.check(scheme, address, "/agent", no_identification_options).await, Outcome::Ok, None);
     }
 }
 

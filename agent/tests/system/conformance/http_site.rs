@@ -47,7 +47,7 @@ impl Site {
         let (backend, upstream) = start_backend().await;
         let ca = TestCa::new();
         let dir = tempfile::tempdir().expect("a folder");
-        ca.issue_into(dir.path(), &[SITE_HOST, "127.0.0.1"]);
+        ca.write_certificate(dir.path(), &[SITE_HOST, "127.0.0.1"]);
         std::fs::write(dir.path().join("ca.pem"), ca.pem()).expect("ca.pem");
         std::fs::write(dir.path().join("users"), "mo:{PLAIN}secret\n").expect("users");
 
@@ -102,7 +102,7 @@ impl Site {
         let (backend, upstream) = start_backend().await;
         let ca = TestCa::new();
         let dir = tempfile::tempdir().expect("a folder");
-        ca.issue_into(dir.path(), &[SITE_HOST, "127.0.0.1"]);
+        ca.write_certificate(dir.path(), &[SITE_HOST, "127.0.0.1"]);
 
         let [http_addr, https_addr] = [reserve_address(), reserve_address()];
         let routes = format!(

@@ -86,12 +86,12 @@ fn invalid_replies_are_ignored() {
             };
             let mut wrong_source = EchoReply::for_request(request);
             wrong_source.from = Ipv4Addr::new(127, 0, 0, 2);
-            let mut truncated = EchoReply::for_request(request);
-            truncated.message.truncate(20);
+            let mut truncated_reply = EchoReply::for_request(request);
+            truncated_reply.message.truncate(20);
             let mut wrong_type = EchoReply::for_request(request);
             wrong_type.message[0] = 13;
             // Offset 8 corrupts the nonce, and offset 16 corrupts the serial number.
-            vec![corrupt_at(8), corrupt_at(16), wrong_source, truncated, wrong_type]
+            vec![corrupt_at(8), corrupt_at(16), wrong_source, truncated_reply, wrong_type]
         });
 
         let observation = check("127.0.0.1", json!({ "timeout": "500ms" })).await;

@@ -98,11 +98,11 @@ async fn assert_not_blocked(
 ) {
     let check_count =
         std::env::var("HYPERVERGE_TEST_CHECKS").map_or(12, |text| text.parse().expect("a number"));
-    let prepared = cases.map(|(overrides, should_succeed)| {
+    let prepared_cases = cases.map(|(overrides, should_succeed)| {
         (PreparedMonitor::new(context, &monitor(kind, port, overrides)), should_succeed)
     });
     for number in 0..check_count {
-        let (probe, should_succeed) = &prepared[number % 3];
+        let (probe, should_succeed) = &prepared_cases[number % 3];
         let observation = probe.run(context, &check_id()).await;
         assert_eq!(
             observation.outcome == Outcome::Ok,
@@ -115,12 +115,12 @@ async fn assert_not_blocked(
 #[tokio::test]
 async fn imap_probe_interoperates_with_dovecot() {
     let ca = TestCa::new();
-    let (_dovecot, [imap, imaps, _]) = logins::start_dovecot(&ca);
+    let (_dovecot, [imap_port, imaps_port, _]) = logins::start_dovecot(&ca);
     let context = new_context(roots_with_pem(ca.pem().as_bytes()));
-    assert_failure_reasons(&ca, "imap", imap, "starttls").await;
-    assert_not_blocked(&context, "imap", imap, login_cases("imap", "starttls")).await;
+    assert_failure_reasons(&ca, "imap", imap_port, "starttls").await;
+    assert_not_blocked(&context, "imap", imap_port, login_cases("imap", "starttls")).await;
     assert_eq!(
-        check_reason(&context, "imap", imaps, login_options("imap", "tls", PASSWORD)).await,
+        check_reason(&context, "imap", imaps_port, login_options("imap", "tls", PASSWORD)).await,
         ""
     );
 }
@@ -138,19 +138,19 @@ async fn smtp_probe_interoperates_with_postfix() {
 #[tokio::test]
 async fn database_probes_log_in_to_mariadb_postgres_and_redis() {
     let ca = TestCa::new();
-    let (_mariadb, mysql) = logins::start_mariadb(&ca);
-    let (_postgres, postgres) = logins::start_postgres(&ca);
-    let (_redis, [redis, rediss]) = logins::start_redis(&ca);
+    let (_mariadb, mysql_port) = logins::start_mariadb(&ca);
+    let (_postgres, postgres_port) = logins::start_postgres(&ca);
+    let (_redis, [redis_port, redis_tls_port]) = logins::start_redis(&ca);
     let context = new_context(roots_with_pem(ca.pem().as_bytes()));
 
-    for (kind, port) in [("mysql", mysql), ("postgres", postgres)] {
+    for (kind, port) in [("mysql", mysql_port), ("postgres", postgres_port)] {
         assert_failure_reasons(&ca, kind, port, "starttls").await;
         assert_not_blocked(&context, kind, port, login_cases(kind, "none")).await;
         let with_database = |database| json!({ "login": { "username": USER, "password": PASSWORD, "database": database } });
         let existing_database = if kind == "mysql" { "shop" } else { "postgres" };
         assert_eq!(check_reason(&context, kind, port, with_database(existing_database)).await, "");
-        let missing = check_reason(&context, kind, port, with_database("nowhere")).await;
-        assert!(missing.starts_with(&format!("{kind}_login ")), "{missing}");
+        let missing_database_error = check_reason(&context, kind, port, with_database("nowhere")).await;
+        assert!(missing_database_error.starts_with(&format!("{kind}_login ")), "{missing_database_error}");
         let version_assertion = json!({ "assert": [format!("{kind}.version.matches(\"^1[0-9]\")")], "login": with_database(existing_database)["login"] });
         assert_eq!(check_reason(&context, kind, port, version_assertion).await, "");
     }
@@ -160,7 +160,7 @@ async fn database_probes_log_in_to_mariadb_postgres_and_redis() {
     {
         let login = json!({ "security": security, "username": user, "password": password, "database": "postgres" });
         assert_eq!(
-            check_reason(&context, "postgres", postgres, json!({ "login": login })).await,
+            check_reason(&context, "postgres", postgres_port, json!({ "login": login })).await,
             "",
             "{user}"
         );
@@ -168,12 +168,12 @@ async fn database_probes_log_in_to_mariadb_postgres_and_redis() {
 
     let plaintext_login = json!({ "login": { "username": "plain", "password": PASSWORD } });
     assert!(
-        check_reason(&context, "postgres", postgres, plaintext_login)
+        check_reason(&context, "postgres", postgres_port, plaintext_login)
             .await
             .starts_with("unsupported_spec ")
     );
 
-    for (port, security) in [(redis, "none"), (rediss, "tls")] {
+    for (port, security) in [(redis_port, "none"), (redis_tls_port, "tls")] {
         let with_password =
             |password| json!({ "login": { "security": security, "password": password } });
         assert_eq!(check_reason(&context, "redis", port, with_password(PASSWORD)).await, "");
@@ -187,7 +187,7 @@ async fn database_probes_log_in_to_mariadb_postgres_and_redis() {
         (with_password("s3cret-wrong"), false),
         (json!({}), true),
     ];
-    assert_not_blocked(&context, "redis", redis, cases).await;
+    assert_not_blocked(&context, "redis", redis_port, cases).await;
 }
 
 #[tokio::test]

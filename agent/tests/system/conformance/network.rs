@@ -64,18 +64,18 @@ settled ""
 /// The isolated network in which a test runs.
 pub(crate) struct Network {
     script: String,
-    privileges: String,
+    setpriv_prefix: String,
 }
 
 impl Network {
     /// Creates a network that is configured by running each script in `setups` in order.
     pub(crate) fn new(setups: &[&str]) -> Self {
-        Self { script: setups.concat(), privileges: String::new() }
+        Self { script: setups.concat(), setpriv_prefix: String::new() }
     }
 
     /// Drops the named capability before running the test. Pass `all` to drop every capability.
     pub(crate) fn without_capability(mut self, name: &str) -> Self {
-        self.privileges = format!("setpriv --bounding-set=-{name} --inh-caps=-all");
+        self.setpriv_prefix = format!("setpriv --bounding-set=-{name} --inh-caps=-all");
         self
     }
 
@@ -89,9 +89,9 @@ impl Network {
     fn reexec_in_namespace(self, test_name: &str) {
         let exe = std::env::current_exe().expect("this program");
         let exe = exe.to_str().expect("a path");
-        let Self { script, privileges } = self;
+        let Self { script, setpriv_prefix } = self;
         let command = format!(
-            "{privileges} '{exe}' --exact 'conformance::{test_name}' --nocapture --test-threads 1"
+            "{setpriv_prefix} '{exe}' --exact 'conformance::{test_name}' --nocapture --test-threads 1"
         );
 
         let output = Command::new("unshare")

@@ -76,7 +76,7 @@ async fn ecdsa_sha512_is_accepted_with_any_curve() {
 const UNKNOWN_CRITICAL_EXTENSION: &str = "1.2.3.4.5=critical,ASN1:NULL\n";
 
 #[tokio::test]
-async fn unparseable_certificates_are_accepted_without_verification() {
+async fn nonstandard_certificates_are_accepted_when_verification_is_disabled() {
     let context = unrelated_ca_context();
     let unknown_extension = san_extension() + UNKNOWN_CRITICAL_EXTENSION;
     for (key, extensions) in [(P256, ""), (RSA, ""), (P256, unknown_extension.as_str())] {
@@ -96,18 +96,18 @@ async fn unparseable_certificates_are_accepted_without_verification() {
 }
 
 #[tokio::test]
-async fn trusted_v1_certificate_fails_hostname_verification() {
+async fn trusted_x509_v1_certificate_fails_hostname_verification() {
     let dir = create_ca();
     let addr = reserve_address();
     let command =
         format!("req -new {P256} -nodes -subj /CN={SERVER_NAME} -keyout key.pem -out request");
     run_openssl(dir.path(), &command);
     run_openssl(dir.path(), "x509 -req -in request -signkey key.pem -days 30 -out cert.pem");
-    let with_ca = json!({ "tls": { "ca": read_file(&dir, "cert.pem") } });
+    let custom_ca_options = json!({ "tls": { "ca": read_file(&dir, "cert.pem") } });
     let _server = start_openssl_server(dir, addr, &[]);
 
     for kind in ["tls", "http"] {
-        let observation = check(&unrelated_ca_context(), kind, addr, with_ca.clone()).await;
+        let observation = check(&unrelated_ca_context(), kind, addr, custom_ca_options.clone()).await;
         assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsWrongHost));
         assert!(observation.message.ends_with("names no host"), "{observation:?}");
         // Unless the monitor trusts it, the certificate is rejected as self-signed.
@@ -148,8 +148,8 @@ async fn invalid_certificates_have_descriptive_messages() {
         if extensions.contains("critical") {
             // An unknown critical extension is rejected even if the monitor explicitly trusts the
             // certificate.
-            let with_ca = json!({ "tls": { "ca": leaf } });
-            let observation = check(&unrelated_ca_context(), "tls", addr, with_ca).await;
+            let custom_ca_options = json!({ "tls": { "ca": leaf } });
+            let observation = check(&unrelated_ca_context(), "tls", addr, custom_ca_options).await;
             assert_outcome(&observation, Outcome::Fail, Some(reason));
             assert!(observation.message.ends_with(expected), "{observation:?}");
         }
@@ -157,7 +157,7 @@ async fn invalid_certificates_have_descriptive_messages() {
 }
 
 #[tokio::test]
-async fn leaf_with_ca_flag_is_accepted() {
+async fn server_certificate_with_ca_flag_is_accepted() {
     let ca_extensions =
         |extra: &str| san_extension() + "basicConstraints=critical,CA:TRUE\n" + extra;
     for (key, extensions, reason) in [
@@ -182,9 +182,9 @@ async fn leaf_with_ca_flag_is_accepted() {
             let observation =
                 check(&context_with_root(ca_pem.clone()), kind, addr, json!({})).await;
             assert_outcome(&observation, outcome, reason);
-            let with_ca = json!({ "tls": { "ca": ca_pem } });
+            let custom_ca_options = json!({ "tls": { "ca": ca_pem } });
             assert_outcome(
-                &check(&unrelated_ca_context(), kind, addr, with_ca).await,
+                &check(&unrelated_ca_context(), kind, addr, custom_ca_options).await,
                 outcome,
                 reason,
             );

@@ -46,7 +46,7 @@ async fn check_reason(
 fn start_servers(ca: &TestCa) -> (Daemon, [u16; 6]) {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect("see scripts/test-environment");
     let dir = tempfile::tempdir().expect("a folder");
-    ca.issue_into(dir.path(), &[SITE_HOST]);
+    ca.write_certificate(dir.path(), &[SITE_HOST]);
     std::fs::write(dir.path().join("peers.py"), include_str!("servers/peers.py"))
         .expect("a script");
     let ports = [(); 6].map(|()| reserved_port());

@@ -37,7 +37,7 @@ fn http_get_steps(path: &str, expect_step: Value) -> Value {
 }
 
 #[tokio::test]
-async fn tcp_step_failures_against_nginx_map_to_reasons() {
+async fn tcp_step_failures_against_nginx_report_specific_reasons() {
     let site = Site::nginx().await;
     let context = site.context();
     for (address, tls) in [(site.http_addr, false), (site.http1_only_addr, true)] {
@@ -85,7 +85,7 @@ async fn tcp_step_failures_against_nginx_map_to_reasons() {
 fn start_smtp_server(ca: &TestCa, addr: SocketAddr) -> Daemon {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect("see scripts/test-environment");
     let dir = tempfile::tempdir().expect("a folder");
-    ca.issue_into(dir.path(), &[SITE_HOST]);
+    ca.write_certificate(dir.path(), &[SITE_HOST]);
     let listen_arg = addr.to_string();
     let args =
         ["-m", "aiosmtpd", "-n", "-l", &listen_arg, "--tlscert", "cert.pem", "--tlskey", "key.pem"];

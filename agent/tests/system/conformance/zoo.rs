@@ -162,21 +162,21 @@ async fn invalid_certificates_report_specific_reasons() {
     params.not_after = date_time_ymd(2020, 1, 1);
     let expired_intermediate =
         Issuer::signed_by(params, generate_key(), &pki.root).expect("an intermediate");
-    let mut expired = leaf_params(SERVER_NAME);
-    expired.not_after = date_time_ymd(2020, 1, 1);
-    let mut not_yet_valid = leaf_params(SERVER_NAME);
-    not_yet_valid.not_before = date_time_ymd(2085, 1, 1);
+    let mut expired_params = leaf_params(SERVER_NAME);
+    expired_params.not_after = date_time_ymd(2020, 1, 1);
+    let mut not_yet_valid_params = leaf_params(SERVER_NAME);
+    not_yet_valid_params.not_before = date_time_ymd(2085, 1, 1);
     let self_signed_key = generate_key();
-    let self_signed =
+    let self_signed_cert =
         leaf_params(SERVER_NAME).self_signed(&self_signed_key).expect("a certificate");
 
     let cases = [
         (pki.issue(leaf_params(SERVER_NAME)), None, ""),
-        (pki.issue(expired), Some(Reason::TlsExpired), "has expired"),
-        (pki.issue(not_yet_valid), Some(Reason::TlsNotYetValid), "is not valid yet"),
+        (pki.issue(expired_params), Some(Reason::TlsExpired), "has expired"),
+        (pki.issue(not_yet_valid_params), Some(Reason::TlsNotYetValid), "is not valid yet"),
         (pki.issue(leaf_params("other.test")), Some(Reason::TlsWrongHost), "other.test"),
         (
-            Identity { chain: self_signed.pem(), key: self_signed_key.serialize_pem() },
+            Identity { chain: self_signed_cert.pem(), key: self_signed_key.serialize_pem() },
             Some(Reason::TlsSelfSigned),
             "is self-signed",
         ),
@@ -232,9 +232,9 @@ async fn invalid_certificates_report_specific_reasons() {
 
             // With verification disabled, the check succeeds and reports the same certificate.
             let section = if kind == "tls" { "tls" } else { "http" };
-            let unverified = pki.check(kind, addr, json!({ section: { "verify": false } })).await;
-            assert_outcome(&unverified, Outcome::Ok, None);
-            assert_eq!(tls_facts(&unverified).fingerprint, tls_facts(&observation).fingerprint);
+            let unverified_result = pki.check(kind, addr, json!({ section: { "verify": false } })).await;
+            assert_outcome(&unverified_result, Outcome::Ok, None);
+            assert_eq!(tls_facts(&unverified_result).fingerprint, tls_facts(&observation).fingerprint);
         }
     }
 }
@@ -282,16 +282,16 @@ fn issue_with_openssl(pki: &TestPki, key_args: &str, digest: &str) -> TempDir {
     let request =
         format!("req -new {key_args} -nodes -subj /CN=Beast -keyout key.pem -out request");
     run_openssl(dir.path(), &request);
-    let sign = format!(
+    let sign_command = format!(
         "x509 -req -in request -CA ca.pem -CAkey ca.key -set_serial 7 -days 30 {digest} \
          -extfile names -out cert.pem"
     );
-    run_openssl(dir.path(), &sign);
+    run_openssl(dir.path(), &sign_command);
     dir
 }
 
 #[tokio::test]
-async fn weak_keys_signatures_and_protocols_report_tls_weak() {
+async fn weak_keys_signatures_and_tls_versions_are_rejected() {
     let pki = TestPki::new();
     const EC: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
     const RSA: &str = "-newkey rsa:2048";
@@ -362,7 +362,7 @@ async fn secp521r1_only_server_is_supported() {
 }
 
 #[tokio::test]
-async fn rsa_pss_key_failure_mentions_missing_support() {
+async fn rsa_pss_server_key_error_explains_lack_of_support() {
     let pki = TestPki::new();
     let key = "-newkey rsa-pss -pkeyopt rsa_keygen_bits:2048";
     for version in ["-tls1_2", "-tls1_3"] {
@@ -421,9 +421,9 @@ async fn private_ca_with_p521_key_is_accepted() {
         );
 
         // The CA also works when it is configured on the monitor.
-        let with_ca = json!({ "tls": { "ca": ca_pem } });
+        let custom_ca_options = json!({ "tls": { "ca": ca_pem } });
         assert_outcome(
-            &check(&context_with_root(TestPki::new().root.pem()), "tls", addr, with_ca).await,
+            &check(&context_with_root(TestPki::new().root.pem()), "tls", addr, custom_ca_options).await,
             Outcome::Ok,
             None,
         );
@@ -436,7 +436,7 @@ async fn private_ca_with_p521_key_is_accepted() {
 }
 
 #[tokio::test]
-async fn private_ca_with_unknown_algorithm_reports_unsupported() {
+async fn private_ca_with_unknown_algorithm_is_reported_as_unsupported() {
     let (dir, ca_pem) =
         issue_with_new_ca("-newkey ec -pkeyopt ec_paramgen_curve:brainpoolP256r1", "-sha256");
     let addr = reserve_address();

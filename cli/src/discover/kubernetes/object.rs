@@ -77,12 +77,12 @@ impl Metadata {
         }
     }
 
-    fn endpoint(&self, exposed: &ExposedHost) -> Result<Endpoint, String> {
+    fn endpoint(&self, exposed_host: &ExposedHost) -> Result<Endpoint, String> {
         self.is_discovery_enabled(true)?;
         let scheme =
-            self.annotation(SCHEME_ANNOTATION).map_or(Ok(exposed.scheme), Scheme::parse)?;
-        let path = self.annotation(PATH_ANNOTATION).unwrap_or(&exposed.path);
-        Endpoint::new(scheme, &exposed.host, exposed.port.clone()?, path)
+            self.annotation(SCHEME_ANNOTATION).map_or(Ok(exposed_host.scheme), Scheme::parse)?;
+        let path = self.annotation(PATH_ANNOTATION).unwrap_or(&exposed_host.path);
+        Endpoint::new(scheme, &exposed_host.host, exposed_host.port.clone()?, path)
     }
 }
 
@@ -112,17 +112,17 @@ impl<S: Spec> Item<S> {
         let object = Object { kind: S::KIND, namespace, name, annotations };
 
         let mut seen_hosts = BTreeSet::new();
-        for exposed in exposed_hosts.iter().filter(|exposed| seen_hosts.insert(&exposed.host)) {
-            let origin = format!("{title} ({})", exposed.host);
-            if exposed.host.contains('*') {
+        for exposed_host in exposed_hosts.iter().filter(|exposed_host| seen_hosts.insert(&exposed_host.host)) {
+            let origin = format!("{title} ({})", exposed_host.host);
+            if exposed_host.host.contains('*') {
                 listing.notes.push(format!("{origin}: a wildcard has no address to check"));
                 continue;
             }
-            let identity = [S::KIND, &object.namespace, &object.name, &exposed.host].join("/");
+            let identity = [S::KIND, &object.namespace, &object.name, &exposed_host.host].join("/");
             listing.add(Target {
                 origin,
-                name: name::with_hash_suffix(&name::slugify(&exposed.host), &identity),
-                endpoint: metadata.endpoint(exposed),
+                name: name::with_hash_suffix(&name::slugify(&exposed_host.host), &identity),
+                endpoint: metadata.endpoint(exposed_host),
                 monitor_labels: monitor_labels.clone(),
                 labels: labels.clone(),
                 object: Some(object.clone()),

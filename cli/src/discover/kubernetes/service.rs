@@ -41,13 +41,13 @@ impl Spec for Service {
                     requested == port.name || requested == port.port.to_string()
                 })
         };
-        let chosen = self.ports.iter().find(is_chosen);
+        let selected_port = self.ports.iter().find(is_chosen);
         let default_scheme =
             if metadata.annotation(PATH_ANNOTATION).is_some() { Scheme::Http } else { Scheme::Tcp };
         vec![ExposedHost {
             host: format!("{}.{}.svc", metadata.name, metadata.namespace),
-            scheme: chosen.and_then(Port::scheme).unwrap_or(default_scheme),
-            port: chosen.map_or_else(|| metadata.port_or(None), |chosen| Ok(Some(chosen.port))),
+            scheme: selected_port.and_then(Port::scheme).unwrap_or(default_scheme),
+            port: selected_port.map_or_else(|| metadata.port_or(None), |service_port| Ok(Some(service_port.port))),
             path: "/".to_owned(),
         }]
     }

@@ -36,7 +36,7 @@ fn ingress_yields_one_target_per_host() {
 }
 
 #[test]
-fn annotations_change_endpoint_but_not_name() {
+fn annotations_override_endpoint_without_renaming_monitor() {
     let spec = "rules: [{ host: a.test }]";
     let overrides = "hyperverge/scheme: HTTPS, hyperverge/port: '8443', hyperverge/path: 'up?a=1'";
     assert_eq!(endpoints::<Ingress>(overrides, spec), ["https a.test:8443/up?a=1"]);
@@ -47,7 +47,7 @@ fn annotations_change_endpoint_but_not_name() {
 }
 
 #[test]
-fn route_uses_https_unless_all_parents_use_http() {
+fn http_route_uses_https_unless_all_gateway_listeners_use_http() {
     for (parents, expected) in [
         ("{ name: a }", "https a.test:443/api"),
         ("{ sectionName: http }, { port: 80 }", "http a.test:80/api"),
@@ -89,7 +89,7 @@ fn aws_ingress_uses_listener_annotations() {
 }
 
 #[test]
-fn route_ignores_regex_paths() {
+fn http_route_discovery_ignores_regex_paths() {
     let spec = "hostnames: [a.test], rules: [{ matches: [{ path: { type: RegularExpression, value: /a. } },
         { path: { value: /health } }] }]";
     assert_eq!(endpoints::<HttpRoute>("", spec), ["https a.test:443/health"]);

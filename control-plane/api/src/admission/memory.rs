@@ -40,10 +40,10 @@ impl RequestMemory {
     pub(crate) fn reserve(&self, additional: usize) -> Result<(), Problem> {
         let Reservation { api, organisation, bytes } = &*self.0;
         let mut bytes = lock(bytes);
-        let to_charge = self.0.charged_bytes(*bytes + additional) - self.0.charged_bytes(*bytes);
-        if to_charge > 0 {
+        let bytes_to_reserve = self.0.charged_bytes(*bytes + additional) - self.0.charged_bytes(*bytes);
+        if bytes_to_reserve > 0 {
             let result =
-                lock(&api.admission.memory).try_reserve(*organisation, to_charge, self.0.quota());
+                lock(&api.admission.memory).try_reserve(*organisation, bytes_to_reserve, self.0.quota());
             result.map_err(|_| {
                 rate_limit_error(&api.shared.metrics, RequestLimit::Memory, RETRY_AFTER)
             })?;
@@ -72,9 +72,9 @@ impl Reservation {
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        let charged = self.charged_bytes(*lock(&self.bytes));
-        if charged > 0 {
-            lock(&self.api.admission.memory).release(self.organisation, charged);
+        let reserved_bytes = self.charged_bytes(*lock(&self.bytes));
+        if reserved_bytes > 0 {
+            lock(&self.api.admission.memory).release(self.organisation, reserved_bytes);
         }
     }
 }

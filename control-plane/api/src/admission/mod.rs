@@ -57,7 +57,7 @@ enum RateLimitMode {
     All,
     /// Only heartbeat pings with an unknown key are rate limited, so that valid pings are never
     /// rejected.
-    UnknownKeys,
+    UnknownPingKeys,
     /// The route is exempt, because it is served from memory and many visitors may share a caching
     /// proxy's address.
     Exempt,
@@ -68,7 +68,7 @@ impl RateLimitMode {
         match route {
             "/" | "/ui" | "/ui/" | "/ui/{*page}" | "/assets/{file}" => Self::Exempt,
             "/pages.css" | "/status/{file}" => Self::Exempt,
-            _ if route.starts_with("/ping/") => Self::UnknownKeys,
+            _ if route.starts_with("/ping/") => Self::UnknownPingKeys,
             _ => Self::All,
         }
     }
@@ -89,10 +89,10 @@ pub(super) async fn admit(
     if let RateLimitMode::All = mode {
         match api.admission.token_cache.identify(&api, &mut parts).await? {
             Some(identity) => {
-                charge_token(&api, identity.id)?;
+                check_token_rate_limit(&api, identity.id)?;
                 organisation = Some(identity.organisation);
             }
-            None => charge_address(&api, network)?,
+            None => check_address_rate_limit(&api, network)?,
         }
     }
 
@@ -101,13 +101,13 @@ pub(super) async fn admit(
     let response = next.run(Request::from_parts(parts, body)).await;
     drop(memory);
 
-    if matches!(mode, RateLimitMode::UnknownKeys) && response.status() == StatusCode::NOT_FOUND {
-        charge_address(&api, network)?;
+    if matches!(mode, RateLimitMode::UnknownPingKeys) && response.status() == StatusCode::NOT_FOUND {
+        check_address_rate_limit(&api, network)?;
     }
     Ok(response)
 }
 
-fn charge_token(api: &Api, token: Uuid) -> Result<(), Problem> {
+fn check_token_rate_limit(api: &Api, token: Uuid) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.token_requests_per_second;
     let rate = Rate::per_second(per_second, RATE_LIMIT_BURST);
     let now = api.admission.started_at.elapsed();
@@ -117,7 +117,7 @@ fn charge_token(api: &Api, token: Uuid) -> Result<(), Problem> {
     })
 }
 
-fn charge_address(api: &Api, network: Network) -> Result<(), Problem> {
+fn check_address_rate_limit(api: &Api, network: Network) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.address_requests_per_second;
     let rate = Rate::per_second(per_second, RATE_LIMIT_BURST);
     let now = api.admission.started_at.elapsed();

@@ -39,9 +39,9 @@ impl TokenCache {
     ) -> Result<Option<TokenIdentity>, Problem> {
         let Some(header) = parts.headers.get(AUTHORIZATION) else { return Ok(None) };
         let hash: [u8; 32] = Sha256::digest(header.as_bytes()).into();
-        let cached = lock(&self.0).get(&hash).copied();
+        let cache_entry = lock(&self.0).get(&hash).copied();
         if let Some((identity, _)) =
-            cached.filter(|(_, validated_at)| validated_at.elapsed() < TOKEN_CACHE_TTL)
+            cache_entry.filter(|(_, validated_at)| validated_at.elapsed() < TOKEN_CACHE_TTL)
         {
             return Ok(Some(identity));
         }

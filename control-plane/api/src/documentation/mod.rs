@@ -35,9 +35,9 @@ pub fn openapi() -> OpenApi {
 
     let components = document.components.get_or_insert_with(Components::new);
     components.schemas.insert(ProblemBody::name().into_owned(), ProblemBody::schema());
-    let mut nested = Vec::new();
-    ProblemBody::schemas(&mut nested);
-    components.schemas.extend(nested);
+    let mut nested_schemas = Vec::new();
+    ProblemBody::schemas(&mut nested_schemas);
+    components.schemas.extend(nested_schemas);
     schemas::simplify(components);
     requests::extend_schemas(components);
 
@@ -49,7 +49,7 @@ pub fn openapi() -> OpenApi {
     );
     document.security = Some(vec![SecurityRequirement::new("bearer", Vec::<String>::new())]);
 
-    responses::add_shared(components);
+    responses::add_shared_responses(components);
     for (path, item) in &mut document.paths.paths {
         for (is_write, operation) in operations(item) {
             parameters::complete_parameters(path, operation);

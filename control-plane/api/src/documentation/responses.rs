@@ -76,7 +76,7 @@ const fn problem(
 }
 
 /// Registers the shared responses as reusable components.
-pub(super) fn add_shared(components: &mut Components) {
+pub(super) fn add_shared_responses(components: &mut Components) {
     let not_modified =
         ResponseBuilder::new().description("Your copy is up to date (`If-None-Match`).");
     components.responses.insert(NOT_MODIFIED.to_owned(), not_modified.build().into());

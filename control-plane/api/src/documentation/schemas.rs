@@ -71,16 +71,16 @@ fn merge_enum_alternatives(alternatives: &mut OneOf) {
         _ => None,
     };
     let all_values: Vec<_> = alternatives.items.iter().filter_map(enum_values).flatten().collect();
-    let Some(first) = alternatives.items.iter().position(|item| enum_values(item).is_some()) else {
+    let Some(first_enum_index) = alternatives.items.iter().position(|item| enum_values(item).is_some()) else {
         return;
     };
 
     let mut index = 0;
     alternatives.items.retain(|item| {
         index += 1;
-        index - 1 == first || enum_values(item).is_none()
+        index - 1 == first_enum_index || enum_values(item).is_none()
     });
-    if let RefOr::T(Schema::Object(merged)) = &mut alternatives.items[first] {
+    if let RefOr::T(Schema::Object(merged)) = &mut alternatives.items[first_enum_index] {
         merged.enum_values = Some(all_values);
         merged.description = None;
     }

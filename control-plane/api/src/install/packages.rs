@@ -16,7 +16,7 @@ pub(super) struct Package {
     pub(super) path: PathBuf,
     pub(super) size: u64,
     pub(super) sha256: String,
-    modified: SystemTime,
+    modified_at: SystemTime,
 }
 
 /// Caches the package listing, so that only changed files need to be hashed again.
@@ -29,28 +29,28 @@ impl PackageCache {
     /// Lists the packages in `dir`, most recently modified first. A missing directory is treated as
     /// empty.
     pub(super) async fn list(&self, dir: &str) -> Vec<Package> {
-        let mut cached = self.packages.clone().lock_owned().await;
+        let mut cached_packages = self.packages.clone().lock_owned().await;
         let dir = PathBuf::from(dir);
         let listing = tokio::task::spawn_blocking(move || {
-            *cached = scan_directory(&dir, &cached);
-            cached.clone()
+            *cached_packages = scan_directory(&dir, &cached_packages);
+            cached_packages.clone()
         });
         listing.await.unwrap_or_default()
     }
 }
 
-fn scan_directory(dir: &Path, cached: &[Package]) -> Vec<Package> {
+fn scan_directory(dir: &Path, cached_packages: &[Package]) -> Vec<Package> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-    let loaded =
+    let loaded_packages =
         names.filter(|name| is_package_name(name)).take(MAX_AGENT_PACKAGES).filter_map(|name| {
-            let package = load_package(dir, &name, cached);
+            let package = load_package(dir, &name, cached_packages);
             package
                 .inspect_err(|error| warn!(%error, name, "an agent's package is not served"))
                 .ok()
         });
-    let mut packages: Vec<Package> = loaded.collect();
-    packages.sort_by(|a, b| (b.modified, &b.name).cmp(&(a.modified, &a.name)));
+    let mut packages: Vec<Package> = loaded_packages.collect();
+    packages.sort_by(|a, b| (b.modified_at, &b.name).cmp(&(a.modified_at, &a.name)));
     packages
 }
 
@@ -63,18 +63,18 @@ fn is_package_name(name: &str) -> bool {
     has_safe_chars && (is_deb || (name.starts_with("hyperverge-agent-") && name.ends_with(".rpm")))
 }
 
-fn load_package(dir: &Path, name: &str, cached: &[Package]) -> io::Result<Package> {
+fn load_package(dir: &Path, name: &str, cached_packages: &[Package]) -> io::Result<Package> {
     let path = dir.join(name);
     let metadata = std::fs::metadata(&path)?;
     let size = metadata.len();
-    let modified = metadata.modified()?;
-    let unchanged = cached
+    let modified_at = metadata.modified()?;
+    let unchanged_package = cached_packages
         .iter()
-        .find(|package| (&package.path, package.size, package.modified) == (&path, size, modified));
-    if let Some(package) = unchanged {
+        .find(|package| (&package.path, package.size, package.modified_at) == (&path, size, modified_at));
+    if let Some(package) = unchanged_package {
         return Ok(package.clone());
     }
 
     let sha256 = hex::encode(Sha256::digest(std::fs::read(&path)?));
-    Ok(Package { name: name.to_owned(), path, size, sha256, modified })
+    Ok(Package { name: name.to_owned(), path, size, sha256, modified_at })
 }

@@ -77,7 +77,7 @@ pub(super) async fn silence(
     let created_by = caller.user;
     let row = StoredSuppression {
         suppression,
-        repeats: None,
+        recurrence: None,
         name_changes: Default::default(),
         revision: 1,
         created_by,
@@ -88,6 +88,6 @@ pub(super) async fn silence(
     audit::record_action(&mut tx, &caller, "created", ("silence", id, &incident.subject_name))
         .await?;
     tx.commit().await?;
-    api.shared.wake.correlator.notify_one();
+    api.shared.wake_signals.correlator.notify_one();
     Ok(())
 }

@@ -99,10 +99,10 @@ async fn list(
     Params(query): Params<AuditQuery>,
 ) -> Result<Paged<EntryView>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let before = page.cursor_id()?.unwrap_or(AuditEntryId::max());
+    let before_id = page.cursor_id()?.unwrap_or(AuditEntryId::max());
     let filter = build_filter(query.actor, query.kind, query.subject, query.from, query.to);
     let mut tx = api.shared.store.read().await?;
-    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before, page.fetch_limit()?)
+    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before_id, page.fetch_limit()?)
         .await?;
     Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
@@ -123,29 +123,29 @@ async fn export(
     let filter = build_filter(query.actor, query.kind, query.subject, query.from, query.to);
 
     let mut tx = api.shared.store.read().await?;
-    let latest =
+    let latest_entries =
         audit::list_page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
     // Entries are immutable, so the latest entry's ID can serve as the `ETag` for the whole export.
-    let latest_id = latest.first().map(|entry| entry.id).unwrap_or_default();
+    let latest_id = latest_entries.first().map(|entry| entry.id).unwrap_or_default();
     drop(tx);
 
     let header_row = if extension == "csv" { CSV_HEADER } else { "" };
     // Stream the entries one page at a time to keep memory use low.
     let chunks = stream::try_unfold(
         (AuditEntryId::max(), MAX_AUDIT_EXPORT_ENTRIES),
-        move |(before, remaining)| {
+        move |(before_id, remaining_entries)| {
             let shared = api.shared.clone();
             let filter = filter.clone();
             async move {
                 let mut tx = shared.store.read().await?;
-                let page_size = remaining.min(MAX_PAGE_SIZE);
+                let page_size = remaining_entries.min(MAX_PAGE_SIZE);
                 let entries =
-                    audit::list_page(&mut tx, caller.organisation, &filter, before, page_size)
+                    audit::list_page(&mut tx, caller.organisation, &filter, before_id, page_size)
                         .await?;
-                let next = entries.last().map(|last| (last.id, remaining - page_size));
+                let next_state = entries.last().map(|last_entry| (last_entry.id, remaining_entries - page_size));
                 let text: String =
                     entries.into_iter().map(|entry| format_entry(&entry.into())).collect();
-                Ok::<_, StoreError>(next.map(|next| (text, next)))
+                Ok::<_, StoreError>(next_state.map(|state| (text, state)))
             }
         },
     );

@@ -46,9 +46,9 @@ impl<S: Spec> SpecChange<S> {
         let draft = match self {
             Self::Replace(value) => Draft { value, problems: Vec::new() },
             Self::Patch(fields) => {
-                let mut merged = serde_json::to_value(&row.spec).map_err(Problem::internal)?;
-                fields.into_iter().for_each(|(name, value)| merged[name] = value);
-                JsonBody(merged.to_string().into()).parse_draft()?
+                let mut merged_json = serde_json::to_value(&row.spec).map_err(Problem::internal)?;
+                fields.into_iter().for_each(|(name, value)| merged_json[name] = value);
+                JsonBody(merged_json.to_string().into()).parse_draft()?
             }
         };
         row.spec = draft.value;
@@ -77,15 +77,15 @@ pub(super) async fn validate_monitor_names(
     organisation: OrganisationId,
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let mut unknown =
+    let mut unknown_names =
         Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).filter(|name| is_slug(name)).cloned());
-    let existing = monitors::ids_by_name(tx, organisation, unknown.clone()).await?;
-    unknown.retain(|name| !existing.contains_key(name));
-    let deleted =
-        monitors::deleted_ids_by_name(tx, organisation, &unknown, Timestamp::UNIX_EPOCH).await?;
-    unknown.retain(|name| !deleted.contains_key(name));
+    let existing_monitors = monitors::ids_by_name(tx, organisation, unknown_names.clone()).await?;
+    unknown_names.retain(|name| !existing_monitors.contains_key(name));
+    let deleted_monitors =
+        monitors::deleted_ids_by_name(tx, organisation, &unknown_names, Timestamp::UNIX_EPOCH).await?;
+    unknown_names.retain(|name| !deleted_monitors.contains_key(name));
 
-    let indices = (0..names.len()).filter(|index| unknown.contains(&names[*index]));
+    let indices = (0..names.len()).filter(|index| unknown_names.contains(&names[*index]));
     let message = "names a monitor that does not exist";
     Ok(indices.map(|index| FieldProblem::new(format!("monitors[{index}]"), message)).collect())
 }
@@ -97,17 +97,17 @@ pub(super) async fn validate_added_monitors<S: Spec>(
     id: S::Id,
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let stored = S::TABLE.get(ctx.tx, ctx.caller.organisation, id).await?;
-    let stored = stored.map(|mut row| std::mem::take(row.spec.monitors_mut())).unwrap_or_default();
+    let stored_row = S::TABLE.get(ctx.tx, ctx.caller.organisation, id).await?;
+    let stored_names = stored_row.map(|mut row| std::mem::take(row.spec.monitors_mut())).unwrap_or_default();
     // Replace names that need no validation with empty strings, so that errors report the original
     // indices.
     let keep_if_new =
-        |name: &String| Some(name).filter(|name| is_slug(name) && !stored.contains(name)).cloned();
-    let added = Vec::from_iter(
+        |name: &String| Some(name).filter(|name| is_slug(name) && !stored_names.contains(name)).cloned();
+    let added_names = Vec::from_iter(
         names.iter().take(MAX_MONITOR_NAMES).map(|name| keep_if_new(name).unwrap_or_default()),
     );
-    references::lock_referenced_monitors(ctx.tx, ctx.caller.organisation, added.clone()).await?;
-    validate_monitor_names(ctx.tx, ctx.caller.organisation, &added).await
+    references::lock_referenced_monitors(ctx.tx, ctx.caller.organisation, added_names.clone()).await?;
+    validate_monitor_names(ctx.tx, ctx.caller.organisation, &added_names).await
 }
 
 /// Handles a `PUT` or `PATCH` request. `to_change` converts the request body to a full or partial
@@ -144,13 +144,13 @@ pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
     body: JsonBody,
     existing_id: Option<S::Id>,
 ) -> Result<UpsertOutcome, Problem> {
-    let existing = S::TABLE.lock_optional(tx, caller.organisation, existing_id).await?;
+    let existing_row = S::TABLE.lock_optional(tx, caller.organisation, existing_id).await?;
     let parse_body = || body.parse_create::<S>(&DEFINITION);
     let name = parse_body()?.value.name().to_owned();
     resource::upsert::<V>(
         tx, caller,
         name,
-        existing,
+        existing_row,
         (parse_body, |_| Ok(parse_body()?.map(SpecChange::Replace))),
     )
     .await
@@ -172,27 +172,27 @@ pub(super) async fn delete_by_id<S: Spec, V: DefinitionView<S>>(
 /// Updates all SLOs or report schedules that reference a renamed monitor.
 pub(super) async fn propagate_rename<S: Spec, V: DefinitionView<S>>(
     ctx: &mut Context<'_>,
-    (from, to): (&str, &str),
+    (old_name, new_name): (&str, &str),
 ) -> Result<(), Problem> {
     let organisation = ctx.caller.organisation;
-    for definition in definitions::find::<S>(ctx.tx, organisation, Some(from)).await? {
-        let Some(before) = S::TABLE.lock(ctx.tx, organisation, definition.id).await? else {
+    for definition in definitions::find::<S>(ctx.tx, organisation, Some(old_name)).await? {
+        let Some(old_row) = S::TABLE.lock(ctx.tx, organisation, definition.id).await? else {
             continue;
         };
-        let mut row = before.clone();
-        replace_name(row.spec.monitors_mut(), from, to);
-        if row != before {
+        let mut row = old_row.clone();
+        replace_name(row.spec.monitors_mut(), old_name, new_name);
+        if row != old_row {
             // If a deleted monitor also had the old name, keep that name so that its history is
             // still included.
-            let deleted = monitors::deleted_ids_by_name(
+            let deleted_monitors = monitors::deleted_ids_by_name(
                 ctx.tx,
                 organisation,
-                &[from.to_owned()],
+                &[old_name.to_owned()],
                 Timestamp::UNIX_EPOCH,
             )
             .await?;
-            row.spec.monitors_mut().extend(deleted.into_keys());
-            resource::save_revision::<V>(ctx, before, row).await?;
+            row.spec.monitors_mut().extend(deleted_monitors.into_keys());
+            resource::save_revision::<V>(ctx, old_row, row).await?;
         }
     }
     Ok(())

@@ -84,10 +84,10 @@ async fn list(
     };
 
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let before = page.cursor_id()?;
-    let rows = page.fetch_limit()?;
+    let before_id = page.cursor_id()?;
+    let fetch_limit = page.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
-    let items = deliveries::list_page(&mut tx, caller.organisation, &filter, before, rows).await?;
+    let items = deliveries::list_page(&mut tx, caller.organisation, &filter, before_id, fetch_limit).await?;
     Ok(Paged::new(items, &page, |delivery| delivery.id.to_string())?.map(DeliveryView::from))
 }
 

@@ -121,16 +121,16 @@ async fn history(
     let ids = parse_monitor_ids(&query.monitor)?;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let requested = query.resolve_period(now)?;
+    let period = query.resolve_period(now)?;
 
-    let earliest = requested.first_day.min(requested.range.start).min(now - 365 * DAY);
-    let mut histories = uptime_history::load(&mut tx, organisation, &ids, &(earliest..now)).await?;
+    let history_start = period.first_day.min(period.range.start).min(now - 365 * DAY);
+    let mut histories = uptime_history::load(&mut tx, organisation, &ids, &(history_start..now)).await?;
     let monitored_since = uptime::monitored_since(&mut tx, organisation, ids.clone()).await?;
     let compute_stats = |timeline: &Timeline| UptimeStats {
         uptime: UPTIME_WINDOW_DAYS
             .map(|days| (days, timeline.time_spent(now - days * DAY..now).uptime()))
             .into(),
-        time: timeline.time_spent(requested.range.clone()).into(),
+        time: timeline.time_spent(period.range.clone()).into(),
     };
 
     let specs = monitors::latest_specs(&mut tx, organisation, ids.clone()).await?;
@@ -138,14 +138,14 @@ async fn history(
     let include_checks = query.checks.unwrap_or(ids.len() == 1);
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
         let monitor_history = histories.remove(&id).unwrap_or_default();
-        let corrected = monitor_history.corrected_timeline();
-        let UptimeStats { uptime, time } = compute_stats(&corrected);
-        let last_day = match query.latency {
+        let corrected_timeline = monitor_history.corrected_timeline();
+        let UptimeStats { uptime, time } = compute_stats(&corrected_timeline);
+        let last_day_medians = match query.latency {
             Some(true) => charts::load_last_day_medians(&mut tx, organisation, id, now).await?,
             _ => charts::HalfHourlyMedians::default(),
         };
         let checks = if include_checks {
-            Some(charts::count_checks(&mut tx, organisation, id, &requested.range, now).await?)
+            Some(charts::count_checks(&mut tx, organisation, id, &period.range, now).await?)
         } else {
             None
         };
@@ -159,13 +159,13 @@ async fn history(
                 .then(|| compute_stats(&monitor_history.measured_timeline())),
             corrections: monitor_history.corrections.iter().map(CorrectedSpan::from).collect(),
             checks: checks.map(CheckCounts::new),
-            days: daily_breakdown(&corrected, requested.first_day, now),
-            latency: last_day
+            days: daily_breakdown(&corrected_timeline, period.first_day, now),
+            latency: last_day_medians
                 .all_regions
                 .iter()
                 .map(|micros| micros.map(|micros| micros.as_micros() as f64 / 1e3))
                 .collect(),
-            latency_change: max_slowdown_ratios(&last_day.per_region),
+            latency_change: max_slowdown_ratios(&last_day_medians.per_region),
         });
     }
     Ok(Json(HistoryView { items }))

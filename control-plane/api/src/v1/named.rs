@@ -14,11 +14,11 @@ pub(super) fn parse_choice<T: Copy>(
     choices: &[(&str, T)],
 ) -> Result<Option<T>, Problem> {
     let Some(input) = input else { return Ok(None) };
-    let matched = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(input.trim()));
-    matched.map(|(_, value)| Some(*value)).ok_or_else(|| {
+    let matching_choice = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(input.trim()));
+    matching_choice.map(|(_, value)| Some(*value)).ok_or_else(|| {
         let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-        let (last, others) = names.split_last().unwrap_or((&"", &[]));
-        Problem::invalid_field(field, format!("must be {} or {last}", others.join(", ")))
+        let (last_name, other_names) = names.split_last().unwrap_or((&"", &[]));
+        Problem::invalid_field(field, format!("must be {} or {last_name}", other_names.join(", ")))
     })
 }
 

@@ -88,7 +88,7 @@ impl CrudResource for Objective {
     }
 
     fn after_commit(api: &Api) {
-        api.shared.wake.objectives.notify_one();
+        api.shared.wake_signals.objectives.notify_one();
     }
 
     async fn from_rows(

@@ -13,8 +13,8 @@ pub(super) async fn document() -> Result<([(HeaderName, &'static str); 1], Strin
     let text = match CACHED_DOCUMENT.get() {
         Some(text) => text.clone(),
         None => {
-            let generated = openapi_text().map_err(Problem::internal)?;
-            CACHED_DOCUMENT.get_or_init(|| generated).clone()
+            let generated_text = openapi_text().map_err(Problem::internal)?;
+            CACHED_DOCUMENT.get_or_init(|| generated_text).clone()
         }
     };
     Ok(([(CONTENT_TYPE, "application/json")], text))

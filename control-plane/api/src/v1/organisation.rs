@@ -32,12 +32,12 @@ async fn change(
     let settings = api.shared.settings();
     let mut tx = api.shared.store.begin().await?;
     organisations::lock(&mut tx, id).await?;
-    let before = Organisation {
+    let old_organisation = Organisation {
         id: id.as_uuid(),
         name: organisations::name(&mut tx, id).await?.unwrap_or_default(),
     };
-    if before.name == name {
-        return Ok(Json(before));
+    if old_organisation.name == name {
+        return Ok(Json(old_organisation));
     }
 
     // The SSO settings can select an organisation by name, so reject a rename that would change
@@ -50,9 +50,9 @@ async fn change(
         return Err(Problem::invalid_field("name", message));
     }
 
-    let after = Organisation { id: id.as_uuid(), name: name.to_owned() };
-    let changes = Diff::between(&before, &after);
-    resource::audit_change(&mut tx, &caller, "changed", "organisation", &before, changes).await?;
+    let new_organisation = Organisation { id: id.as_uuid(), name: name.to_owned() };
+    let changes = Diff::between(&old_organisation, &new_organisation);
+    resource::audit_change(&mut tx, &caller, "changed", "organisation", &old_organisation, changes).await?;
     tx.commit().await?;
-    Ok(Json(after))
+    Ok(Json(new_organisation))
 }

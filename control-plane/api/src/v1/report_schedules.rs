@@ -97,11 +97,11 @@ impl CrudResource for ReportSchedule {
     /// don't skip an overdue report.
     async fn after_write(
         ctx: &mut Context<'_>,
-        before: Option<&Self::Row>,
+        old_row: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
-        if before
-            .is_some_and(|before| before.spec.next_report(ctx.now) == row.spec.next_report(ctx.now))
+        if old_row
+            .is_some_and(|old_row| old_row.spec.next_report(ctx.now) == row.spec.next_report(ctx.now))
         {
             return Ok(());
         }
@@ -109,7 +109,7 @@ impl CrudResource for ReportSchedule {
     }
 
     fn after_commit(api: &Api) {
-        api.shared.wake.report_emails.notify_one();
+        api.shared.wake_signals.report_emails.notify_one();
     }
 
     async fn from_rows(

@@ -26,14 +26,14 @@ async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<Source>, Problem> {
-    let after = query.decode_cursor()?.unwrap_or_default();
-    let rows = query.fetch_limit()?;
+    let after_name = query.decode_cursor()?.unwrap_or_default();
+    let fetch_limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let resource_counts =
         sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
     let page =
-        resource_counts.filter(|(name, _)| *name > after).take(usize::try_from(rows).unwrap_or(0));
+        resource_counts.filter(|(name, _)| *name > after_name).take(usize::try_from(fetch_limit).unwrap_or(0));
     let page = page.map(|(name, resources)| Source { name, resources }).collect();
     Paged::new(page, &query, |source| source.name.clone())
 }
@@ -48,27 +48,27 @@ async fn rename(
     body: JsonBody,
 ) -> Result<Json<Source>, Problem> {
     let SourceRename { from, to } = body.parse()?;
-    let from = parse_name("from", &from)?;
-    let to = parse_name("to", &to)?;
+    let old_name = parse_name("from", &from)?;
+    let new_name = parse_name("to", &to)?;
 
     let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let now = tx.now().await?;
     let resource_counts = sources::count_by_source(&mut tx, caller.organisation, now).await?;
     let resources = *resource_counts
-        .get(&from)
+        .get(&old_name)
         .ok_or_else(|| Problem::invalid_field("from", "must name a source"))?;
     // Don't merge two sources, because pruning either one would then delete the other's resources.
-    if resource_counts.contains_key(&to) {
+    if resource_counts.contains_key(&new_name) {
         return Err(Problem::field_conflict("to", "is the name of a source"));
     }
 
-    sources::rename(&mut tx, caller.organisation, &from, &to).await?;
-    let changes = Diff::between(&Field::Name(&from), &Field::Name(&to));
+    sources::rename(&mut tx, caller.organisation, &old_name, &new_name).await?;
+    let changes = Diff::between(&Field::Name(&old_name), &Field::Name(&new_name));
     let entry =
-        AuditEvent { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
+        AuditEvent { action: "changed", kind: "source", id: new_name.clone(), name: &new_name, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
-    Ok(Json(Source { name: to, resources }))
+    Ok(Json(Source { name: new_name, resources }))
 }
 
 /// Trims and validates a source name, reporting any error against `field`.

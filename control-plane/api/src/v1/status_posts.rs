@@ -84,13 +84,13 @@ async fn post_defaults(
     affected_monitors.retain(|_, id| id.to_string() == incident.subject_id);
     let components = page
         .components()
-        .filter(|part| part.monitors.iter().any(|name| affected_monitors.contains_key(name)));
+        .filter(|component| component.monitors.iter().any(|name| affected_monitors.contains_key(name)));
     let start = incident.started_at.clamp(ctx.now - limits::MAX_POST_BACKDATE, ctx.now);
-    Ok((start, components.map(|part| part.name.clone()).collect()))
+    Ok((start, components.map(|component| component.name.clone()).collect()))
 }
 
 fn build_updates(bodies: Vec<types::NewStatusUpdate>, now: Timestamp) -> Vec<Update> {
-    let timestamp = |new: &types::NewStatusUpdate| new.at.map_or(now, Timestamp::from);
+    let timestamp = |update: &types::NewStatusUpdate| update.at.map_or(now, Timestamp::from);
     let to_update = |body: types::NewStatusUpdate| Update {
         at: timestamp(&body),
         state: body.state,
@@ -134,9 +134,9 @@ impl CrudResource for types::StatusPost {
 
     async fn build_row(
         ctx: &mut Context<'_>,
-        new: types::NewStatusPost,
+        request: types::NewStatusPost,
     ) -> Result<StoredPost, Problem> {
-        let page = status_pages::find_by_name(ctx.tx, &new.page).await?;
+        let page = status_pages::find_by_name(ctx.tx, &request.page).await?;
         let page = page.filter(|(organisation, _)| *organisation == ctx.caller.organisation);
         let Some((_, page)) = page else {
             return Err(Problem::invalid_field("page", "names a status page that does not exist"));
@@ -144,15 +144,15 @@ impl CrudResource for types::StatusPost {
 
         let now = ctx.now;
         let (starts_at, components) =
-            post_defaults(ctx, &page.page, new.incident_id.map(IncidentId::from_uuid)).await?;
+            post_defaults(ctx, &page.page, request.incident_id.map(IncidentId::from_uuid)).await?;
         let post = Post {
             id: hyperverge_control_base::clock::new_id(),
-            kind: new.kind,
-            title: new.title,
-            components: new.parts.unwrap_or(components),
-            starts_at: new.starts_at.map_or(starts_at, Timestamp::from),
-            ends_at: new.ends_at.map(Timestamp::from),
-            updates: build_updates(new.updates, now),
+            kind: request.kind,
+            title: request.title,
+            components: request.parts.unwrap_or(components),
+            starts_at: request.starts_at.map_or(starts_at, Timestamp::from),
+            ends_at: request.ends_at.map(Timestamp::from),
+            updates: build_updates(request.updates, now),
             from_window: false,
         }
         .normalised();
@@ -160,7 +160,7 @@ impl CrudResource for types::StatusPost {
         let posted_at = post.updated_at();
         let row = StoredPost {
             page_id: page.id,
-            incident_id: new.incident_id.map(IncidentId::from_uuid),
+            incident_id: request.incident_id.map(IncidentId::from_uuid),
             post,
             revision: 1,
             created_at: now,
@@ -197,13 +197,13 @@ impl CrudResource for types::StatusPost {
         let mut problems = row.post.validate();
         let page = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.page_id).await?;
         let component_exists = |name: &String| {
-            page.as_ref().is_some_and(|page| page.page.components().any(|part| part.name == *name))
+            page.as_ref().is_some_and(|page| page.page.components().any(|component| component.name == *name))
         };
 
         // Allow components that the post already lists, so that it can still be resolved after a
         // component is renamed or removed.
-        let stored = STATUS_POSTS.get(ctx.tx, ctx.caller.organisation, row.post.id).await?;
-        let stored_components = stored.map(|stored| stored.post.components).unwrap_or_default();
+        let stored_row = STATUS_POSTS.get(ctx.tx, ctx.caller.organisation, row.post.id).await?;
+        let stored_components = stored_row.map(|old_row| old_row.post.components).unwrap_or_default();
         for (index, name) in row.post.components.iter().enumerate() {
             if !component_exists(name) && !stored_components.contains(name) {
                 let message = "names a component that the page does not have";
@@ -229,20 +229,20 @@ impl CrudResource for types::StatusPost {
             state: types::OpenEnum::Known(state),
             text,
         };
-        let to_response = |stored: StoredPost| Self {
-            id: stored.post.id.as_uuid(),
-            incident_id: stored.incident_id.map(IncidentId::as_uuid),
-            from_window: stored.post.from_window,
-            page: page_names.get(&stored.page_id).cloned().unwrap_or_default(),
-            kind: stored.post.kind.into(),
-            title: stored.post.title,
-            parts: stored.post.components,
-            starts_at: ApiTimestamp::from(stored.post.starts_at),
-            ends_at: stored.post.ends_at.map(ApiTimestamp::from),
-            updates: stored.post.updates.into_iter().map(convert_update).collect(),
-            revision: stored.revision,
-            created_at: ApiTimestamp::from(stored.created_at),
-            updated_at: ApiTimestamp::from(stored.updated_at),
+        let to_response = |row: StoredPost| Self {
+            id: row.post.id.as_uuid(),
+            incident_id: row.incident_id.map(IncidentId::as_uuid),
+            from_window: row.post.from_window,
+            page: page_names.get(&row.page_id).cloned().unwrap_or_default(),
+            kind: row.post.kind.into(),
+            title: row.post.title,
+            parts: row.post.components,
+            starts_at: ApiTimestamp::from(row.post.starts_at),
+            ends_at: row.post.ends_at.map(ApiTimestamp::from),
+            updates: row.post.updates.into_iter().map(convert_update).collect(),
+            revision: row.revision,
+            created_at: ApiTimestamp::from(row.created_at),
+            updated_at: ApiTimestamp::from(row.updated_at),
         };
         Ok(rows.into_iter().map(to_response).collect())
     }
@@ -274,11 +274,11 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.parse_create(&returned::STATUS_POST)?;
+    let draft = body.parse_create(&returned::STATUS_POST)?;
     let response =
-        resource::create::<types::StatusPost>(&api, caller, request, &body.0, new).await?;
+        resource::create::<types::StatusPost>(&api, caller, request, &body.0, draft).await?;
     api.shared.status_pages.invalidate();
-    api.shared.wake.notify_subscriber_queues();
+    api.shared.wake_signals.notify_subscriber_queues();
     Ok(response)
 }
 
@@ -324,14 +324,14 @@ async fn update(
     Id(id): Id<StatusPostId>,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new: types::NewStatusUpdate = body.parse()?;
+    let new_update: types::NewStatusUpdate = body.parse()?;
     let mut tx = api.shared.store.begin().await?;
     let row = STATUS_POSTS.lock(&mut tx, caller.organisation, id).await?;
     let row = row.ok_or_else(|| Problem::not_found(types::StatusPost::NAME))?;
 
     let now = tx.now().await?;
     let update =
-        Update { at: now, state: new.state, text: new.text.clone(), cancelled: new.cancelled };
+        Update { at: now, state: new_update.state, text: new_update.text.clone(), cancelled: new_update.cancelled };
     let problems = update.validate("", row.post.kind);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
@@ -343,25 +343,25 @@ async fn update(
         cancelled: update.cancelled,
         text: update.text.clone(),
     });
-    let posted_at = new.at.map_or(now, Timestamp::from);
-    let new = types::NewStatusUpdate { at: Some(ApiTimestamp::from(posted_at)), ..new };
+    let posted_at = new_update.at.map_or(now, Timestamp::from);
+    let new_update = types::NewStatusUpdate { at: Some(ApiTimestamp::from(posted_at)), ..new_update };
     let value = StatusPostChange {
         title: None,
         parts: None,
         starts_at: None,
         ends_at: None,
-        updates: Some(existing_updates.chain([new]).collect()),
+        updates: Some(existing_updates.chain([new_update]).collect()),
     };
 
     let mut ctx = Context { tx: &mut tx, caller, now };
     let (row, _) =
-        resource::update_locked::<types::StatusPost>(&mut ctx, row, Draft { value, problems })
+        resource::update_locked_row::<types::StatusPost>(&mut ctx, row, Draft { value, problems })
             .await?;
     notify_subscribers(&mut ctx, &row, posted_at).await?;
     tx.commit().await?;
 
     api.shared.status_pages.invalidate();
-    api.shared.wake.notify_subscriber_queues();
+    api.shared.wake_signals.notify_subscriber_queues();
     resource::get::<types::StatusPost>(&api, caller, row.post.id).await
 }
 

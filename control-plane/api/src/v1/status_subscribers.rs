@@ -24,11 +24,11 @@ async fn list(
     Editor(caller): Editor,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::StatusSubscriber>, Problem> {
-    let after = query.cursor_id()?;
-    let rows = query.fetch_limit()?;
+    let after_id = query.cursor_id()?;
+    let fetch_limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let subscribers =
-        status_subscribers::list_page(&mut tx, &api.shared.keys, caller.organisation, after, rows)
+        status_subscribers::list_page(&mut tx, &api.shared.keys, caller.organisation, after_id, fetch_limit)
             .await?;
     let page = Paged::new(subscribers, &query, |(subscriber, _)| subscriber.id.to_string())?;
     Ok(page.map(|(subscriber, page)| types::StatusSubscriber {

@@ -28,8 +28,8 @@ fn matchers_from_request(body: types::Matchers) -> Matchers {
     Matchers { labels: body.labels, monitors: body.monitors }
 }
 
-fn repeats_response(repeats: Recurrence) -> types::Repeats {
-    let Recurrence { weekdays, monthly, time_zone, until } = repeats;
+fn recurrence_to_response(recurrence: Recurrence) -> types::Repeats {
+    let Recurrence { weekdays, monthly, time_zone, until } = recurrence;
     types::Repeats {
         on: weekdays,
         monthly,
@@ -40,17 +40,17 @@ fn repeats_response(repeats: Recurrence) -> types::Repeats {
 
 /// Returns the first active period of a suppression created at `now`.
 pub(super) fn first_period(
-    new: &NewSuppression,
+    request: &NewSuppression,
     repeats: Option<&Recurrence>,
     now: Timestamp,
 ) -> Range<Timestamp> {
-    let requested = new.starts_at.map_or(now, Timestamp::from)..Timestamp::from(new.ends_at);
-    let first = repeats
-        .filter(|_| !requested.is_empty())
-        .and_then(|repeats| repeats.first_occurrence(&requested, now));
+    let requested_period = request.starts_at.map_or(now, Timestamp::from)..Timestamp::from(request.ends_at);
+    let first_occurrence = repeats
+        .filter(|_| !requested_period.is_empty())
+        .and_then(|repeats| repeats.first_occurrence(&requested_period, now));
     // Clamp the start to `now`, so that the suppression doesn't cover notifications that were
     // already sent.
-    first.unwrap_or(requested.start.max(now)..requested.end)
+    first_occurrence.unwrap_or(requested_period.start.max(now)..requested_period.end)
 }
 
 /// Pagination and filter parameters.
@@ -102,7 +102,7 @@ pub(super) struct KindSpecificFields {
 pub(super) trait SuppressionView: Auditable + Serialize + Send + Sync {
     const KIND: SuppressionKind;
 
-    fn new(text: String, common: types::Suppression, extras: KindSpecificFields) -> Self;
+    fn new(text: String, common_fields: types::Suppression, extras: KindSpecificFields) -> Self;
     fn common_fields(&self) -> &types::Suppression;
     fn next_starts_at(&self) -> Option<ApiTimestamp>;
 }
@@ -129,15 +129,15 @@ impl<V: SuppressionView> CrudResource for V {
 
     async fn build_row(
         ctx: &mut Context<'_>,
-        new: NewSuppression,
+        request: NewSuppression,
     ) -> Result<StoredSuppression, Problem> {
         let caller = ctx.caller;
         let now = ctx.now;
-        let repeats = new.repeats.clone().map(Recurrence::from);
-        let period = first_period(&new, repeats.as_ref(), now);
+        let recurrence = request.repeats.clone().map(Recurrence::from);
+        let period = first_period(&request, recurrence.as_ref(), now);
 
-        let mut matchers = matchers_from_request(new.matchers);
-        if let Some(id) = new.incident_id {
+        let mut matchers = matchers_from_request(request.matchers);
+        if let Some(id) = request.incident_id {
             let unknown_incident =
                 || Problem::invalid_field("incident_id", "must be the id of an incident");
             let incident = incidents::get(ctx.tx, caller.organisation, id)
@@ -155,25 +155,25 @@ impl<V: SuppressionView> CrudResource for V {
 
         for monitor in matchers.monitors.iter_mut().take(MAX_SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
-                && let Some(stored) = monitors::get(ctx.tx, caller.organisation, id).await?
+                && let Some(stored_monitor) = monitors::get(ctx.tx, caller.organisation, id).await?
             {
-                *monitor = stored.spec.name;
+                *monitor = stored_monitor.spec.name;
             }
         }
 
         let suppression = Suppression {
             id: hyperverge_control_base::clock::new_id(),
             kind: V::KIND,
-            text: new.text,
+            text: request.text,
             matchers,
-            incident_id: new.incident_id,
+            incident_id: request.incident_id,
             starts_at: period.start,
             ends_at: period.end,
         };
         let created_by = caller.user;
         Ok(StoredSuppression {
             suppression,
-            repeats,
+            recurrence,
             name_changes: NameChanges::default(),
             revision: 1,
             created_by,
@@ -192,50 +192,50 @@ impl<V: SuppressionView> CrudResource for V {
             return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
         }
         if change.is_from_file
-            && let Some(requested) = &change.matchers
+            && let Some(new_matchers) = &change.matchers
         {
-            row.set_monitors(requested.monitors.clone(), now);
+            row.set_monitors(new_matchers.monitors.clone(), now);
         }
 
-        let current = &mut row.suppression;
+        let suppression = &mut row.suppression;
         let matchers_changed = change
             .matchers
-            .is_some_and(|requested| matchers_from_request(requested) != current.matchers);
+            .is_some_and(|new_matchers| matchers_from_request(new_matchers) != suppression.matchers);
         let start_changed = change
             .starts_at
-            .is_some_and(|requested| Timestamp::from(requested) != current.starts_at);
+            .is_some_and(|new_start| Timestamp::from(new_start) != suppression.starts_at);
         if let Some(text) = change.text {
-            current.text = text;
+            suppression.text = text;
         }
 
         let mut end_changed = false;
         let mut repeats_changed = false;
-        match (&mut row.repeats, change.repeats.map(Recurrence::from)) {
-            (Some(current_repeats), Some(requested)) => {
-                current_repeats.until = requested.until;
-                repeats_changed = requested != *current_repeats;
+        match (&mut row.recurrence, change.repeats.map(Recurrence::from)) {
+            (Some(current_recurrence), Some(new_recurrence)) => {
+                current_recurrence.until = new_recurrence.until;
+                repeats_changed = new_recurrence != *current_recurrence;
             }
             (None, Some(_)) => repeats_changed = true,
             (_, None) => {}
         }
         match change.ends_at {
-            Some(requested) if row.repeats.is_some() => {
-                end_changed = Timestamp::from(requested) != current.ends_at
+            Some(new_end) if row.recurrence.is_some() => {
+                end_changed = Timestamp::from(new_end) != suppression.ends_at
             }
-            Some(requested) => current.ends_at = Timestamp::from(requested),
+            Some(new_end) => suppression.ends_at = Timestamp::from(new_end),
             None => {}
         }
 
         let immutable_fields = [
             ("matchers", matchers_changed),
-            ("incident_id", change.incident_id.is_some_and(|id| Some(id) != current.incident_id)),
+            ("incident_id", change.incident_id.is_some_and(|id| Some(id) != suppression.incident_id)),
             ("starts_at", start_changed),
             ("ends_at", end_changed),
             ("repeats", repeats_changed),
         ];
-        let changed = immutable_fields.into_iter().filter(|(_, is_changed)| *is_changed);
+        let changed_fields = immutable_fields.into_iter().filter(|(_, is_changed)| *is_changed);
         let message = "cannot change; create a new one";
-        Ok(changed.map(|(field, _)| FieldProblem::new(field, message)).collect())
+        Ok(changed_fields.map(|(field, _)| FieldProblem::new(field, message)).collect())
     }
 
     async fn validate(
@@ -243,7 +243,7 @@ impl<V: SuppressionView> CrudResource for V {
         row: &StoredSuppression,
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let suppression = &row.suppression;
-        let Some(repeats) = &row.repeats else { return Ok(suppression.validate(ctx.now)) };
+        let Some(repeats) = &row.recurrence else { return Ok(suppression.validate(ctx.now)) };
         // A recurring window's first occurrence is allowed to be in the past.
         let mut problems = suppression.validate(ctx.now.min(suppression.starts_at));
         problems.extend(repeats.validate(&(suppression.starts_at..suppression.ends_at)));
@@ -276,13 +276,13 @@ impl<V: SuppressionView> CrudResource for V {
                 next_period.as_ref().map(|period| ApiTimestamp::from(period.start));
             let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =
                 row.suppression;
-            let common = types::Suppression {
+            let common_fields = types::Suppression {
                 id: id.as_uuid(),
                 source: owners.get(&id).cloned(),
                 unknown_monitors: matchers.monitors.iter().filter(is_unknown).cloned().collect(),
                 matchers: matchers.into(),
                 state: types::OpenEnum::Known(match next_period {
-                    None if row.repeats.as_ref().is_some_and(|repeats| repeats.until > ctx.now) => {
+                    None if row.recurrence.as_ref().is_some_and(|repeats| repeats.until > ctx.now) => {
                         SuppressionState::Pending
                     }
                     None => SuppressionState::Expired,
@@ -297,10 +297,10 @@ impl<V: SuppressionView> CrudResource for V {
             };
             let extras = KindSpecificFields {
                 incident_id,
-                next_starts_at: next_starts_at.filter(|_| row.repeats.is_some()),
-                repeats: row.repeats.map(repeats_response),
+                next_starts_at: next_starts_at.filter(|_| row.recurrence.is_some()),
+                repeats: row.recurrence.map(recurrence_to_response),
             };
-            V::new(text, common, extras)
+            V::new(text, common_fields, extras)
         };
         Ok(rows.into_iter().map(to_response).collect())
     }
@@ -309,7 +309,7 @@ impl<V: SuppressionView> CrudResource for V {
         let types::Suppression { revision, state, unknown_monitors, source, .. } =
             self.common_fields();
         let state =
-            self.next_starts_at().map_or(state.to_string(), |next| format!("{state}-{}", next.0));
+            self.next_starts_at().map_or(state.to_string(), |next_start| format!("{state}-{}", next_start.0));
         let tag = if unknown_monitors.is_empty() {
             etag_with_state(*revision, &state)
         } else {
@@ -337,15 +337,15 @@ pub(super) async fn expire<V: SuppressionView>(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<V>(&mut tx, caller, id, preconditions).await?;
-    if expire_locked::<V>(&mut tx, caller, row).await? {
+    if expire_locked_row::<V>(&mut tx, caller, row).await? {
         tx.commit().await?;
-        api.shared.wake.correlator.notify_one();
+        api.shared.wake_signals.correlator.notify_one();
     }
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Expires a suppression that the caller has locked. Returns `false` if it had already expired.
-pub(super) async fn expire_locked<V: SuppressionView>(
+pub(super) async fn expire_locked_row<V: SuppressionView>(
     tx: &mut Tx,
     caller: Caller,
     mut row: StoredSuppression,

@@ -21,19 +21,19 @@ async fn create_resources(app: &TestApp, token: &str) -> Vec<String> {
         ("silences", json!({ "comment": "a", "matchers": matchers, "ends_at": ends_at })),
         ("maintenance-windows", json!({ "name": "a", "matchers": matchers, "ends_at": ends_at })),
     ] {
-        let created =
+        let resource =
             app.post(&format!("/api/v1/{kind}"), token, body).await.assert_status(201).json();
-        paths.push(format!("/api/v1/{kind}/{}", created["id"].as_str().unwrap()));
+        paths.push(format!("/api/v1/{kind}/{}", resource["id"].as_str().unwrap()));
     }
     paths
 }
 
 #[tokio::test]
-async fn get_response_is_accepted_as_request_body() {
+async fn fetched_resource_can_be_sent_back_unchanged() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     for path in create_resources(&app, &token).await {
-        let original = app.get(&path, &token).await.assert_status(200).json();
+        let original_resource = app.get(&path, &token).await.assert_status(200).json();
         let mut methods = vec![Method::PATCH];
         if path.contains("monitors") || path.contains("routes") {
             methods.push(Method::PUT);
@@ -41,21 +41,21 @@ async fn get_response_is_accepted_as_request_body() {
         for method in methods {
             let send =
                 async |body: &Value| app.request(method.clone(), &path, &token, body.clone()).await;
-            let current = app.get(&path, &token).await.assert_status(200).json();
-            let updated = send(&current).await.assert_status(200).json();
-            assert_eq!(updated["name"], current["name"], "{method} {path}");
+            let current_resource = app.get(&path, &token).await.assert_status(200).json();
+            let updated_resource = send(&current_resource).await.assert_status(200).json();
+            assert_eq!(updated_resource["name"], current_resource["name"], "{method} {path}");
 
-            let mut wrong_id = updated.clone();
+            let mut wrong_id = updated_resource.clone();
             wrong_id["id"] = json!("0190163d-8694-739b-aea5-966c26f8ad91");
             send(&wrong_id).await.assert_status(422).assert_field_error("id");
 
-            let mut stale = updated.clone();
-            stale["revision"] = json!(updated["revision"].as_i64().unwrap() + 1);
-            send(&stale).await.assert_status(412);
+            let mut stale_body = updated_resource.clone();
+            stale_body["revision"] = json!(updated_resource["revision"].as_i64().unwrap() + 1);
+            send(&stale_body).await.assert_status(412);
         }
 
         // A response can also be used to create a copy, as long as the name is changed.
-        let mut copy = original;
+        let mut copy = original_resource;
         if copy["name"].is_string() {
             copy["name"] = json!("copy");
         }
@@ -110,14 +110,14 @@ async fn alternative_value_formats_are_normalized() {
             value = &mut value[field];
         }
         *value = input.clone();
-        let created = app.post("/monitors", &token, body).await.assert_status(201).json();
-        assert_eq!(created.pointer(pointer), Some(&expected), "{pointer} {input}");
+        let monitor = app.post("/monitors", &token, body).await.assert_status(201).json();
+        assert_eq!(monitor.pointer(pointer), Some(&expected), "{pointer} {input}");
     }
 
     let legacy_body = json!({ "name": "old", "url": "https://example.com/", "interval": 60 });
-    let created = app.post("/monitors", &token, legacy_body).await.assert_status(201).json();
+    let monitor = app.post("/monitors", &token, legacy_body).await.assert_status(201).json();
     assert_eq!(
-        (&created["target"], &created["interval"]),
+        (&monitor["target"], &monitor["interval"]),
         (&json!("https://example.com/"), &json!("1m"))
     );
 }
@@ -129,11 +129,11 @@ async fn patch_matches_header_names_case_insensitively() {
     let headers = json!({ "Authorization": "Bearer a", "Accept": "text/html" });
     let body =
         json!({ "name": "a", "target": "https://a.example/", "http": { "headers": headers } });
-    let created = app.post("/monitors", &token, body).await.assert_status(201).json();
-    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
+    let monitor = app.post("/monitors", &token, body).await.assert_status(201).json();
+    let path = format!("/monitors/{}", monitor["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "authorization": "Bearer b", "ACCEPT": null } } });
-    let changed = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
-    assert_eq!(changed["http"]["headers"], json!({ "Authorization": "__redacted__" }));
+    let updated_monitor = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
+    assert_eq!(updated_monitor["http"]["headers"], json!({ "Authorization": "__redacted__" }));
 }
 
 #[tokio::test]
@@ -184,16 +184,16 @@ async fn names_are_slugified_and_types_are_coerced() {
             "name": "My Website", "target": "https://example.com/", "regions": "EU West",
             "labels": null, "http": { "redirects": "3", "verify": "true" }, "policy": { "quorum": 1 },
         });
-        let created = app.post("/monitors", &token, body).await.assert_status(201).json();
-        assert_eq!(created["name"], "my-website");
-        assert_eq!(created["regions"], json!(["eu-west"]));
-        assert_eq!(created["http"]["redirects"], 3);
-        assert_eq!(created["policy"]["quorum"], json!({ "count": 1 }));
+        let monitor = app.post("/monitors", &token, body).await.assert_status(201).json();
+        assert_eq!(monitor["name"], "my-website");
+        assert_eq!(monitor["regions"], json!(["eu-west"]));
+        assert_eq!(monitor["http"]["redirects"], 3);
+        assert_eq!(monitor["policy"]["quorum"], json!({ "count": 1 }));
         let page = app.get("/monitors?region=EU%20West&kind=HTTP", &token).await.assert_status(200).json();
-        assert_eq!(page["items"][0]["id"], created["id"]);
+        assert_eq!(page["items"][0]["id"], monitor["id"]);
 
         let ends_at = clock::wall().as_secs() + 3_600;
-        let silence = json!({ "comment": "a", "matchers": { "monitors": created["id"] }, "ends_at": ends_at });
+        let silence = json!({ "comment": "a", "matchers": { "monitors": monitor["id"] }, "ends_at": ends_at });
         let silence = app.post("/api/v1/silences", &token, silence).await.assert_status(201).json();
         assert_eq!(silence["matchers"]["monitors"], json!(["my-website"]));
 
@@ -212,9 +212,9 @@ async fn patch_renames_header_with_new_value() {
     let (_, token) = app.create_organisation().await;
     let http = json!({ "headers": { "X-Key": "a" } });
     let body = json!({ "name": "a", "target": "https://a.example/", "http": http });
-    let created = app.post("/monitors", &token, body).await.assert_status(201).json();
-    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
+    let monitor = app.post("/monitors", &token, body).await.assert_status(201).json();
+    let path = format!("/monitors/{}", monitor["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "X-Key": null, "x-key": "b" } } });
-    let changed = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
-    assert_eq!(changed["http"]["headers"].as_object().unwrap().len(), 1, "{changed}");
+    let updated_monitor = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
+    assert_eq!(updated_monitor["http"]["headers"].as_object().unwrap().len(), 1, "{updated_monitor}");
 }

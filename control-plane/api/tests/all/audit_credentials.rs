@@ -38,7 +38,7 @@ async fn assert_not_stored(owner: &EditorClient, credential: &str) {
 }
 
 #[tokio::test]
-async fn enrolment_token_is_audited_without_its_install_command() {
+async fn audit_log_omits_enrolment_token_and_install_command() {
     let packages = tempfile::tempdir().unwrap();
     std::fs::write(packages.path().join("hyperverge-agent_1.0.0-1_amd64.deb"), "").unwrap();
 
@@ -58,10 +58,10 @@ async fn enrolment_token_is_audited_without_its_install_command() {
         tx.execute(drop_trigger, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let created = create(&owner, "enrollment-tokens", json!({ "region": "eu-west" })).await;
+        let token_response = create(&owner, "enrollment-tokens", json!({ "region": "eu-west" })).await;
 
-        let token = created["token"].as_str().unwrap();
-        assert!(created["install_line"].as_str().unwrap().contains(token));
+        let token = token_response["token"].as_str().unwrap();
+        assert!(token_response["install_line"].as_str().unwrap().contains(token));
         assert_not_stored(&owner, token).await;
         assert_eq!(latest_audit_fields(&owner).await, ["ephemeral", "expires_at", "region"]);
     })
@@ -69,7 +69,7 @@ async fn enrolment_token_is_audited_without_its_install_command() {
 }
 
 #[tokio::test]
-async fn generated_credentials_are_not_audited() {
+async fn audit_log_omits_generated_credentials() {
     on_both_databases(async |store| {
         let owner = EditorClient::new(store).await;
 
@@ -92,7 +92,7 @@ async fn generated_credentials_are_not_audited() {
 }
 
 #[tokio::test]
-async fn submitted_credentials_are_not_audited() {
+async fn audit_log_omits_submitted_credentials() {
     const PASSWORD: &str = "pl4nted-correct-horse";
     on_both_databases(async |store| {
         let owner = EditorClient::new(store).await;
@@ -118,8 +118,8 @@ async fn replaced_monitor_credential_is_audited_without_its_value() {
         let owner = EditorClient::new(store).await;
         let bearer = |token: &str| json!({ "auth": { "bearer": token } });
         let monitor = json!({ "name": "shop", "target": "https://example.com/", "http": bearer("pl4nted-1") });
-        let created = create(&owner, "monitors", monitor).await;
-        let path = format!("/api/v1/monitors/{}", created["id"].as_str().unwrap());
+        let created_monitor = create(&owner, "monitors", monitor).await;
+        let path = format!("/api/v1/monitors/{}", created_monitor["id"].as_str().unwrap());
 
         for (patch, expected) in [
             (json!({ "http": bearer("pl4nted-2") }), &["secrets"][..]),

@@ -71,9 +71,9 @@ async fn invalid_monitor_reports_field_errors() {
 async fn rejected_patch_leaves_monitor_unchanged() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let created =
+    let created_monitor =
         app.post("/monitors", &token, monitor_with(json!({}))).await.assert_status(201).json();
-    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
+    let path = format!("/monitors/{}", created_monitor["id"].as_str().unwrap());
     for (field, patch) in [
         ("id", json!({ "id": "x" })),
         ("organisation_id", json!({ "organisation_id": "x" })),
@@ -88,7 +88,7 @@ async fn rejected_patch_leaves_monitor_unchanged() {
     app.request(http::Method::PATCH, &path, &token, json!({ "revision": 9 }))
         .await
         .assert_status(412);
-    assert_eq!(app.get(&path, &token).await.assert_status(200).json(), created);
+    assert_eq!(app.get(&path, &token).await.assert_status(200).json(), created_monitor);
 }
 
 #[tokio::test]

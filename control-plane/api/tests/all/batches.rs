@@ -14,7 +14,7 @@ fn names_with_action<'a>(response: &'a Value, action: &str) -> Vec<&'a str> {
 }
 
 #[tokio::test]
-async fn batched_apply_enforces_unique_names_and_dependencies() {
+async fn bulk_monitor_apply_enforces_unique_names_and_dependencies() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
     let apply = async |source: &str, resources: &[Value]| {
@@ -39,19 +39,19 @@ async fn batched_apply_enforces_unique_names_and_dependencies() {
 
     apply("other", &[monitor("grandchild", &[])]).await;
     monitors[0]["http"]["auth"]["bearer"] = json!("second-token");
-    let pruned = apply("git", &monitors[..1]).await;
+    let prune_result = apply("git", &monitors[..1]).await;
     assert_eq!(
-        (names_with_action(&pruned, "changed"), names_with_action(&pruned, "ended").len()),
+        (names_with_action(&prune_result, "changed"), names_with_action(&prune_result, "ended").len()),
         (vec!["m0"], 250)
     );
     let log = app.get("/api/v1/audit-log?subject=m249", &owner).await.assert_status(200).json();
     assert_eq!([&log["items"][0]["action"], &log["items"][1]["action"]], ["deleted", "created"]);
-    let remaining = app.get("/api/v1/monitors", &owner).await.assert_status(200).json();
-    assert_eq!(remaining["items"].as_array().unwrap().len(), 2);
+    let remaining_monitors = app.get("/api/v1/monitors", &owner).await.assert_status(200).json();
+    assert_eq!(remaining_monitors["items"].as_array().unwrap().len(), 2);
 }
 
 #[tokio::test]
-async fn rejected_dependency_is_not_reported_as_missing() {
+async fn apply_distinguishes_invalid_dependency_from_missing_one() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
     let body =

@@ -18,21 +18,21 @@ async fn matching_etag_returns_not_modified() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let created = app.post("/monitors", &token, body).await.assert_status(201);
-    assert_eq!(created.headers["cache-control"], "no-store");
-    let path = created.headers["location"].to_str().unwrap();
+    let create_response = app.post("/monitors", &token, body).await.assert_status(201);
+    assert_eq!(create_response.headers["cache-control"], "no-store");
+    let path = create_response.headers["location"].to_str().unwrap();
 
     for path in [path, "/monitors", "/api/v1/overview", "/api/v1/regions"] {
-        let first = app.get(path, &token).await.assert_status(200);
-        let tag = first.headers["etag"].to_str().unwrap();
+        let first_response = app.get(path, &token).await.assert_status(200);
+        let tag = first_response.headers["etag"].to_str().unwrap();
         for tag in [tag.to_owned(), format!("\"x\", W/{tag}"), "*".to_owned()] {
             let not_modified = get_if_none_match(&app, path, &token, &tag).await.assert_status(304);
             assert_eq!(not_modified.text, "");
             for name in ["etag", "cache-control", "vary"] {
-                assert_eq!(not_modified.headers[name], first.headers[name], "{path} {name}");
+                assert_eq!(not_modified.headers[name], first_response.headers[name], "{path} {name}");
             }
         }
-        assert_eq!(first.headers["cache-control"], "private, no-cache");
+        assert_eq!(first_response.headers["cache-control"], "private, no-cache");
         get_if_none_match(&app, path, &token, "\"x\"").await.assert_status(200);
     }
 
@@ -46,12 +46,12 @@ async fn matching_etag_returns_not_modified() {
 }
 
 #[tokio::test]
-async fn etag_changes_with_verdict_at_same_revision() {
+async fn monitor_etag_changes_when_it_goes_down() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let created = app.post("/monitors", &token, body).await.assert_status(201);
-    let path = created.headers["location"].to_str().unwrap();
+    let create_response = app.post("/monitors", &token, body).await.assert_status(201);
+    let path = create_response.headers["location"].to_str().unwrap();
 
     let mut tx = app.shared.store.begin().await.unwrap();
     let sql = "UPDATE monitor_states SET verdict = 'down', scope = 'global'
@@ -68,8 +68,8 @@ async fn etag_changes_with_verdict_at_same_revision() {
         .header("authorization", format!("Bearer {token}"))
         .header("content-type", "application/json")
         .header("if-match", tag);
-    let changed = app.send(request.body(Body::from(r#"{"interval":"30s"}"#)).unwrap()).await;
-    assert_eq!(changed.assert_status(200).json()["revision"], 2);
+    let patch_response = app.send(request.body(Body::from(r#"{"interval":"30s"}"#)).unwrap()).await;
+    assert_eq!(patch_response.assert_status(200).json()["revision"], 2);
 }
 
 #[tokio::test]
@@ -77,8 +77,8 @@ async fn if_match_accepts_unquoted_revision_and_explains_errors() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let created = app.post("/monitors", &token, body).await.assert_status(201);
-    let path = created.headers["location"].to_str().unwrap();
+    let create_response = app.post("/monitors", &token, body).await.assert_status(201);
+    let path = create_response.headers["location"].to_str().unwrap();
     let patch_if_match = async |tag: &str, interval: &str| {
         let request = Request::patch(path)
             .header("authorization", format!("Bearer {token}"))

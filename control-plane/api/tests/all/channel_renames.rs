@@ -17,7 +17,7 @@ async fn channel_rename_updates_monitors_routes_and_slos() {
         let channel = editor.create("channels", webhook_body("old")).await;
         editor.create("channels", webhook_body("other")).await;
         let monitor = editor.create_monitor("shop", json!({ "notify": ["old", "other"] })).await;
-        let unrelated = editor.create_monitor("old", json!({ "labels": { "team": "old" } })).await;
+        let unrelated_monitor = editor.create_monitor("old", json!({ "labels": { "team": "old" } })).await;
         let route = json!({ "name": "all", "channels": ["old"] });
         let route = editor.create("routes", route).await;
         let escalating_route = json!({ "name": "late", "channels": ["other"],
@@ -39,7 +39,7 @@ async fn channel_rename_updates_monitors_routes_and_slos() {
             (&updated_slo["notify"], &updated_slo["monitors"]),
             (&json!(["new"]), &json!(["old"]))
         );
-        assert_eq!(editor.get(&unrelated).await["revision"], 1);
+        assert_eq!(editor.get(&unrelated_monitor).await["revision"], 1);
         for path in [&monitor, &route, &escalating_route, &slo] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
             let log = editor

@@ -17,20 +17,20 @@ async fn webhook_secret_is_returned_only_once() {
     let response =
         app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(201);
     assert_eq!(response.headers["etag"], "\"1\"");
-    let created = response.json();
-    let secret = created["secret"].as_str().unwrap();
+    let channel = response.json();
+    let secret = channel["secret"].as_str().unwrap();
     assert!(secret.starts_with("whsec_") && secret.len() == 6 + 44, "{secret}");
-    assert_eq!((&created["default"], &created["enabled"]), (&json!(true), &json!(true)));
+    assert_eq!((&channel["default"], &channel["enabled"]), (&json!(true), &json!(true)));
 
-    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
+    let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     for response in [app.get(&path, &owner).await, app.get("/api/v1/channels", &owner).await] {
         let text = response.assert_status(200).text;
         assert!(text.contains("https://example.com/hook") && !text.contains("whsec_"), "{text}");
     }
 
-    let rotated = app.post(&format!("{path}/rotate-secret"), &owner, Value::Null).await;
-    let rotated = rotated.assert_status(200).json()["secret"].as_str().unwrap().to_owned();
-    assert!(rotated.starts_with("whsec_") && rotated != secret);
+    let rotate_response = app.post(&format!("{path}/rotate-secret"), &owner, Value::Null).await;
+    let new_secret = rotate_response.assert_status(200).json()["secret"].as_str().unwrap().to_owned();
+    assert!(new_secret.starts_with("whsec_") && new_secret != secret);
 }
 
 #[tokio::test]
@@ -39,10 +39,10 @@ async fn email_channel_has_recipients_but_no_signing_secret() {
     let (_, owner) = app.create_organisation().await;
     let body = json!({ "name": "mail", "kind": "email", "default": false,
         "config": { "to": ["ann@example.com", "ben@example.com"] } });
-    let created = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
-    assert_eq!((&created["secret"], &created["default"]), (&Value::Null, &json!(false)));
-    assert_eq!(created["config"]["to"][1], "ben@example.com");
-    let path = format!("/api/v1/channels/{}/rotate-secret", created["id"].as_str().unwrap());
+    let channel = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
+    assert_eq!((&channel["secret"], &channel["default"]), (&Value::Null, &json!(false)));
+    assert_eq!(channel["config"]["to"][1], "ben@example.com");
+    let path = format!("/api/v1/channels/{}/rotate-secret", channel["id"].as_str().unwrap());
     app.post(&path, &owner, Value::Null).await.assert_status(409);
 }
 
@@ -52,9 +52,9 @@ async fn slack_webhook_has_no_signing_secret() {
     let (_, owner) = app.create_organisation().await;
     let body = json!({ "name": "slack", "kind": "Slack-Webhook",
         "config": { "url": "https://hooks.slack.com/services/T0123/B0456/abc" } });
-    let created = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
-    assert_eq!((&created["kind"], &created["secret"]), (&json!("slack_webhook"), &Value::Null));
-    let path = format!("/api/v1/channels/{}/rotate-secret", created["id"].as_str().unwrap());
+    let channel = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
+    assert_eq!((&channel["kind"], &channel["secret"]), (&json!("slack_webhook"), &Value::Null));
+    let path = format!("/api/v1/channels/{}/rotate-secret", channel["id"].as_str().unwrap());
     app.post(&path, &owner, Value::Null).await.assert_status(409);
 }
 
@@ -123,18 +123,18 @@ async fn invalid_channels_are_rejected_and_not_stored() {
 async fn patch_updates_only_specified_channel_fields() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
+    let channel = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     let patch = async |body| app.request(Method::PATCH, &path, &owner, body).await;
 
-    let changed = patch(json!({ "enabled": false, "default": false })).await.assert_status(200);
-    assert_eq!(changed.headers["etag"], "\"2\"");
-    let changed = changed.json();
-    assert_eq!(changed["disabled_reason"], "disabled by hand");
-    assert_eq!(changed["config"]["url"], "https://example.com/hook");
-    let changed =
+    let patch_response = patch(json!({ "enabled": false, "default": false })).await.assert_status(200);
+    assert_eq!(patch_response.headers["etag"], "\"2\"");
+    let updated_channel = patch_response.json();
+    assert_eq!(updated_channel["disabled_reason"], "disabled by hand");
+    assert_eq!(updated_channel["config"]["url"], "https://example.com/hook");
+    let updated_channel =
         patch(json!({ "enabled": true, "name": "renamed" })).await.assert_status(200).json();
-    assert_eq!((&changed["enabled"], &changed["name"]), (&json!(true), &json!("renamed")));
+    assert_eq!((&updated_channel["enabled"], &updated_channel["name"]), (&json!(true), &json!("renamed")));
 
     patch(json!({ "config": { "url": "gopher://x" } }))
         .await
@@ -153,8 +153,8 @@ async fn patch_updates_only_specified_channel_fields() {
 async fn referenced_channel_cannot_be_deleted() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
+    let channel = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     let monitor =
         json!({ "name": "shop", "target": "https://example.com/", "notify": ["on-call"] });
     let monitor = app.post("/api/v1/monitors", &owner, monitor).await.assert_status(201).json();
@@ -176,13 +176,13 @@ async fn referenced_channel_cannot_be_deleted() {
 }
 
 #[tokio::test]
-async fn channel_test_reports_delivery_error() {
+async fn test_notification_reports_delivery_error() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
     let body = json!({ "name": "inside", "kind": "webhook",
         "config": { "url": "https://127.0.0.1:1/hook" } });
-    let created = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
-    let path = format!("/api/v1/channels/{}/test", created["id"].as_str().unwrap());
+    let channel = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
+    let path = format!("/api/v1/channels/{}/test", channel["id"].as_str().unwrap());
     let result = app.post(&path, &owner, Value::Null).await.assert_status(200).json();
     assert_eq!(result["accepted"], false);
     let error = result["results"][0]["error"].as_str().unwrap();
@@ -193,8 +193,8 @@ async fn channel_test_reports_delivery_error() {
 async fn dead_letters_are_replayed_or_discarded_once() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let channel = created["id"].as_str().unwrap();
+    let created_channel = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let channel = created_channel["id"].as_str().unwrap();
     let mut dead_letter_ids = Vec::new();
     for _ in 0..3 {
         dead_letter_ids.push(insert_dead_letter(&app, organisation, channel).await.to_string());
@@ -203,11 +203,11 @@ async fn dead_letters_are_replayed_or_discarded_once() {
     let first_page =
         app.get("/api/v1/dead-letters?limit=2", &owner).await.assert_status(200).json();
     assert_eq!(first_page["items"].as_array().unwrap().len(), 2);
-    let first = &first_page["items"][0];
-    assert_eq!(first["id"], dead_letter_ids[0].as_str());
-    assert_eq!((&first["channel"], &first["subject"]), (&json!("on-call"), &json!("shop")));
-    assert_eq!(first["last_error"], "answered 500");
-    assert_eq!(first["may_have_arrived"], true);
+    let first_item = &first_page["items"][0];
+    assert_eq!(first_item["id"], dead_letter_ids[0].as_str());
+    assert_eq!((&first_item["channel"], &first_item["subject"]), (&json!("on-call"), &json!("shop")));
+    assert_eq!(first_item["last_error"], "answered 500");
+    assert_eq!(first_item["may_have_arrived"], true);
     let cursor = first_page["next_cursor"].as_str().unwrap();
     let second_page =
         app.get(&format!("/api/v1/dead-letters?cursor={cursor}"), &owner).await.json();
@@ -216,8 +216,8 @@ async fn dead_letters_are_replayed_or_discarded_once() {
     let post_action = async |id: &str, action: &str| {
         app.post(&format!("/api/v1/dead-letters/{id}/{action}"), &owner, Value::Null).await
     };
-    let replayed = post_action(&dead_letter_ids[0], "replay").await.assert_status(200).json();
-    assert_eq!((&replayed["state"], &replayed["attempts"]), (&json!("pending"), &json!(0)));
+    let replayed_delivery = post_action(&dead_letter_ids[0], "replay").await.assert_status(200).json();
+    assert_eq!((&replayed_delivery["state"], &replayed_delivery["attempts"]), (&json!("pending"), &json!(0)));
     post_action(&dead_letter_ids[0], "replay").await.assert_status(404);
     post_action(&dead_letter_ids[1], "discard").await.assert_status(204);
     post_action(&dead_letter_ids[1], "replay").await.assert_status(404);
@@ -230,8 +230,8 @@ async fn dead_letters_are_replayed_or_discarded_once() {
 async fn dead_letter_replay_requires_enabled_channel() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let channel = created["id"].as_str().unwrap();
+    let created_channel = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let channel = created_channel["id"].as_str().unwrap();
     let dead_letter_id = insert_dead_letter(&app, organisation, channel).await;
     let path = format!("/api/v1/channels/{channel}");
 
@@ -262,25 +262,25 @@ async fn channel_templates_can_be_previewed_saved_and_reset() {
     assert_eq!(preview["items"][2]["text"], "1m 30s");
 
     draft["name"] = json!("own");
-    let created = app.post("/api/v1/channels", &owner, draft).await.assert_status(201).json();
-    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
+    let channel = app.post("/api/v1/channels", &owner, draft).await.assert_status(201).json();
+    let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     assert_eq!(app.get(&path, &owner).await.json()["templates"], templates);
     let patch = async |body| app.request(Method::PATCH, &path, &owner, body).await;
     let invalid_template = json!({ "templates": { "title": "{{monitor}}" } });
     patch(invalid_template).await.assert_status(422).assert_field_error("templates.title");
-    let reset = patch(json!({ "templates": {} })).await.assert_status(200).json();
-    assert_eq!(reset["templates"], json!({}));
+    let updated_channel = patch(json!({ "templates": {} })).await.assert_status(200).json();
+    assert_eq!(updated_channel["templates"], json!({}));
 }
 
 #[tokio::test]
-async fn bulk_replay_skips_disabled_channels() {
+async fn bulk_dead_letter_replay_skips_disabled_channels() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
     let mut paths = Vec::new();
     for name in ["one", "two"] {
-        let created =
+        let channel =
             app.post("/api/v1/channels", &owner, webhook(name)).await.assert_status(201).json();
-        let id = created["id"].as_str().unwrap();
+        let id = channel["id"].as_str().unwrap();
         paths.push(format!("/api/v1/channels/{id}"));
         insert_dead_letter(&app, organisation, id).await;
         insert_dead_letter(&app, organisation, id).await;

@@ -5,7 +5,7 @@ use hyperverge_test_fixtures::app::TestApp;
 use serde_json::json;
 
 #[tokio::test]
-async fn clone_keeps_secrets_only_for_same_host_and_organisation() {
+async fn cloned_monitor_keeps_secrets_only_for_same_host_and_organisation() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let (_, other_token) = app.create_organisation().await;
@@ -31,7 +31,7 @@ async fn clone_keeps_secrets_only_for_same_host_and_organisation() {
 }
 
 #[tokio::test]
-async fn title_is_validated_searchable_and_not_sent_to_agents() {
+async fn monitor_title_is_validated_and_searchable_but_hidden_from_agents() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let monitor_with_title =
@@ -42,9 +42,9 @@ async fn title_is_validated_searchable_and_not_sent_to_agents() {
             .assert_status(422)
             .assert_field_error("title");
     }
-    let created =
+    let create_response =
         app.post("/monitors", &token, monitor_with_title(" Shop (EU) ")).await.assert_status(201);
-    assert!(!to_agent_json(created.text.clone()).contains("title"));
+    assert!(!to_agent_json(create_response.text.clone()).contains("title"));
     for path in ["/monitors?text=SHOP", "/api/v1/board"] {
         assert_eq!(
             app.get(path, &token).await.assert_status(200).json()["items"][0]["title"],

@@ -8,7 +8,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
-async fn regional_slowdown_reports_phase_and_time_range() {
+async fn regional_slowdown_reports_slow_request_phase_and_time_range() {
     on_both_databases(async |store| {
         let mut fixture = LatencyFixture::new(store).await;
         assert_eq!(fixture.get("region-differences").await["items"], json!([]));
@@ -72,7 +72,7 @@ async fn outdated_certificate_is_reported_as_region_difference() {
 }
 
 #[tokio::test]
-async fn failure_in_all_regions_is_not_reported_as_difference() {
+async fn global_outage_is_not_listed_as_regional_difference() {
     on_both_databases(async |store| {
         let mut fixture = LatencyFixture::new(store).await;
         let hosts = [66, 1, 1];
@@ -93,7 +93,7 @@ async fn failure_in_all_regions_is_not_reported_as_difference() {
 }
 
 #[tokio::test]
-async fn latency_excludes_time_outside_request_phases() {
+async fn response_time_excludes_agent_overhead() {
     on_both_databases(async |store| {
         let mut fixture = LatencyFixture::new(store).await;
         fixture.run_checks(30, |_, _, row| row.ended += Micros::from_micros(2_000_000)).await;
@@ -113,9 +113,9 @@ async fn dashboard_lists_latest_checks_from_all_regions() {
         let response = fixture.get(&path).await;
         let checks = response["items"][0]["checks"].as_array().unwrap();
         assert_eq!(checks.len(), 30);
-        let slow: Vec<_> =
+        let slow_checks: Vec<_> =
             checks[..3].iter().filter(|check| check["duration"] == 2_620.0).collect();
-        assert_eq!((slow.len(), &slow[0]["region"]), (1, &json!("eu-west")));
+        assert_eq!((slow_checks.len(), &slow_checks[0]["region"]), (1, &json!("eu-west")));
 
         let (_, other_token) = fixture.app.create_organisation().await;
         let other_response = fixture.app.get(&format!("/api/v1/{path}"), &other_token).await;

@@ -32,8 +32,8 @@ async fn gzip_request_limit_applies_to_decompressed_size() {
     let (_, token) = app.create_organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" }).to_string().into_bytes();
     post_encoded(&app, &token, "gzip", gzip(&body)).await.assert_status(201);
-    let plain = post_encoded(&app, &token, "identity", body.clone()).await.assert_status(201);
-    assert_eq!(plain.headers["idempotent-replayed"], "true", "the same request");
+    let uncompressed_response = post_encoded(&app, &token, "identity", body.clone()).await.assert_status(201);
+    assert_eq!(uncompressed_response.headers["idempotent-replayed"], "true", "the same request");
     post_encoded(&app, &token, "gzip", body.clone()).await.assert_status(400);
     post_encoded(&app, &token, "gzip", gzip(&body)[..20].to_vec()).await.assert_status(400);
 
@@ -65,26 +65,26 @@ async fn request_with_gzip(
 async fn large_responses_are_compressed_when_client_accepts_gzip() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let empty = request_with_gzip(&app, Method::GET, "/monitors", &token).await;
-    assert!(!empty.0.contains_key("content-encoding"), "a short answer stays plain");
+    let small_response = request_with_gzip(&app, Method::GET, "/monitors", &token).await;
+    assert!(!small_response.0.contains_key("content-encoding"), "a short answer stays plain");
 
     for name in ["a", "b", "c"] {
         let body = json!({ "name": name, "target": "https://example.com/" });
         app.post("/monitors", &token, body).await.assert_status(201);
     }
-    let plain = app.get("/monitors", &token).await.assert_status(200);
-    assert!(!plain.headers.contains_key("content-encoding"));
+    let uncompressed_response = app.get("/monitors", &token).await.assert_status(200);
+    assert!(!uncompressed_response.headers.contains_key("content-encoding"));
 
     let (headers, bytes) = request_with_gzip(&app, Method::GET, "/monitors", &token).await;
     assert_eq!(headers["content-encoding"], "gzip");
-    assert!(!headers.contains_key("content-length") && bytes.len() < plain.text.len() / 2);
+    assert!(!headers.contains_key("content-length") && bytes.len() < uncompressed_response.text.len() / 2);
     let mut text = String::new();
     GzDecoder::new(bytes.as_slice()).read_to_string(&mut text).unwrap();
-    assert_eq!(text, plain.text);
-    for headers in [&headers, &plain.headers, &empty.0] {
+    assert_eq!(text, uncompressed_response.text);
+    for headers in [&headers, &uncompressed_response.headers, &small_response.0] {
         assert_eq!(headers["vary"], "accept-encoding");
     }
-    let weak_etag = format!("W/{}", plain.headers["etag"].to_str().unwrap());
+    let weak_etag = format!("W/{}", uncompressed_response.headers["etag"].to_str().unwrap());
     assert_eq!(headers["etag"], weak_etag.as_str());
 
     let (head_headers, head_body) =

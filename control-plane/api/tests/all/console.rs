@@ -10,7 +10,7 @@ use hyperverge_test_fixtures::seed::insert_dead_letter;
 use serde_json::{Value, json};
 
 /// Polls the dashboard until it reports a change after `since`.
-async fn wait_for_board_update(app: &TestApp, token: &str, since: &Value) -> Value {
+async fn wait_for_dashboard_update(app: &TestApp, token: &str, since: &Value) -> Value {
     loop {
         let board =
             app.get(&format!("/api/v1/board?since={since}"), token).await.assert_status(200).json();
@@ -41,10 +41,10 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
     );
 
     let path = format!("/monitors/{}", ids[0].as_str().unwrap());
-    let disabled =
+    let disabled_monitor =
         json!({ "name": "checkout", "target": "https://example.com/", "enabled": false });
-    app.request(http::Method::PUT, &path, &token, disabled).await.assert_status(200);
-    let board = wait_for_board_update(&app, &token, &board["next"]).await;
+    app.request(http::Method::PUT, &path, &token, disabled_monitor).await.assert_status(200);
+    let board = wait_for_dashboard_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["items"][0]["id"], &board["items"][1]), (&ids[0], &Value::Null));
     assert_eq!(
         board["counts"],
@@ -52,7 +52,7 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
     );
 
     app.request(http::Method::DELETE, &path, &token, Value::Null).await.assert_status(204);
-    let board = wait_for_board_update(&app, &token, &board["next"]).await;
+    let board = wait_for_dashboard_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["gone"], &board["items"]), (&json!([ids[0]]), &json!([])));
     let (_, other_token) = app.create_organisation().await;
     assert_eq!(
@@ -62,7 +62,7 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
 }
 
 #[tokio::test]
-async fn dashboard_rejects_expired_cursor_but_accepts_replica_cursor() {
+async fn dashboard_rejects_expired_cursor_but_accepts_one_from_another_replica() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     app.get("/api/v1/board?since=1", &token).await.assert_status(410);
@@ -79,9 +79,9 @@ async fn deliveries_are_filtered_by_channel_and_state() {
     let (organisation, token) = app.create_organisation().await;
     let mut channels = Vec::new();
     for name in ["on-call", "chat"] {
-        let created =
+        let channel =
             app.post("/api/v1/channels", &token, webhook(name)).await.assert_status(201).json();
-        channels.push(created["id"].as_str().unwrap().to_owned());
+        channels.push(channel["id"].as_str().unwrap().to_owned());
     }
     let dead_letter_id = insert_dead_letter(&app, organisation, &channels[0]).await;
 
@@ -117,22 +117,22 @@ async fn browser_session_uses_http_only_cookie() {
     let (organisation, token) = app.create_organisation().await;
     let email = app.get("/api/v1/me", &token).await.assert_status(200).json()["email"].clone();
     let body = json!({ "email": email, "password": PASSWORD, "cookie": true });
-    let signed_in = app.post("/auth/login", "", body).await.assert_status(200);
-    let cookie = signed_in.headers[SET_COOKIE].to_str().unwrap();
+    let login_response = app.post("/auth/login", "", body).await.assert_status(200);
+    let cookie = login_response.headers[SET_COOKIE].to_str().unwrap();
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
-    assert_eq!(signed_in.json()["refresh_token"], "");
+    assert_eq!(login_response.json()["refresh_token"], "");
 
     // Tabs that are opened at the same time send the same cookie, so both refreshes must succeed.
-    let first = post_with_cookie(&app, "/auth/refresh", &signed_in).await.assert_status(200);
-    let second = post_with_cookie(&app, "/auth/refresh", &signed_in).await.assert_status(200);
-    let token = second.json()["access_token"].as_str().unwrap().to_owned();
+    let first_refresh = post_with_cookie(&app, "/auth/refresh", &login_response).await.assert_status(200);
+    let second_refresh = post_with_cookie(&app, "/auth/refresh", &login_response).await.assert_status(200);
+    let token = second_refresh.json()["access_token"].as_str().unwrap().to_owned();
     let me = app.get("/api/v1/me", &token).await.assert_status(200).json();
     assert_eq!((&me["email"], &me["role"]), (&email, &json!("owner")));
     assert_eq!(me["organisation"], json!({ "id": organisation, "name": "test" }));
 
     let logout_response = app.post("/auth/logout", &token, json!({})).await.assert_status(204);
     assert!(logout_response.headers[SET_COOKIE].to_str().unwrap().contains("Max-Age=0"));
-    post_with_cookie(&app, "/auth/refresh", &first).await.assert_status(401);
+    post_with_cookie(&app, "/auth/refresh", &first_refresh).await.assert_status(401);
     app.post("/auth/refresh", "", json!({})).await.assert_status(401);
     let viewer = app.create_member_token(organisation, Role::Viewer).await;
     assert_eq!(app.get("/api/v1/me", &viewer).await.assert_status(200).json()["role"], "viewer");

@@ -36,27 +36,27 @@ async fn cors_allows_only_configured_origins() {
     let preflight = request_from_origin(&app, Method::OPTIONS, APP_ORIGIN).await.assert_status(200);
     assert_eq!(preflight.headers["access-control-allow-origin"], APP_ORIGIN);
     assert!(!preflight.headers.contains_key("access-control-allow-credentials"));
-    let allowed = preflight.headers["access-control-allow-headers"].to_str().unwrap();
+    let allowed_headers = preflight.headers["access-control-allow-headers"].to_str().unwrap();
     for name in ["authorization", "content-type", "if-match", "idempotency-key", "x-request-id"] {
-        assert!(allowed.split(',').any(|header| header == name), "{name} in {allowed}");
+        assert!(allowed_headers.split(',').any(|header| header == name), "{name} in {allowed_headers}");
     }
 
     let response = request_from_origin(&app, Method::POST, APP_ORIGIN).await.assert_status(422);
     assert_eq!(response.headers["access-control-allow-origin"], APP_ORIGIN);
     assert_eq!(response.headers["cross-origin-resource-policy"], "cross-origin");
     assert!(response.headers["vary"].to_str().unwrap().contains("origin"));
-    let exposed = response.headers["access-control-expose-headers"].to_str().unwrap();
+    let exposed_headers = response.headers["access-control-expose-headers"].to_str().unwrap();
     let expected_headers =
         ["etag", "location", "link", "retry-after", "x-request-id", "idempotent-replayed"];
     for name in expected_headers {
-        assert!(exposed.split(',').any(|header| header == name), "{name} in {exposed}");
+        assert!(exposed_headers.split(',').any(|header| header == name), "{name} in {exposed_headers}");
     }
 
     let other_origin = "https://other.example.com";
-    let rejected = request_from_origin(&app, Method::OPTIONS, other_origin).await;
-    assert!(!rejected.headers.contains_key("access-control-allow-origin"));
-    let rejected = request_from_origin(&app, Method::POST, other_origin).await.assert_status(403);
-    assert_eq!(rejected.headers["cross-origin-resource-policy"], "same-origin");
+    let rejection = request_from_origin(&app, Method::OPTIONS, other_origin).await;
+    assert!(!rejection.headers.contains_key("access-control-allow-origin"));
+    let rejection = request_from_origin(&app, Method::POST, other_origin).await.assert_status(403);
+    assert_eq!(rejection.headers["cross-origin-resource-policy"], "same-origin");
 
     set_allowed_origins(&app, &["*"]);
     let response = request_from_origin(&app, Method::POST, other_origin).await.assert_status(422);

@@ -7,11 +7,11 @@ use hyperverge_test_fixtures::app::TestApp;
 #[test]
 fn committed_openapi_document_is_up_to_date() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
-    let committed = std::fs::read_to_string(path).unwrap();
-    let generated = api::openapi_text().unwrap();
-    let first_difference = committed.lines().zip(generated.lines()).find(|(old, new)| old != new);
+    let committed_text = std::fs::read_to_string(path).unwrap();
+    let generated_text = api::openapi_text().unwrap();
+    let first_difference = committed_text.lines().zip(generated_text.lines()).find(|(old, new)| old != new);
     assert!(
-        committed == generated,
+        committed_text == generated_text,
         "docs/openapi.json is not what the code says (first: {first_difference:?}); \
          make it anew: hyperverge-control-plane openapi > docs/openapi.json"
     );
@@ -31,7 +31,7 @@ async fn serves_openapi_3_1_document() {
 }
 
 #[test]
-fn references_resolve_and_operation_ids_are_unique() {
+fn openapi_references_resolve_and_operation_ids_are_unique() {
     let document: serde_json::Value = serde_json::from_str(&api::openapi_text().unwrap()).unwrap();
     let text = document.to_string();
     for reference in text.split("\"$ref\":\"#").skip(1) {

@@ -16,7 +16,7 @@ const FIRST_CHECK: TimestampMicros = TimestampMicros::from_micros(1_769_860_680_
 
 /// Builds a check result from a symbol: `.` for success, `s` for slow or `x` for failure.
 fn check_result(monitor_id: MonitorId, slot: i64, symbol: char) -> NewResult {
-    let due = FIRST_CHECK + slot * Micros::from_secs(60);
+    let due_at = FIRST_CHECK + slot * Micros::from_secs(60);
     let header = wire::AnswerHeader { name: "retry-after".into(), value: "<b>120".into() };
     let tls =
         wire::TlsDetails { subject: "shop".into(), issuer: "R3".into(), ..Default::default() };
@@ -31,9 +31,9 @@ fn check_result(monitor_id: MonitorId, slot: i64, symbol: char) -> NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due,
-        started: due,
-        ended: due + Micros::from_micros(50_000),
+        due: due_at,
+        started: due_at,
+        ended: due_at + Micros::from_micros(50_000),
         outcome,
         reason: reason.map(str::to_owned),
         status: Some(status),
@@ -110,7 +110,7 @@ async fn results_are_filtered_by_outcome_and_time() {
 }
 
 #[tokio::test]
-async fn evidence_compares_first_failure_with_healthy_region() {
+async fn incident_evidence_compares_first_failure_with_healthy_region() {
     let app = TestApp::new().await;
     let checks = [("ap-south", "...xx"), ("eu-west", ".sxxx"), ("us-east", ".....")];
     let (token, incident, _) = setup_incident_with_checks(&app, &checks).await;
@@ -137,7 +137,7 @@ async fn evidence_compares_first_failure_with_healthy_region() {
 }
 
 #[tokio::test]
-async fn evidence_uses_earlier_check_when_all_regions_fail() {
+async fn incident_evidence_uses_earlier_success_when_all_regions_fail() {
     let app = TestApp::new().await;
     let (token, incident, _) =
         setup_incident_with_checks(&app, &[("eu-west", ".sxx."), ("us-east", ".sxx.")]).await;

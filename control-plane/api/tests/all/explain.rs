@@ -36,7 +36,7 @@ impl ExplainFixture {
 
     /// Sends all pending notifications that are not suppressed.
     async fn flush_notifications(&mut self) {
-        self.scenario.make_all_due().await;
+        self.scenario.make_notifications_due().await;
         self.scenario.run_correlator().await;
     }
 
@@ -80,7 +80,7 @@ async fn explanation_includes_silence_that_suppressed_notification() {
 }
 
 #[tokio::test]
-async fn explanation_prefers_sent_notification_over_dropped_one() {
+async fn incident_explanation_reports_sent_notification_instead_of_dropped_one() {
     on_both_databases(async |store| {
         let mut fixture = ExplainFixture::new(store).await;
         fixture.degrade().await;

@@ -77,8 +77,8 @@ async fn unknown_filter_value_is_rejected() {
     let (organisation, token) = app.create_organisation().await;
     insert_enrolled_agent(&app, organisation, "eu-west").await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let created = app.post("/monitors", &token, body).await.assert_status(201).json();
-    let id = created["id"].as_str().unwrap();
+    let monitor = app.post("/monitors", &token, body).await.assert_status(201).json();
+    let id = monitor["id"].as_str().unwrap();
     let results_path = format!("/monitors/{id}/results");
     let unknown_id = "00000000-0000-7000-8000-000000000000";
 

@@ -13,18 +13,18 @@ async fn enrolment_token_contains_connection_details_and_is_stored_hashed() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     let body = json!({ "region": "eu-west", "expires_in": "10m" });
-    let created =
+    let created_token =
         app.post("/api/v1/enrollment-tokens", &token, body).await.assert_status(201).json();
-    let text = created["token"].as_str().unwrap();
-    let parsed = EnrollmentToken::parse(text).unwrap();
-    assert_eq!((parsed.region.as_str(), parsed.addresses.len()), ("eu-west", 1));
+    let text = created_token["token"].as_str().unwrap();
+    let parsed_token = EnrollmentToken::parse(text).unwrap();
+    assert_eq!((parsed_token.region.as_str(), parsed_token.addresses.len()), ("eu-west", 1));
     let link_key = hex::encode(app.shared.keys.link_key().verifying_key().as_bytes());
-    assert_eq!(parsed.link_keys, [link_key]);
+    assert_eq!(parsed_token.link_keys, [link_key]);
 
     let mut tx = app.shared.store.begin().await.unwrap();
-    let hash = secret_hash(&parsed.secret().unwrap()).to_vec();
-    let stored = tokens::lock_by_secret(&mut tx, hash).await.unwrap().unwrap();
-    assert_eq!(stored.organisation, organisation);
+    let hash = secret_hash(&parsed_token.secret().unwrap()).to_vec();
+    let stored_token = tokens::lock_by_secret(&mut tx, hash).await.unwrap().unwrap();
+    assert_eq!(stored_token.organisation, organisation);
     drop(tx);
     let list = app.get("/api/v1/enrollment-tokens", &token).await.assert_status(200);
     assert!(!list.text.contains(text) && !list.text.contains("hvt1_"));
@@ -32,7 +32,7 @@ async fn enrolment_token_contains_connection_details_and_is_stored_hashed() {
     let regions = app.get("/api/v1/regions", &token).await.assert_status(200).json();
     assert_eq!(regions["items"][0]["name"], "eu-west");
 
-    let path = format!("/api/v1/enrollment-tokens/{}", created["id"].as_str().unwrap());
+    let path = format!("/api/v1/enrollment-tokens/{}", created_token["id"].as_str().unwrap());
     app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(204);
     app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(404);
 }
@@ -50,13 +50,13 @@ async fn idempotent_retry_returns_same_token_without_storing_plaintext() {
             .await
             .assert_status(201)
     };
-    let first = send().await;
-    let second = send().await;
-    assert_eq!(first.text, second.text);
+    let first_response = send().await;
+    let retry_response = send().await;
+    assert_eq!(first_response.text, retry_response.text);
     let mut tx = app.shared.store.read().await.unwrap();
-    let stored = hyperverge_control_store::idempotency::find(&mut tx, organisation, "once");
-    let stored = stored.await.unwrap().unwrap();
-    assert!(!stored.body.contains("hvt1_") && !stored.body.is_empty());
+    let lookup = hyperverge_control_store::idempotency::find(&mut tx, organisation, "once");
+    let stored_response = lookup.await.unwrap().unwrap();
+    assert!(!stored_response.body.contains("hvt1_") && !stored_response.body.is_empty());
 }
 
 #[tokio::test]
@@ -67,17 +67,17 @@ async fn only_unused_region_can_be_retired_and_restored() {
     let region = region.assert_status(201).json();
     let path = format!("/api/v1/regions/{}", region["id"].as_str().unwrap());
     let monitor = json!({ "name": "m", "target": "https://example.com", "regions": ["eu-west"] });
-    let created = app.post("/monitors", &token, monitor).await.assert_status(201).json();
+    let created_monitor = app.post("/monitors", &token, monitor).await.assert_status(201).json();
     let response = app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(409);
     assert!(response.json()["detail"].as_str().unwrap().contains("monitors name it: m"));
-    let monitor = format!("/monitors/{}", created["id"].as_str().unwrap());
+    let monitor = format!("/monitors/{}", created_monitor["id"].as_str().unwrap());
     app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
 
     let agent = insert_enrolled_agent(&app, organisation, "eu-west").await;
     app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(409);
     let revoke_path = format!("/api/v1/agents/{agent}/revoke");
-    let revoked = app.post(&revoke_path, &token, Value::Null).await.assert_status(200).json();
-    assert_eq!(revoked["state"], "revoked");
+    let revoked_agent = app.post(&revoke_path, &token, Value::Null).await.assert_status(200).json();
+    assert_eq!(revoked_agent["state"], "revoked");
     app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(204);
     app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(404);
     let body = json!({ "region": "eu-west" });
@@ -91,8 +91,8 @@ async fn only_unused_region_can_be_retired_and_restored() {
         .assert_status(422)
         .assert_field_error("regions[0]");
 
-    let restored = app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await;
-    assert_eq!(restored.assert_status(201).json()["id"], region["id"]);
+    let restore_response = app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await;
+    assert_eq!(restore_response.assert_status(201).json()["id"], region["id"]);
     app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await.assert_status(409);
 }
 
@@ -112,6 +112,6 @@ async fn agent_list_includes_last_heartbeat() {
     assert_eq!(agent["state"], "enrolled");
     assert_eq!(agent["last_heartbeat_at"], "2026-01-31T12:00:00.123Z");
     assert!(agent["lost_at"].is_null());
-    let fetched = app.get(&format!("/api/v1/agents/{id}"), &token).await.assert_status(200).json();
-    assert_eq!(&fetched, agent);
+    let fetched_agent = app.get(&format!("/api/v1/agents/{id}"), &token).await.assert_status(200).json();
+    assert_eq!(&fetched_agent, agent);
 }

@@ -10,7 +10,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn group_response_includes_cause_and_members() {
+async fn incident_group_response_includes_cause_and_members() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (organisation, token) = app.create_organisation().await;

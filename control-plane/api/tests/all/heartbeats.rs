@@ -16,9 +16,9 @@ const JOB_TARGET: &str = "pg_dump on db-1";
 pub(super) async fn create_heartbeat_monitor(app: &TestApp, owner: &str) -> (String, String) {
     let job =
         json!({ "name": "backup", "kind": "heartbeat", "target": JOB_TARGET, "interval": "1h" });
-    let created = app.post("/api/v1/monitors", owner, job).await.assert_status(201).json();
-    assert_eq!(created["warnings"], Value::Null, "it needs no agent");
-    let monitor = format!("/api/v1/monitors/{}", created["id"].as_str().unwrap());
+    let created_monitor = app.post("/api/v1/monitors", owner, job).await.assert_status(201).json();
+    assert_eq!(created_monitor["warnings"], Value::Null, "it needs no agent");
+    let monitor = format!("/api/v1/monitors/{}", created_monitor["id"].as_str().unwrap());
     let heartbeat = app.get(&format!("{monitor}/heartbeat"), owner).await.assert_status(200).json();
     let url = heartbeat["url"].as_str().unwrap();
     (monitor, url[url.find("/ping/").unwrap()..].to_owned())
@@ -30,7 +30,7 @@ pub(super) async fn send_ping(app: &TestApp, path: &str, log: impl Into<Body>) -
 }
 
 #[tokio::test]
-async fn pings_update_monitor_state_and_incidents() {
+async fn heartbeat_pings_open_and_resolve_incidents() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
     let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
@@ -106,19 +106,19 @@ async fn invalid_pings_and_heartbeat_settings_are_rejected() {
 }
 
 #[tokio::test]
-async fn key_rotation_revokes_old_url_and_keeps_history() {
+async fn ping_key_rotation_revokes_old_url_and_keeps_history() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (_, owner) = app.create_organisation().await;
         let (monitor, old_ping_path) = create_heartbeat_monitor(&app, &owner).await;
         assert_eq!(send_ping(&app, &old_ping_path, format!("+ curl {old_ping_path}")).await, 200);
         let rotate_path = format!("{monitor}/heartbeat/rotate-key");
-        let rotated = app.post(&rotate_path, &owner, Value::Null).await.assert_status(200).json();
+        let rotation = app.post(&rotate_path, &owner, Value::Null).await.assert_status(200).json();
         let job = app.get(&format!("{monitor}/heartbeat"), &owner).await.json();
-        assert_eq!(job["url"], rotated["url"]);
+        assert_eq!(job["url"], rotation["url"]);
         assert_eq!(job["reports"][0]["log"], "+ curl /ping/__redacted__", "viewers read it");
 
-        let (_, key) = rotated["url"].as_str().unwrap().split_once("/ping/").unwrap();
+        let (_, key) = rotation["url"].as_str().unwrap().split_once("/ping/").unwrap();
         assert_eq!(send_ping(&app, &old_ping_path, "").await, 404);
         assert_eq!(send_ping(&app, &format!("/ping/{key}"), "").await, 200);
         let log = app.get("/api/v1/audit-log", &owner).await.assert_status(200).text;
@@ -138,7 +138,7 @@ async fn count_rows(app: &TestApp) -> i64 {
 }
 
 #[tokio::test]
-async fn ping_flood_is_throttled_and_last_ping_wins() {
+async fn rapid_pings_store_few_rows_and_latest_ping_sets_state() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (_, owner) = app.create_organisation().await;
@@ -151,11 +151,11 @@ async fn ping_flood_is_throttled_and_last_ping_wins() {
             }
             count_rows(&app).await
         };
-        let before = flood(100).await;
+        let initial_row_count = flood(100).await;
         // Without throttling, these 20 outages would add 140 rows. Allow some slack, because one
         // outage may get through on a slow machine.
-        let added = flood(50).await - before;
-        assert!(added < 20, "{added} more rows");
+        let added_rows = flood(50).await - initial_row_count;
+        assert!(added_rows < 20, "{added_rows} more rows");
 
         // Simulate a freshly started server: the last ping was 3 seconds ago, and the agent gateway
         // has not run yet.

@@ -26,8 +26,8 @@ async fn set_verdict_history(
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     tx.execute("DELETE FROM verdicts", params![]).await.unwrap();
-    for (ago, verdict) in verdicts {
-        tx.execute(SQL, params![organisation, monitor, now - *ago, *verdict]).await.unwrap();
+    for (age, verdict) in verdicts {
+        tx.execute(SQL, params![organisation, monitor, now - *age, *verdict]).await.unwrap();
     }
     tx.commit().await.unwrap();
     now
@@ -40,7 +40,7 @@ async fn uptime_is_time_weighted_and_excludes_maintenance() {
     let (_, id) = insert_open_incident(&app, organisation, "checkout").await;
     let verdicts = [(10 * DAY, "up"), (5 * HOUR, "down"), (4 * HOUR, "up")];
     let now = set_verdict_history(&app, organisation, &id, &verdicts).await;
-    let time_ago = |ago: TimeDelta| (now - ago).to_string();
+    let time_ago = |age: TimeDelta| (now - age).to_string();
     let path = format!(
         "/api/v1/history?monitor={id}&from={}&to={}",
         time_ago(8 * HOUR),
@@ -70,7 +70,7 @@ async fn uptime_is_time_weighted_and_excludes_maintenance() {
 }
 
 #[tokio::test]
-async fn history_validates_parameters_and_isolates_organisations() {
+async fn uptime_history_validates_parameters_and_hides_other_organisations() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     let (_, id) = insert_open_incident(&app, organisation, "checkout").await;
@@ -96,7 +96,7 @@ async fn history_validates_parameters_and_isolates_organisations() {
 }
 
 #[tokio::test]
-async fn series_has_one_point_per_step() {
+async fn monitor_time_series_has_one_point_per_interval() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     let id = create_monitor_with_results(&app, organisation, &token).await;
@@ -159,7 +159,7 @@ async fn incident_timeline_shows_state_per_region() {
 }
 
 #[tokio::test]
-async fn capacity_reports_database_size_and_retention_forecast() {
+async fn capacity_endpoint_reports_database_size_and_retention_forecast() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let capacity =

@@ -21,8 +21,8 @@ async fn now(app: &TestApp) -> Timestamp {
     app.shared.store.now().await.unwrap()
 }
 
-fn timestamp_json(ms: Timestamp) -> Value {
-    serde_json::to_value(ApiTimestamp::from(ms)).unwrap()
+fn timestamp_json(timestamp: Timestamp) -> Value {
+    serde_json::to_value(ApiTimestamp::from(timestamp)).unwrap()
 }
 
 fn suppression_body(text_field: &str, starts_at: Option<Timestamp>, ends_at: Timestamp) -> Value {
@@ -42,7 +42,7 @@ async fn active_suppressions(
 }
 
 #[tokio::test]
-async fn suppression_is_active_until_expiry_and_then_retained() {
+async fn silences_and_maintenance_windows_expire_but_remain_readable() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         for (path, text_field) in SUPPRESSION_KINDS {
@@ -51,13 +51,13 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
             let body = suppression_body(text_field, None, now + HOUR);
             let response = app.post(path, &token, body).await.assert_status(201);
             assert_eq!(response.headers["etag"], "\"1\"");
-            let created = response.json();
+            let suppression = response.json();
             assert_eq!(
-                (&created["state"], &created[text_field]),
+                (&suppression["state"], &suppression[text_field]),
                 (&json!("active"), &json!("the move"))
             );
-            let item_path = format!("{path}/{}", created["id"].as_str().unwrap());
-            assert_eq!(app.get(&item_path, &token).await.assert_status(200).json(), created);
+            let item_path = format!("{path}/{}", suppression["id"].as_str().unwrap());
+            assert_eq!(app.get(&item_path, &token).await.assert_status(200).json(), suppression);
             assert_eq!(
                 active_suppressions(&app, organisation, now + HOUR - TimeDelta::from_millis(1))
                     .await,
@@ -70,9 +70,9 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
 
             let extension =
                 json!({ "ends_at": timestamp_json(now + 2 * HOUR), text_field: "it takes longer" });
-            let extended =
+            let patch_response =
                 app.request(Method::PATCH, &item_path, &token, extension).await.assert_status(200);
-            assert_eq!(extended.headers["etag"], "\"2\"");
+            assert_eq!(patch_response.headers["etag"], "\"2\"");
             assert_eq!(
                 active_suppressions(&app, organisation, now + HOUR).await,
                 ["it takes longer"]
@@ -83,14 +83,14 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
                     .await
                     .assert_status(204);
             }
-            let expired = app.get(&item_path, &token).await.assert_status(200).json();
-            assert_eq!((&expired["state"], &expired["revision"]), (&json!("expired"), &json!(3)));
+            let expired_suppression = app.get(&item_path, &token).await.assert_status(200).json();
+            assert_eq!((&expired_suppression["state"], &expired_suppression["revision"]), (&json!("expired"), &json!(3)));
             assert!(active_suppressions(&app, organisation, now + HOUR).await.is_empty());
             let ended_at: Timestamp = {
-                let timestamp: ApiTimestamp = expired["ends_at"].as_str().unwrap().parse().unwrap();
+                let timestamp: ApiTimestamp = expired_suppression["ends_at"].as_str().unwrap().parse().unwrap();
                 timestamp.into()
             };
-            let started_at: ApiTimestamp = expired["starts_at"].as_str().unwrap().parse().unwrap();
+            let started_at: ApiTimestamp = expired_suppression["starts_at"].as_str().unwrap().parse().unwrap();
             if ended_at > Timestamp::from(started_at) {
                 assert_eq!(
                     active_suppressions(&app, organisation, ended_at - TimeDelta::MILLISECOND)
@@ -108,7 +108,7 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
 }
 
 #[tokio::test]
-async fn suppressions_are_listed_newest_first_with_active_filter() {
+async fn silences_and_maintenance_windows_are_listed_newest_first_and_filterable() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (_, token) = app.create_organisation().await;
@@ -117,8 +117,8 @@ async fn suppressions_are_listed_newest_first_with_active_filter() {
             let mut ids = Vec::new();
             for starts_at in [None, Some(now + HOUR), Some(Timestamp::from_millis(1))] {
                 let body = suppression_body(text_field, starts_at, now + 2 * HOUR);
-                let created = app.post(path, &token, body).await.assert_status(201).json();
-                ids.push(created["id"].as_str().unwrap().to_owned());
+                let suppression = app.post(path, &token, body).await.assert_status(201).json();
+                ids.push(suppression["id"].as_str().unwrap().to_owned());
             }
             let list_ids = async |query: &str| {
                 let page =
@@ -128,26 +128,26 @@ async fn suppressions_are_listed_newest_first_with_active_filter() {
                 (ids.collect::<Vec<_>>(), page["next_cursor"].as_str().map(str::to_owned))
             };
 
-            let [first, pending, third] = ids.as_slice() else { unreachable!() };
+            let [first_id, pending_id, third_id] = ids.as_slice() else { unreachable!() };
             let (all_ids, _) = list_ids("").await;
-            assert_eq!(all_ids, [third.clone(), pending.clone(), first.clone()]);
-            assert_eq!(list_ids("active=true").await.0, [third.clone(), first.clone()]);
-            assert_eq!(list_ids("active=false").await.0, [pending.as_str()]);
+            assert_eq!(all_ids, [third_id.clone(), pending_id.clone(), first_id.clone()]);
+            assert_eq!(list_ids("active=true").await.0, [third_id.clone(), first_id.clone()]);
+            assert_eq!(list_ids("active=false").await.0, [pending_id.as_str()]);
 
             let (page, cursor) = list_ids("active=true&limit=1").await;
-            assert_eq!(page, [third.as_str()]);
+            assert_eq!(page, [third_id.as_str()]);
             let cursor = cursor.unwrap();
             let (second_page, cursor) =
                 list_ids(&format!("active=true&limit=1&cursor={cursor}")).await;
-            assert_eq!((second_page, cursor), (vec![first.clone()], None));
+            assert_eq!((second_page, cursor), (vec![first_id.clone()], None));
             app.get(&format!("{path}?active=maybe"), &token)
                 .await
                 .assert_status(422)
                 .assert_field_error("active");
 
-            let pending = format!("{path}/{pending}");
-            app.request(Method::DELETE, &pending, &token, Value::Null).await.assert_status(204);
-            let state = app.get(&pending, &token).await.json()["state"].clone();
+            let pending_path = format!("{path}/{pending_id}");
+            app.request(Method::DELETE, &pending_path, &token, Value::Null).await.assert_status(204);
+            let state = app.get(&pending_path, &token).await.json()["state"].clone();
             assert_eq!(state, "expired", "ended before it began");
         }
     })
@@ -155,7 +155,7 @@ async fn suppressions_are_listed_newest_first_with_active_filter() {
 }
 
 #[tokio::test]
-async fn invalid_suppressions_are_rejected_and_not_stored() {
+async fn invalid_silences_and_maintenance_windows_are_rejected() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let now = now(&app).await;
@@ -189,11 +189,11 @@ async fn invalid_suppressions_are_rejected_and_not_stored() {
         assert!(message.starts_with("must be a time such as"), "{message}");
         assert_eq!(app.get(path, &token).await.json()["items"], json!([]));
 
-        let created = app
+        let create_response = app
             .post(path, &token, suppression_body(text_field, None, now + HOUR))
             .await
             .assert_status(201);
-        let item_path = format!("{path}/{}", created.json()["id"].as_str().unwrap());
+        let item_path = format!("{path}/{}", create_response.json()["id"].as_str().unwrap());
         for (field, body) in [
             ("ends_at", json!({ "ends_at": timestamp_json(Timestamp::from_millis(1)) })),
             (text_field, json!({ text_field: " " })),
@@ -209,7 +209,7 @@ async fn invalid_suppressions_are_rejected_and_not_stored() {
 }
 
 #[tokio::test]
-async fn route_test_reports_active_suppression() {
+async fn notification_routing_dry_run_reports_active_maintenance_window() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let monitor = json!({ "name": "shop", "target": "https://example.com/" });
@@ -224,19 +224,19 @@ async fn route_test_reports_active_suppression() {
             .assert_status(201);
     }
 
-    let suppressed =
+    let suppressed_result =
         app.post("/api/v1/routes/test", &token, json!({ "monitor": "shop" })).await.json();
     assert_eq!(
-        (&suppressed["hold"]["kind"], &suppressed["hold"]["name"]),
+        (&suppressed_result["hold"]["kind"], &suppressed_result["hold"]["name"]),
         (&json!("maintenance"), &json!("the move"))
     );
-    assert_eq!(suppressed["hold"]["until"], timestamp_json(now + 2 * HOUR));
-    let unsuppressed = app.post("/api/v1/routes/test", &token, json!({})).await.json();
-    assert_eq!(unsuppressed["hold"], Value::Null);
+    assert_eq!(suppressed_result["hold"]["until"], timestamp_json(now + 2 * HOUR));
+    let unsuppressed_result = app.post("/api/v1/routes/test", &token, json!({})).await.json();
+    assert_eq!(unsuppressed_result["hold"], Value::Null);
 }
 
 #[tokio::test]
-async fn suppression_response_lists_unknown_monitors() {
+async fn silences_and_maintenance_windows_list_nonexistent_monitor_names() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (_, token) = app.create_organisation().await;
@@ -247,34 +247,34 @@ async fn suppression_response_lists_unknown_monitors() {
             let future_monitor = format!("later-{index}");
             let matchers = json!({ "monitors": ["shpo", "shop", "*", future_monitor] });
             let body = json!({ text_field: "a", "matchers": matchers, "ends_at": ends_at });
-            let created = app.post(path, &token, body).await.assert_status(201).json();
-            let unknown = json!(["shpo", future_monitor]);
-            assert_eq!(created["unknown_monitors"], unknown);
-            let item_path = format!("{path}/{}", created["id"].as_str().unwrap());
-            let before = app.get(&item_path, &token).await.assert_status(200);
-            let resubmitted = app
-                .request(Method::PATCH, &item_path, &token, before.json())
+            let suppression = app.post(path, &token, body).await.assert_status(201).json();
+            let unknown_monitors = json!(["shpo", future_monitor]);
+            assert_eq!(suppression["unknown_monitors"], unknown_monitors);
+            let item_path = format!("{path}/{}", suppression["id"].as_str().unwrap());
+            let original_response = app.get(&item_path, &token).await.assert_status(200);
+            let resubmit_response = app
+                .request(Method::PATCH, &item_path, &token, original_response.json())
                 .await
                 .assert_status(200);
-            assert_eq!(resubmitted.json(), created, "nothing changed");
+            assert_eq!(resubmit_response.json(), suppression, "nothing changed");
             let page = app.get(path, &token).await.assert_status(200).json();
-            assert_eq!(page["items"][0]["unknown_monitors"], unknown);
+            assert_eq!(page["items"][0]["unknown_monitors"], unknown_monitors);
 
             app.post("/api/v1/monitors", &token, monitor(&future_monitor)).await.assert_status(201);
-            let after = app.get(&item_path, &token).await.assert_status(200);
-            assert_eq!(after.json()["unknown_monitors"], json!(["shpo"]));
+            let updated_response = app.get(&item_path, &token).await.assert_status(200);
+            assert_eq!(updated_response.json()["unknown_monitors"], json!(["shpo"]));
             assert_ne!(
-                after.headers["etag"], before.headers["etag"],
+                updated_response.headers["etag"], original_response.headers["etag"],
                 "clients keep answers by tag"
             );
             let request = Request::patch(&item_path)
                 .header("authorization", format!("Bearer {token}"))
                 .header("content-type", "application/json")
-                .header("if-match", &before.headers["etag"]);
+                .header("if-match", &original_response.headers["etag"]);
             let patch_body = json!({ text_field: "b" }).to_string();
-            let changed =
+            let patch_response =
                 app.send(request.body(Body::from(patch_body)).unwrap()).await.assert_status(200);
-            assert_eq!(changed.headers["etag"], "\"2\"");
+            assert_eq!(patch_response.headers["etag"], "\"2\"");
         }
     })
     .await;

@@ -21,8 +21,8 @@ async fn list_incident_ids(app: &TestApp, token: &str, query: &str) -> Vec<Strin
     items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect()
 }
 
-fn format_timestamp(ms: Timestamp) -> String {
-    serde_json::to_value(ApiTimestamp::from(ms)).unwrap().as_str().unwrap().to_owned()
+fn format_timestamp(timestamp: Timestamp) -> String {
+    serde_json::to_value(ApiTimestamp::from(timestamp)).unwrap().as_str().unwrap().to_owned()
 }
 
 #[tokio::test]

@@ -49,12 +49,12 @@ async fn acknowledgement_is_idempotent_and_records_first_user() {
 
     let other_token = app.create_member_token(organisation, Role::Editor).await;
     let acknowledged_by = app.get(&path, &token).await.json()["acknowledged_by"].clone();
-    let repeated = app
+    let repeat_response = app
         .post(&format!("{path}/acknowledge"), &other_token, Value::Null)
         .await
         .assert_status(200);
     assert_eq!(
-        repeated.json()["acknowledged_by"],
+        repeat_response.json()["acknowledged_by"],
         acknowledged_by,
         "it stays with who said so first"
     );
@@ -83,11 +83,11 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
     for name in ["a", "b", "c"] {
         incidents.push(insert_open_incident(&app, organisation, name).await);
     }
-    let [open, acknowledged, resolved] = incidents.as_slice() else { unreachable!() };
-    app.post(&format!("/api/v1/incidents/{}/acknowledge", acknowledged.0), &token, Value::Null)
+    let [open_incident, acknowledged_incident, resolved_incident] = incidents.as_slice() else { unreachable!() };
+    app.post(&format!("/api/v1/incidents/{}/acknowledge", acknowledged_incident.0), &token, Value::Null)
         .await
         .assert_status(200);
-    let monitor = format!("/monitors/{}", resolved.1);
+    let monitor = format!("/monitors/{}", resolved_incident.1);
     app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
 
     let list_ids = async |query: &str| {
@@ -96,12 +96,12 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
         let items = page["items"].as_array().unwrap().clone();
         items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
-    assert_eq!(list_ids("").await, [&resolved.0, &acknowledged.0, &open.0].map(String::as_str));
-    assert_eq!(list_ids("state=open").await, [open.0.as_str()]);
-    assert_eq!(list_ids("state=acknowledged").await, [acknowledged.0.as_str()]);
-    assert_eq!(list_ids("state=resolved").await, [resolved.0.as_str()]);
-    assert_eq!(list_ids("state=unresolved").await, [&acknowledged.0, &open.0].map(String::as_str));
-    assert_eq!(list_ids(&format!("monitor={}", open.1)).await, [open.0.as_str()]);
+    assert_eq!(list_ids("").await, [&resolved_incident.0, &acknowledged_incident.0, &open_incident.0].map(String::as_str));
+    assert_eq!(list_ids("state=open").await, [open_incident.0.as_str()]);
+    assert_eq!(list_ids("state=acknowledged").await, [acknowledged_incident.0.as_str()]);
+    assert_eq!(list_ids("state=resolved").await, [resolved_incident.0.as_str()]);
+    assert_eq!(list_ids("state=unresolved").await, [&acknowledged_incident.0, &open_incident.0].map(String::as_str));
+    assert_eq!(list_ids(&format!("monitor={}", open_incident.1)).await, [open_incident.0.as_str()]);
     app.get("/api/v1/incidents?state=closed", &token)
         .await
         .assert_status(422)
@@ -109,7 +109,7 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
 
     let first_page = app.get("/api/v1/incidents?limit=2", &token).await.assert_status(200).json();
     let cursor = first_page["next_cursor"].as_str().unwrap();
-    assert_eq!(list_ids(&format!("limit=2&cursor={cursor}")).await, [open.0.as_str()]);
+    assert_eq!(list_ids(&format!("limit=2&cursor={cursor}")).await, [open_incident.0.as_str()]);
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
-async fn failed_jobs_notify_separately_with_last_output() {
+async fn each_failed_job_sends_own_notification_with_latest_log() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (_, owner) = app.create_organisation().await;
@@ -19,8 +19,8 @@ async fn failed_jobs_notify_separately_with_last_output() {
         app.post("/api/v1/channels", &owner, channel).await.assert_status(201);
         for (name, last_output) in [("backup", "\u{1b}[31mdisk full\u{1b}[0m"), ("invoices", "")] {
             let job = json!({ "name": name, "kind": "heartbeat", "target": "nightly run" });
-            let created = app.post("/api/v1/monitors", &owner, job).await.assert_status(201).json();
-            let id = created["id"].as_str().unwrap();
+            let monitor = app.post("/api/v1/monitors", &owner, job).await.assert_status(201).json();
+            let id = monitor["id"].as_str().unwrap();
             let heartbeat =
                 app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
             let url = heartbeat["url"].as_str().unwrap();
@@ -37,12 +37,12 @@ async fn failed_jobs_notify_separately_with_last_output() {
         let mut tx = app.shared.store.begin().await.unwrap();
         let rows = tx.fetch_all("SELECT notice FROM deliveries", params![]).await.unwrap();
         let notices = rows.iter().map(|row| row.json::<Notice>("notice").unwrap());
-        let mut sent: Vec<_> = notices
+        let mut sent_notifications: Vec<_> = notices
             .map(|notice| (notice.subject.name, notice.output, notice.group.is_some()))
             .collect();
-        sent.sort();
+        sent_notifications.sort();
         let backup = ("backup".to_owned(), Some("disk full".to_owned()), false);
-        assert_eq!(sent, [backup, ("invoices".to_owned(), None, false)]);
+        assert_eq!(sent_notifications, [backup, ("invoices".to_owned(), None, false)]);
     })
     .await;
 }

@@ -65,7 +65,7 @@ async fn pings_during_bulk_write_are_accepted_in_order() {
 }
 
 #[tokio::test]
-async fn on_time_ping_delayed_in_spool_opens_no_incident() {
+async fn on_time_ping_that_is_processed_late_opens_no_incident() {
     let fixture = HeartbeatFixture::new().await;
     assert_eq!(fixture.ping("0").await, 200);
     let (_bulk_permit, mut tx) =
@@ -75,9 +75,9 @@ async fn on_time_ping_delayed_in_spool_opens_no_incident() {
     // Simulate a bulk request that lasted 50 minutes and started 50 minutes after the previous
     // ping.
     let spool = fixture.app.shared.store.job_spool().unwrap();
-    let mut spooled = spool.read_oldest().await.unwrap().remove(0);
-    spooled.report.at -= TimeDelta::from_mins(50);
-    assert!(spool.add(spooled).await.unwrap());
+    let mut spooled_ping = spool.read_oldest().await.unwrap().remove(0);
+    spooled_ping.report.at -= TimeDelta::from_mins(50);
+    assert!(spool.add(spooled_ping).await.unwrap());
     for sql in [
         "UPDATE heartbeats SET ended_at = ended_at - 6000000, watched_since = watched_since - 6000000",
         "DELETE FROM presence",
@@ -109,7 +109,7 @@ async fn crash_after_commit_does_not_duplicate_pings() {
 }
 
 #[tokio::test]
-async fn spool_limit_applies_per_monitor() {
+async fn queued_ping_limit_applies_per_monitor() {
     let fixture = HeartbeatFixture::new().await;
     let (_, other_token) = fixture.app.create_organisation().await;
     let (_, other_ping) = create_heartbeat_monitor(&fixture.app, &other_token).await;

@@ -66,19 +66,19 @@ async fn submit_form(app: &TestApp, path: &str, form: &str) -> TestResponse {
 }
 
 #[tokio::test]
-async fn action_links_acknowledge_and_silence_without_login() {
+async fn notification_links_acknowledge_and_silence_without_login() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
-    let created =
+    let created_channel =
         app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
-    let channel = created["id"].as_str().unwrap().parse().unwrap();
+    let channel = created_channel["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = insert_open_incident(&app, organisation, "shop").await;
     let now = hyperverge_control_base::clock::wall();
     let links = action_link_paths(&app, organisation, channel, &incident, now);
-    let [acknowledge, silence] = links.as_slice() else { panic!("{links:?}") };
+    let [acknowledge_link, silence_link] = links.as_slice() else { panic!("{links:?}") };
 
     let path = format!("/api/v1/incidents/{incident}");
-    for link in [acknowledge, silence] {
+    for link in [acknowledge_link, silence_link] {
         let page = app.get(link, "").await.assert_status(200);
         assert!(page.text.contains("shop is down everywhere") && page.text.contains("<button>"));
     }
@@ -87,7 +87,7 @@ async fn action_links_acknowledge_and_silence_without_login() {
 
     let name_param = "name=%3Cb%3EAnn%3C%2Fb%3E";
     assert!(
-        submit_form(&app, silence, &format!("{name_param}&hours=4"))
+        submit_form(&app, silence_link, &format!("{name_param}&hours=4"))
             .await
             .assert_status(200)
             .text
@@ -97,13 +97,13 @@ async fn action_links_acknowledge_and_silence_without_login() {
     assert_eq!(silences["items"][0]["matchers"]["monitors"], json!(["shop"]));
     assert_eq!(silences["items"][0]["state"], "active");
 
-    submit_form(&app, acknowledge, name_param).await.assert_status(200);
+    submit_form(&app, acknowledge_link, name_param).await.assert_status(200);
     assert_eq!(app.get(&path, &owner).await.json()["state"], "acknowledged");
     let timeline = app.get(&format!("{path}/timeline"), &owner).await.text;
     assert!(timeline.contains("<b>Ann</b> (by a link in ops) takes care of it"), "{timeline}");
     let audit = app.get("/api/v1/audit-log", &owner).await.text;
     assert!(audit.contains("channel ops"), "{audit}");
-    let page = app.get(acknowledge, "").await.assert_status(200).text;
+    let page = app.get(acknowledge_link, "").await.assert_status(200).text;
     assert!(page.contains("Already acknowledged") && !page.contains("<button>"), "{page}");
 }
 
@@ -111,9 +111,9 @@ async fn action_links_acknowledge_and_silence_without_login() {
 async fn expired_or_forged_link_has_no_effect() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
-    let created =
+    let created_channel =
         app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
-    let channel = created["id"].as_str().unwrap().parse().unwrap();
+    let channel = created_channel["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = insert_open_incident(&app, organisation, "shop").await;
     let four_days_ago = hyperverge_control_base::clock::wall() - TimeDelta::from_days(4);
     let mut links = action_link_paths(&app, organisation, channel, &incident, four_days_ago);

@@ -24,8 +24,8 @@ async fn backdate_with_outage(editor: &EditorClient) -> Timestamp {
 
     let insert_verdict = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT organisation_id, id, $1, $2 FROM monitors";
-    for (ago, state) in [(4 * HOUR, "up"), (3 * HOUR, "down"), (HOUR / 2, "up")] {
-        tx.execute(insert_verdict, params![now - ago, state]).await.unwrap();
+    for (age, state) in [(4 * HOUR, "up"), (3 * HOUR, "down"), (HOUR / 2, "up")] {
+        tx.execute(insert_verdict, params![now - age, state]).await.unwrap();
     }
     tx.commit().await.unwrap();
     now
@@ -52,7 +52,7 @@ async fn past_uptime_is_unaffected_by_later_edits() {
         let spec = json!({ "labels": { "rack": "b4" }, "http": binary_request });
         let matched_by_label = editor.create_monitor("racked", spec).await;
         let matched_by_name = editor.create_monitor("named", json!({})).await;
-        let unmatched = editor.create_monitor("other", json!({})).await;
+        let unmatched_monitor = editor.create_monitor("other", json!({})).await;
         let label_window =
             editor.create_maintenance_window(json!({ "labels": { "rack": "b4" } })).await;
         let name_window = editor.create_maintenance_window(json!({ "monitors": ["named"] })).await;
@@ -67,7 +67,7 @@ async fn past_uptime_is_unaffected_by_later_edits() {
                 json!([3_600.0, 0.0])
             );
             assert_eq!(
-                maintenance_and_downtime(&editor, &unmatched, now).await,
+                maintenance_and_downtime(&editor, &unmatched_monitor, now).await,
                 json!([0.0, 3_600.0])
             );
         };
@@ -75,7 +75,7 @@ async fn past_uptime_is_unaffected_by_later_edits() {
 
         editor.patch(&matched_by_label, json!({ "labels": { "rack": "c1" } })).await;
         editor.rename(&matched_by_name, "renamed").await;
-        editor.patch(&unmatched, json!({ "name": "named", "labels": { "rack": "b4" } })).await;
+        editor.patch(&unmatched_monitor, json!({ "name": "named", "labels": { "rack": "b4" } })).await;
         assert_history_unchanged().await;
 
         editor.delete(&label_window).await;
@@ -87,7 +87,7 @@ async fn past_uptime_is_unaffected_by_later_edits() {
 }
 
 #[tokio::test]
-async fn component_uptime_counts_outage_during_partial_maintenance() {
+async fn status_page_counts_downtime_when_only_some_monitors_are_in_maintenance() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         editor.create_monitor("planned", json!({})).await;
@@ -105,7 +105,7 @@ async fn component_uptime_counts_outage_during_partial_maintenance() {
 }
 
 #[tokio::test]
-async fn silence_follows_monitor_across_rename() {
+async fn silence_still_applies_after_monitor_is_renamed() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store.clone()).await;
         let monitor = editor.create_monitor("old", json!({})).await;
@@ -117,14 +117,14 @@ async fn silence_follows_monitor_across_rename() {
         let organisation = editor.organisation;
         let range = now - HOUR..now + HOUR / 2;
         let mut tx = store.read().await.unwrap();
-        let covered =
+        let silenced_periods =
             suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &range).await;
-        assert_eq!(covered.unwrap(), std::slice::from_ref(&range));
+        assert_eq!(silenced_periods.unwrap(), std::slice::from_ref(&range));
         let after_rename = tx.now().await.unwrap()..range.end;
-        let covered =
+        let silenced_periods =
             suppressed_periods(&mut tx, organisation, id_from_path(&new_monitor), &after_rename)
                 .await;
-        assert_eq!(covered.unwrap(), []);
+        assert_eq!(silenced_periods.unwrap(), []);
         let active_before_rename =
             suppressions::list_historical(&mut tx, organisation, range.start).await.unwrap();
         assert_eq!(active_before_rename[0].matchers.monitors, ["old"]);
@@ -133,7 +133,7 @@ async fn silence_follows_monitor_across_rename() {
 }
 
 #[tokio::test]
-async fn recurring_window_in_progress_is_active_from_creation() {
+async fn recurring_maintenance_created_mid_occurrence_is_active_immediately() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store.clone()).await;
         let monitor = editor.create_monitor("shop", json!({})).await;
@@ -142,8 +142,8 @@ async fn recurring_window_in_progress_is_active_from_creation() {
         let end = now + HOUR;
         let body = json!({ "name": "nightly", "matchers": { "monitors": ["*"] },
             "starts_at": timestamp_json(start), "ends_at": timestamp_json(end), "repeats": { "time_zone": "UTC" } });
-        let created = editor.get(&editor.create("maintenance-windows", body).await).await;
-        assert_eq!((&created["state"], &created["starts_at"]), (&json!("active"), &timestamp_json(start)));
+        let window = editor.get(&editor.create("maintenance-windows", body).await).await;
+        assert_eq!((&window["state"], &window["starts_at"]), (&json!("active"), &timestamp_json(start)));
 
         let organisation = editor.organisation;
         let day = 24 * HOUR;
@@ -152,7 +152,7 @@ async fn recurring_window_in_progress_is_active_from_creation() {
             suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &(Timestamp::UNIX_EPOCH..end + day))
                 .await;
         let periods = periods.unwrap();
-        assert_eq!((timestamp_json(periods[0].start), periods[0].end), (created["created_at"].clone(), end));
+        assert_eq!((timestamp_json(periods[0].start), periods[0].end), (window["created_at"].clone(), end));
         assert_eq!(periods[1], start + day..end + day);
         assert_eq!(
             suppressions::list_active(&mut tx, organisation, now - TimeDelta::from_millis(1))

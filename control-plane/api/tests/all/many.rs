@@ -41,19 +41,19 @@ async fn bulk_update_reports_rejected_monitors_and_updates_rest() {
 
         let body_with_ids = |change: Value| json!({ "select": { "ids": ids }, "change": change });
         bulk_update(body_with_ids(json!({ "name": "one" }))).await.assert_status(422).assert_field_error("change.name");
-        let disabled = bulk_update(body_with_ids(json!({ "enabled": false }))).await.assert_status(200).json();
-        assert_eq!(disabled, json!({ "changed": 3, "refused": [] }));
+        let disable_result = bulk_update(body_with_ids(json!({ "enabled": false }))).await.assert_status(200).json();
+        assert_eq!(disable_result, json!({ "changed": 3, "refused": [] }));
         bulk_update(json!({ "select": {}, "change": {} })).await.assert_status(422).assert_field_error("select");
     })
     .await;
 }
 
-fn timestamp_json(ms: Timestamp) -> Value {
-    serde_json::to_value(ApiTimestamp::from(ms)).unwrap()
+fn timestamp_json(timestamp: Timestamp) -> Value {
+    serde_json::to_value(ApiTimestamp::from(timestamp)).unwrap()
 }
 
 #[tokio::test]
-async fn recurring_window_repeats_until_ended() {
+async fn recurring_maintenance_window_repeats_until_its_end_date() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (organisation, token) = app.create_organisation().await;
@@ -62,24 +62,24 @@ async fn recurring_window_repeats_until_ended() {
         let body = json!({ "name": "backup", "matchers": { "monitors": ["*"] },
             "starts_at": timestamp_json(starts_at), "ends_at": timestamp_json(starts_at + HOUR), "repeats": { "time_zone": "UTC" } });
         let path = "/api/v1/maintenance-windows";
-        let created = app.post(path, &token, body.clone()).await.assert_status(201).json();
+        let window = app.post(path, &token, body.clone()).await.assert_status(201).json();
         // The start time is moved forward to the next occurrence.
-        assert_eq!((&created["starts_at"], &created["state"]), (&timestamp_json(now + HOUR), &json!("pending")));
-        assert_eq!(created["next_starts_at"], created["starts_at"]);
+        assert_eq!((&window["starts_at"], &window["state"]), (&timestamp_json(now + HOUR), &json!("pending")));
+        assert_eq!(window["next_starts_at"], window["starts_at"]);
 
-        let active_at = async |ms: Timestamp| {
+        let active_at = async |time: Timestamp| {
             let mut tx = app.shared.store.read().await.unwrap();
-            suppressions::list_active(&mut tx, organisation, ms).await.unwrap()
+            suppressions::list_active(&mut tx, organisation, time).await.unwrap()
         };
         let tenth_day_start = now + 10 * DAY + HOUR;
         assert_eq!(active_at(tenth_day_start).await[0].ends_at, tenth_day_start + HOUR);
         assert!(active_at(tenth_day_start - TimeDelta::from_millis(1)).await.is_empty());
 
-        let item_path = format!("{path}/{}", created["id"].as_str().unwrap());
-        let mut renamed = created.clone();
-        renamed["name"] = json!("copies");
-        renamed["repeats"]["until"] = timestamp_json(tenth_day_start);
-        app.request(Method::PATCH, &item_path, &token, renamed).await.assert_status(200);
+        let item_path = format!("{path}/{}", window["id"].as_str().unwrap());
+        let mut renamed_window = window.clone();
+        renamed_window["name"] = json!("copies");
+        renamed_window["repeats"]["until"] = timestamp_json(tenth_day_start);
+        app.request(Method::PATCH, &item_path, &token, renamed_window).await.assert_status(200);
         assert!(active_at(tenth_day_start).await.is_empty(), "the last one was on the day before");
         assert_eq!(active_at(tenth_day_start - DAY).await[0].text, "copies");
         let time_zone_change = json!({ "repeats": { "time_zone": "Asia/Tokyo" } });

@@ -22,61 +22,61 @@ async fn monitor_requires_only_name_and_target() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let response = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201);
-    let created = response.json();
-    assert_eq!(created["interval"], "1m");
-    assert_eq!(created["regions"], json!(["*"]));
-    assert_eq!(created["revision"], 1);
-    assert_eq!(created["state"], json!({ "verdict": "unknown", "scope": null }));
+    let monitor = response.json();
+    assert_eq!(monitor["interval"], "1m");
+    assert_eq!(monitor["regions"], json!(["*"]));
+    assert_eq!(monitor["revision"], 1);
+    assert_eq!(monitor["state"], json!({ "verdict": "unknown", "scope": null }));
     assert_eq!(response.headers["etag"], "\"1\"");
-    let id = created["id"].as_str().unwrap();
+    let id = monitor["id"].as_str().unwrap();
     assert_eq!(response.headers["location"], format!("/monitors/{id}"));
-    let created_at = created["created_at"].as_str().unwrap();
+    let created_at = monitor["created_at"].as_str().unwrap();
     assert!(created_at.len() == 24 && created_at.ends_with('Z'), "{created_at}");
 
-    let fetched = app.get(&format!("/api/v1/monitors/{id}"), &token).await.assert_status(200);
-    assert_eq!(fetched.json(), created);
-    assert_eq!(fetched.headers["etag"], "\"1\"");
-    let duplicate =
+    let get_response = app.get(&format!("/api/v1/monitors/{id}"), &token).await.assert_status(200);
+    assert_eq!(get_response.json(), monitor);
+    assert_eq!(get_response.headers["etag"], "\"1\"");
+    let duplicate_response =
         app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(409);
-    duplicate.assert_field_error("name");
+    duplicate_response.assert_field_error("name");
 }
 
 #[tokio::test]
 async fn patch_updates_given_fields_and_null_restores_defaults() {
     let (app, token) = app_with_region("eu-west").await;
-    let created =
+    let monitor =
         app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
-    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
+    let path = format!("/monitors/{}", monitor["id"].as_str().unwrap());
     let patch = json!({ "interval": "30s", "regions": ["eu-west"], "expect": { "body": "ok" } });
     let response = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200);
-    let changed = response.json();
-    assert_eq!(changed["interval"], "30s");
-    assert_eq!(changed["expect"]["body"], "ok");
-    assert_eq!(changed["expect"]["status"], json!(["200-299"]));
+    let updated_monitor = response.json();
+    assert_eq!(updated_monitor["interval"], "30s");
+    assert_eq!(updated_monitor["expect"]["body"], "ok");
+    assert_eq!(updated_monitor["expect"]["status"], json!(["200-299"]));
     assert_eq!(
-        (&changed["revision"], &response.headers["etag"]),
+        (&updated_monitor["revision"], &response.headers["etag"]),
         (&json!(2), &"\"2\"".parse().unwrap())
     );
 
     let patch = json!({ "interval": null });
-    let changed =
+    let updated_monitor =
         app.request(Method::PATCH, &path, &token, patch.clone()).await.assert_status(200).json();
-    assert_eq!((&changed["interval"], &changed["revision"]), (&json!("1m"), &json!(3)));
-    let unchanged =
+    assert_eq!((&updated_monitor["interval"], &updated_monitor["revision"]), (&json!("1m"), &json!(3)));
+    let unchanged_monitor =
         app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
-    assert_eq!(unchanged["revision"], 3, "what changes nothing makes no revision");
+    assert_eq!(unchanged_monitor["revision"], 3, "what changes nothing makes no revision");
 
     let patch = json!({ "timeout": "2h" });
     app.request(Method::PATCH, &path, &token, patch)
         .await
         .assert_status(422)
         .assert_field_error("timeout");
-    let replaced = app
+    let replaced_monitor = app
         .request(Method::PUT, &path, &token, monitor_body("other"))
         .await
         .assert_status(200)
         .json();
-    assert_eq!((&replaced["name"], &replaced["regions"]), (&json!("other"), &json!(["*"])));
+    assert_eq!((&replaced_monitor["name"], &replaced_monitor["regions"]), (&json!("other"), &json!(["*"])));
 }
 
 #[tokio::test]
@@ -108,13 +108,13 @@ async fn mismatched_tls_key_and_invalid_assertions_are_rejected() {
         response.assert_status(422).assert_field_error("assert[0]");
     }
 
-    let created = app
+    let monitor = app
         .post("/monitors", &token, with_tls_key(&client_cert.signing_key))
         .await
         .assert_status(201)
         .json();
     // Replacing only the key also fails, because it doesn't match the stored certificate.
-    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
+    let path = format!("/monitors/{}", monitor["id"].as_str().unwrap());
     let patch = json!({ "tls": { "key": other_cert.signing_key.serialize_pem() } });
     app.request(Method::PATCH, &path, &token, patch)
         .await
@@ -129,9 +129,9 @@ async fn mismatched_tls_key_and_invalid_assertions_are_rejected() {
 async fn stale_etag_is_rejected_without_changes() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let created =
+    let monitor =
         app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
-    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
+    let path = format!("/monitors/{}", monitor["id"].as_str().unwrap());
     let send = async |method: Method, tag: &str, body: Value| {
         let request = Request::builder()
             .method(method)
@@ -191,14 +191,14 @@ async fn concurrent_idempotent_requests_create_one_monitor() {
 
     let responses =
         futures_util::future::join_all((0..4).map(|_| send("k1", monitor_body("one")))).await;
-    let first = &responses[0];
+    let first_response = &responses[0];
     for response in &responses {
-        assert_eq!((response.status.as_u16(), &response.text), (201, &first.text));
-        assert_eq!(response.headers["location"], first.headers["location"]);
+        assert_eq!((response.status.as_u16(), &response.text), (201, &first_response.text));
+        assert_eq!(response.headers["location"], first_response.headers["location"]);
     }
-    let replayed =
+    let replayed_responses =
         responses.iter().filter(|response| response.headers.contains_key("idempotent-replayed"));
-    assert_eq!(replayed.count(), 3);
+    assert_eq!(replayed_responses.count(), 3);
     send("k1", monitor_body("two")).await.assert_status(422).assert_field_error("Idempotency-Key");
     send(&"k".repeat(256), monitor_body("two"))
         .await
@@ -223,9 +223,9 @@ async fn monitor_with_dependents_is_not_deleted() {
         let mut body = monitor_body("shop");
         body["depends_on"] = json!(["gateway"]);
         // A label value that happens to match the parent's name must not count as a dependency.
-        let mut unrelated = monitor_body("other");
-        unrelated["labels"] = json!({ "team": "gateway" });
-        app.post("/monitors", &token, unrelated).await.assert_status(201);
+        let mut unrelated_monitor = monitor_body("other");
+        unrelated_monitor["labels"] = json!({ "team": "gateway" });
+        app.post("/monitors", &token, unrelated_monitor).await.assert_status(201);
         let child = app.post("/monitors", &token, body).await.assert_status(201).json();
         let child = format!("/monitors/{}", child["id"].as_str().unwrap());
 

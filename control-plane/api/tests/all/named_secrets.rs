@@ -77,21 +77,21 @@ async fn secret_update_propagates_to_monitors_and_channels() {
         let id = fixture.create_monitor("orders").await;
         let url = "https://api.test/?key={{secret.shop_token}}";
         let webhook = json!({ "name": "hook", "kind": "webhook", "config": { "url": url } });
-        let created = app
+        let created_channel = app
             .post("/api/v1/channels", &fixture.editor_token, webhook)
             .await
             .assert_status(201)
             .json();
-        assert_eq!(created["config"]["url"], url);
+        assert_eq!(created_channel["config"]["url"], url);
         assert_eq!(fixture.assigned_revision_and_token(id).await, (1, json!("first-value")));
 
         for _ in 0..2 {
-            let changed = fixture
+            let patch_response = fixture
                 .patch(SECRET_PATH, &fixture.editor_token, json!({ "value": "second" }))
                 .await;
-            let changed = changed.assert_status(200).json();
+            let updated_secret = patch_response.assert_status(200).json();
             assert_eq!(
-                (&changed["uses"], &changed["used_by"][1]["name"]),
+                (&updated_secret["uses"], &updated_secret["used_by"][1]["name"]),
                 (&json!(2), &json!("orders"))
             );
             assert_eq!(fixture.assigned_revision_and_token(id).await, (2, json!("second")));
@@ -178,13 +178,13 @@ async fn secret_changes_that_break_monitors_are_rejected() {
         app.request(Method::DELETE, SECRET_PATH, admin, Value::Null).await.assert_status(409);
         assert_eq!(fixture.assigned_revision_and_token(id).await, (1, json!("first-value")));
 
-        let fetched = app.get(SECRET_PATH, admin).await.assert_status(200).json();
-        let resubmitted = app
-            .request(Method::PUT, SECRET_PATH, admin, fetched.clone())
+        let original_secret = app.get(SECRET_PATH, admin).await.assert_status(200).json();
+        let resubmitted_secret = app
+            .request(Method::PUT, SECRET_PATH, admin, original_secret.clone())
             .await
             .assert_status(200)
             .json();
-        assert_eq!(resubmitted, fetched);
+        assert_eq!(resubmitted_secret, original_secret);
         app.request(Method::DELETE, &format!("/monitors/{id}"), admin, Value::Null)
             .await
             .assert_status(204);

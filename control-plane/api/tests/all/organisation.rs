@@ -10,7 +10,7 @@ use serde_json::json;
 const PATH: &str = "/api/v1/organisation";
 
 #[tokio::test]
-async fn rename_updates_account_and_audit_log() {
+async fn organisation_rename_appears_in_account_and_audit_log() {
     on_both_databases(async |store| {
         let owner = EditorClient::new(store).await;
         owner.rename(PATH, " Käse & Co ").await;
@@ -32,7 +32,7 @@ async fn rename_updates_account_and_audit_log() {
 }
 
 #[tokio::test]
-async fn rename_cannot_release_or_claim_sso_organisation_name() {
+async fn organisation_cannot_be_renamed_to_or_from_name_in_sso_settings() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
     let (_, other_owner) = app.create_organisation().await;

@@ -7,7 +7,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
-async fn old_url_redirects_until_name_is_reused() {
+async fn renamed_status_page_redirects_until_old_name_is_reused() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         let app = &editor.app;
@@ -15,10 +15,10 @@ async fn old_url_redirects_until_name_is_reused() {
         for name in ["shop", "store", "market"] {
             editor.rename(&path, name).await;
         }
-        for (old, new) in [("store", "market"), ("shop.atom", "market.atom")] {
+        for (old_path, new_path) in [("store", "market"), ("shop.atom", "market.atom")] {
             assert_eq!(
-                app.get(&format!("/status/{old}"), "").await.assert_status(308).headers["location"],
-                new
+                app.get(&format!("/status/{old_path}"), "").await.assert_status(308).headers["location"],
+                new_path
             );
         }
 

@@ -9,7 +9,7 @@ use serde_json::json;
 const GIF: &str = "R0lGODlhAQABAAAAACH5BAEKAAEALAAAAAABAAEAAAICTAEAOw==";
 
 #[tokio::test]
-async fn apply_sets_appearance_and_resets_omitted_fields() {
+async fn applying_status_page_sets_branding_and_resets_omitted_fields() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         let mut file = json!([{ "kind": "StatusPage", "name": "store", "title": "Store", "published": true,
@@ -37,7 +37,7 @@ async fn apply_sets_appearance_and_resets_omitted_fields() {
 }
 
 #[tokio::test]
-async fn appearance_values_that_allow_injection_are_rejected() {
+async fn status_page_branding_rejects_html_and_script_injection() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         let path = editor.create("status-pages", status_page_json(&[])).await;
@@ -62,7 +62,7 @@ async fn appearance_values_that_allow_injection_are_rejected() {
 }
 
 #[tokio::test]
-async fn incident_post_inherits_components_and_survives_their_removal() {
+async fn status_post_created_from_incident_lists_affected_components() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store.clone()).await;
         insert_open_incident(&editor.app, editor.organisation, "shop").await;
@@ -101,7 +101,7 @@ async fn incident_post_inherits_components_and_survives_their_removal() {
 }
 
 #[tokio::test]
-async fn component_rename_updates_posts() {
+async fn renaming_status_page_component_updates_its_posts() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         editor.create_monitor("shop", json!({})).await;

@@ -6,7 +6,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
-async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
+async fn ungrouped_status_page_component_is_kept_when_groups_change() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         let monitor = editor.create_monitor("site", json!({})).await;
@@ -26,9 +26,9 @@ async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
 
         editor.patch(&path, json!({ "parts": [{ "name": "Site", "monitors": ["site"] }] })).await;
         editor.rename(&monitor, "web").await;
-        let updated = editor.patch(&path, json!({ "groups": [] })).await;
+        let updated_page = editor.patch(&path, json!({ "groups": [] })).await;
         assert_eq!(
-            (&updated["parts"][0]["monitors"], &updated["groups"]),
+            (&updated_page["parts"][0]["monitors"], &updated_page["groups"]),
             (&json!(["web"]), &json!([]))
         );
         let status = editor.get("/status/store.json").await;
@@ -42,7 +42,7 @@ async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
 }
 
 #[tokio::test]
-async fn response_times_show_labels_instead_of_region_names() {
+async fn status_page_response_times_show_labels_instead_of_region_names() {
     on_both_databases(async |store| {
         let mut fixture = LatencyFixture::new(store).await;
         fixture.run_slow_checks(60, &[0], &[2]).await;

@@ -51,7 +51,7 @@ fn has_private_cache_control(response: &TestResponse) -> bool {
 }
 
 #[tokio::test]
-async fn all_routes_except_subscriber_links_require_password() {
+async fn protected_status_page_requires_password_except_for_subscriber_links() {
     on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store).await;
         let app = &editor.app;
@@ -64,12 +64,12 @@ async fn all_routes_except_subscriber_links_require_password() {
                 for name in ["shop", "store"] {
                     let path = format!("{prefix}/{name}{suffix}");
                     let status = if name == "shop" || suffix == "/subscribe" { 200 } else { 308 };
-                    let rejected = send_form(app, Request::get(&path).header(HOST, host), "")
+                    let rejection = send_form(app, Request::get(&path).header(HOST, host), "")
                         .await
                         .assert_status(401);
                     assert!(
-                        has_private_cache_control(&rejected) && !rejected.text.contains(TITLE),
-                        "{rejected:?}"
+                        has_private_cache_control(&rejection) && !rejection.text.contains(TITLE),
+                        "{rejection:?}"
                     );
                     for request in [
                         basic_auth_request(&path, PASSWORD),
@@ -99,13 +99,13 @@ async fn all_routes_except_subscriber_links_require_password() {
             expires_at,
         };
         let confirm_path = format!("/status/store/confirm/{}", subscription.encrypt(&shared.keys));
-        let unsubscribe = UnsubscribeTicket {
+        let unsubscribe_ticket = UnsubscribeTicket {
             organisation: editor.organisation,
             subscriber: id_from_path(&path),
         };
         for link in [
             &confirm_path,
-            &format!("/status/shop/unsubscribe/{}", unsubscribe.encrypt(&shared.keys)),
+            &format!("/status/shop/unsubscribe/{}", unsubscribe_ticket.encrypt(&shared.keys)),
         ] {
             assert!(has_private_cache_control(
                 &send_form(app, Request::post(link), "").await.assert_status(200)
@@ -128,7 +128,7 @@ async fn all_routes_except_subscriber_links_require_password() {
 }
 
 #[tokio::test]
-async fn password_is_kept_until_explicitly_removed() {
+async fn status_page_password_is_kept_until_explicitly_removed() {
     on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store).await;
         let app = &editor.app;
@@ -191,11 +191,11 @@ async fn password_guesses_are_rate_limited_per_ip() {
                 .assert_status(401);
             send_from("203.0.113.1", Request::post("/status/store")).await.assert_status(401);
         }
-        let throttled =
+        let throttled_response =
             send_from("203.0.113.1", basic_auth_request("/status/store.json", PASSWORD))
                 .await
                 .assert_status(429);
-        assert!(throttled.headers.contains_key("retry-after"));
+        assert!(throttled_response.headers.contains_key("retry-after"));
         send_from("203.0.113.1", Request::get("/status/store").header(COOKIE, &cookie))
             .await
             .assert_status(200);
@@ -212,7 +212,7 @@ async fn password_guesses_are_rate_limited_per_ip() {
 /// Replicas on older versions are unaware of passwords, and only read and write the `published`
 /// column.
 #[tokio::test]
-async fn older_replica_cannot_serve_or_publish_protected_page() {
+async fn older_server_version_cannot_expose_password_protected_page() {
     on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store.clone()).await;
         assert_eq!(editor.get(&path).await["published"], true);

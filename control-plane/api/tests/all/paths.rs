@@ -20,14 +20,14 @@ async fn trailing_slash_is_ignored() {
 
     for prefix in ["", "/api/v1"] {
         let name = format!("a{}", prefix.len());
-        let first = create_monitor(&format!("{prefix}/monitors/"), &name).await;
-        let replayed = create_monitor(&format!("{prefix}/monitors"), &name).await;
-        assert_eq!(replayed.headers["idempotent-replayed"], "true");
-        assert_eq!(first.headers["location"], replayed.headers["location"]);
-        let location = first.headers["location"].to_str().unwrap();
+        let first_response = create_monitor(&format!("{prefix}/monitors/"), &name).await;
+        let replayed_response = create_monitor(&format!("{prefix}/monitors"), &name).await;
+        assert_eq!(replayed_response.headers["idempotent-replayed"], "true");
+        assert_eq!(first_response.headers["location"], replayed_response.headers["location"]);
+        let location = first_response.headers["location"].to_str().unwrap();
         assert!(location.starts_with(&format!("{prefix}/monitors/")) && !location.contains("//"));
-        let fetched = app.get(&format!("{location}/"), &token).await.assert_status(200);
-        assert_eq!(fetched.json()["name"], json!(name));
+        let get_response = app.get(&format!("{location}/"), &token).await.assert_status(200);
+        assert_eq!(get_response.json()["name"], json!(name));
     }
 
     let page = app.get("/monitors/?limit=1", &token).await.assert_status(200);

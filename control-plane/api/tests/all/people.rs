@@ -12,7 +12,7 @@ use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn only_latest_invitation_can_be_accepted_once() {
+async fn invitation_is_single_use_and_invalidates_earlier_invitations() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
     let admin = app.create_member_token(organisation, Role::Admin).await;
@@ -22,18 +22,18 @@ async fn only_latest_invitation_can_be_accepted_once() {
     };
 
     invite(&admin, "owner").await.assert_status(422).assert_field_error("role");
-    let first = invite(&admin, "viewer").await.assert_status(201).json();
-    let second = invite(&owner, "editor").await.assert_status(201).json();
-    assert_eq!(second["mailed"], false, "the server hangs up, and the answer says so");
+    let first_invitation = invite(&admin, "viewer").await.assert_status(201).json();
+    let second_invitation = invite(&owner, "editor").await.assert_status(201).json();
+    assert_eq!(second_invitation["mailed"], false, "the server hangs up, and the answer says so");
 
     let join = async |link: &Value| {
         let body = json!({ "token": token_from_link(&link["invitation"]), "password": PASSWORD });
         app.post("/api/v1/auth/join", "", body).await
     };
-    join(&first).await.assert_status(410);
+    join(&first_invitation).await.assert_status(410);
     let ann_token =
-        join(&second).await.assert_status(200).json()["access_token"].as_str().unwrap().to_owned();
-    join(&second).await.assert_status(410);
+        join(&second_invitation).await.assert_status(200).json()["access_token"].as_str().unwrap().to_owned();
+    join(&second_invitation).await.assert_status(410);
     let me = app.get("/api/v1/me", &ann_token).await.assert_status(200).json();
     assert_eq!((&me["email"], &me["role"]), (&json!("ann@example.com"), &json!("editor")));
     invite(&owner, "viewer").await.assert_status(409).assert_field_error("email");

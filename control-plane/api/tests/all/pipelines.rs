@@ -27,16 +27,16 @@ async fn get(fixture: &SecretsFixture, path: &str) -> Value {
 }
 
 #[tokio::test]
-async fn apply_rejects_resources_owned_by_other_source() {
+async fn apply_rejects_resources_managed_by_another_config_source() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         let options = json!({ "take_over": false, "prune": true });
         apply(&fixture, "payments", json!([monitor("api", "payments")]), options.clone()).await;
-        let mut renamed = monitor("other", "search");
-        renamed["renamed_from"] = json!("api");
-        for resource in [monitor("API", "search"), renamed] {
-            let rejected = apply(&fixture, "search", json!([resource]), options.clone()).await;
-            assert!(rejected["items"][0]["errors"][0]["rule"].to_string().contains("payments"));
+        let mut renamed_monitor = monitor("other", "search");
+        renamed_monitor["renamed_from"] = json!("api");
+        for resource in [monitor("API", "search"), renamed_monitor] {
+            let rejection = apply(&fixture, "search", json!([resource]), options.clone()).await;
+            assert!(rejection["items"][0]["errors"][0]["rule"].to_string().contains("payments"));
         }
         assert_eq!(get(&fixture, "monitors/api").await["source"], "payments");
 
@@ -67,7 +67,7 @@ async fn apply_rejects_resources_owned_by_other_source() {
 }
 
 #[tokio::test]
-async fn repositories_sharing_source_name_own_separate_resources() {
+async fn repositories_with_same_source_name_manage_separate_resources() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         let send = async |repository: Option<&str>, name: &str, take_over: bool| {
@@ -81,8 +81,8 @@ async fn repositories_sharing_source_name_own_separate_resources() {
         for repository in [Some("shop/git"), None] {
             assert_eq!(send(repository, "a", false).await["unchanged"], 1);
         }
-        let rejected = send(Some("search/git"), "a", false).await;
-        assert!(rejected["items"][0]["errors"][0]["rule"].to_string().contains("shop/git"));
+        let rejection = send(Some("search/git"), "a", false).await;
+        assert!(rejection["items"][0]["errors"][0]["rule"].to_string().contains("shop/git"));
         send(Some("search/git"), "b", false).await;
         assert_eq!(get(&fixture, "sources").await["items"][0]["resources"], 2);
 
@@ -98,38 +98,38 @@ async fn repositories_sharing_source_name_own_separate_resources() {
 }
 
 #[tokio::test]
-async fn omitting_templates_from_file_restores_defaults() {
+async fn omitting_channel_templates_from_config_file_restores_defaults() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
-        let plain = json!({ "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": "k" } });
-        apply(&fixture, "git", json!([plain]), json!({})).await;
+        let default_channel = json!({ "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": "k" } });
+        apply(&fixture, "git", json!([default_channel]), json!({})).await;
         let default_templates = get(&fixture, "channels/a").await["templates"].clone();
-        let mut customized = plain.clone();
-        customized["templates"] = json!({ "title": "Ours: {{headline}}" });
-        for (channel, expect_defaults) in [(customized, false), (plain.clone(), true)] {
+        let mut custom_channel = default_channel.clone();
+        custom_channel["templates"] = json!({ "title": "Ours: {{headline}}" });
+        for (channel, expect_defaults) in [(custom_channel, false), (default_channel.clone(), true)] {
             apply(&fixture, "git", json!([channel]), json!({})).await;
             assert_eq!(get(&fixture, "channels/a").await["templates"] == default_templates, expect_defaults);
         }
-        assert_eq!(apply(&fixture, "git", json!([plain]), json!({})).await["unchanged"], 1);
+        assert_eq!(apply(&fixture, "git", json!([default_channel]), json!({})).await["unchanged"], 1);
     })
     .await;
 }
 
 #[tokio::test]
-async fn renamed_from_preserves_monitor_id() {
+async fn renaming_monitor_in_config_file_preserves_its_id() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         let prune = json!({ "prune": true });
         apply(&fixture, "git", json!([monitor("old", "")]), prune.clone()).await;
         let id = get(&fixture, "monitors/old").await["id"].clone();
-        let mut renamed = monitor("new", "");
-        renamed["renamed_from"] = json!("old");
-        for unchanged in [0, 2] {
+        let mut renamed_monitor = monitor("new", "");
+        renamed_monitor["renamed_from"] = json!("old");
+        for expected_unchanged_count in [0, 2] {
             let result =
-                apply(&fixture, "git", json!([monitor("old", "b"), renamed]), prune.clone()).await;
+                apply(&fixture, "git", json!([monitor("old", "b"), renamed_monitor]), prune.clone()).await;
             assert_eq!(
                 (&result["applied"], &result["unchanged"]),
-                (&json!(true), &json!(unchanged))
+                (&json!(true), &json!(expected_unchanged_count))
             );
             assert_eq!(get(&fixture, "monitors/new").await["id"], id);
         }
@@ -203,9 +203,9 @@ async fn reapplying_maintenance_windows_is_idempotent() {
         assert_eq!(apply(&fixture, "git", resources.clone(), prune.clone()).await["unchanged"], 4);
 
         resources[0]["repeats"]["on"] = json!(["monday"]);
-        let rescheduled = apply(&fixture, "git", resources.clone(), prune.clone()).await;
+        let reschedule_result = apply(&fixture, "git", resources.clone(), prune.clone()).await;
         assert_eq!(
-            (&rescheduled["items"][0]["action"], &rescheduled["unchanged"]),
+            (&reschedule_result["items"][0]["action"], &reschedule_result["unchanged"]),
             (&json!("changed"), &json!(3))
         );
         assert_eq!(apply(&fixture, "git", resources, prune).await["unchanged"], 4);

@@ -69,7 +69,7 @@ async fn maintenance_is_announced_once_and_cancelled_on_delete() {
 }
 
 #[tokio::test]
-async fn rescheduling_window_updates_existing_post() {
+async fn rescheduling_maintenance_updates_existing_status_post() {
     on_both_databases(async |store| {
         let (editor, path, mut window) = setup_page_with_window(store).await;
         editor.patch(&path, json!({ "maintenance": "named" })).await;
@@ -96,7 +96,7 @@ async fn rescheduling_window_updates_existing_post() {
 }
 
 #[tokio::test]
-async fn next_occurrence_replaces_old_post_and_deletion_persists() {
+async fn recurring_maintenance_replaces_previous_status_post() {
     on_both_databases(async |store| {
         let (editor, path, _) = setup_page_with_window(store.clone()).await;
         editor.patch(&path, json!({ "maintenance": "unnamed" })).await;
@@ -121,7 +121,7 @@ async fn next_occurrence_replaces_old_post_and_deletion_persists() {
 }
 
 #[tokio::test]
-async fn maintenance_is_cancelled_by_flag_or_early_resolution() {
+async fn maintenance_post_shows_cancelled_if_flagged_or_ended_before_start() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         editor.create("status-pages", status_page_json(&[])).await;

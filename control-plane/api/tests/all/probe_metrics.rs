@@ -14,7 +14,7 @@ use hyperverge_test_fixtures::app::{PASSWORD, TestApp, TestResponse};
 use hyperverge_test_fixtures::seed::insert_enrolled_agent;
 use serde_json::json;
 
-const PATH: &str = "/api/v1/metrics/probes";
+const PROBE_METRICS_PATH: &str = "/api/v1/metrics/probes";
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
 
 /// Stores a failed check that started `age` ago in `region`.
@@ -55,14 +55,14 @@ async fn store_result(
         received_at: now,
         complete_through: None,
     };
-    let started = (now - age).to_micros();
+    let started_at = (now - age).to_micros();
     let row = NewResult {
         monitor_id,
         revision: 1,
         slot: 1,
-        due: started,
-        started,
-        ended: started + Micros::from_millis(250),
+        due: started_at,
+        started: started_at,
+        ended: started_at + Micros::from_millis(250),
         outcome: 3,
         status: Some(503),
         ..NewResult::default()
@@ -73,7 +73,7 @@ async fn store_result(
 
 async fn scrape_with_password(app: &TestApp, email: &str, password: &str) -> TestResponse {
     let credentials = STANDARD.encode(format!("{email}:{password}"));
-    let request = Request::get(PATH).header(AUTHORIZATION, format!("Basic {credentials}"));
+    let request = Request::get(PROBE_METRICS_PATH).header(AUTHORIZATION, format!("Basic {credentials}"));
     app.send(request.body(Body::empty()).unwrap()).await
 }
 
@@ -82,12 +82,12 @@ async fn stale_results_are_not_exported() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
-    let created = app.post("/monitors", &token, monitor).await.assert_status(201).json();
-    let monitor: MonitorId = created["id"].as_str().unwrap().parse().unwrap();
+    let created_monitor = app.post("/monitors", &token, monitor).await.assert_status(201).json();
+    let monitor: MonitorId = created_monitor["id"].as_str().unwrap().parse().unwrap();
     store_result(&app, organisation, monitor, "eu-west", TimeDelta::from_secs(1)).await;
     store_result(&app, organisation, monitor, "us-east", HOUR).await;
 
-    let response = app.get(PATH, &token).await.assert_status(200);
+    let response = app.get(PROBE_METRICS_PATH, &token).await.assert_status(200);
     assert_eq!(response.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
     let labels = "monitor=\"checkout\",region=\"eu-west\"";
     for line in [
@@ -100,7 +100,7 @@ async fn stale_results_are_not_exported() {
     assert!(!response.text.contains("us-east"), "{}", response.text);
 
     let (_, other_token) = app.create_organisation().await;
-    let other_response = app.get(PATH, &other_token).await.assert_status(200);
+    let other_response = app.get(PROBE_METRICS_PATH, &other_token).await.assert_status(200);
     assert!(!other_response.text.contains("checkout"), "{}", other_response.text);
 }
 

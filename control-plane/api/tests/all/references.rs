@@ -48,8 +48,8 @@ async fn status_page_flags_deleted_monitor_until_recreated() {
         let after_delete = editor.app.get(&page, &editor.token).await;
         assert_eq!(after_delete.json()["unknown_monitors"], json!(["shop"]));
         assert_ne!(after_delete.headers["etag"], before_delete.headers["etag"]);
-        let retitled = editor.patch(&page, json!({ "title": "Another title" })).await;
-        assert_eq!(retitled["unknown_monitors"], json!(["shop"]));
+        let retitled_page = editor.patch(&page, json!({ "title": "Another title" })).await;
+        assert_eq!(retitled_page["unknown_monitors"], json!(["shop"]));
         let after_delete = editor.app.get(&page, &editor.token).await;
 
         editor.create_monitor("shop", json!({ "enabled": false })).await;
@@ -60,7 +60,7 @@ async fn status_page_flags_deleted_monitor_until_recreated() {
 }
 
 #[tokio::test]
-async fn prune_warns_only_about_remaining_references() {
+async fn pruning_monitor_warns_only_about_resources_that_still_reference_it() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         let monitor =

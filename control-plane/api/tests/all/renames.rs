@@ -66,7 +66,7 @@ async fn monitor_rename_updates_pages_suppressions_and_dependents() {
 }
 
 #[tokio::test]
-async fn references_track_monitors_through_name_swap() {
+async fn references_follow_monitors_that_swap_names() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         let monitor_a = editor.create_monitor("a", json!({})).await;
@@ -93,7 +93,7 @@ async fn references_track_monitors_through_name_swap() {
 }
 
 #[tokio::test]
-async fn rename_updates_open_incident_and_group_only() {
+async fn monitor_rename_updates_open_incidents_but_not_resolved_ones() {
     const INSERT_GROUP: &str =
         "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
             summary, lead_incident_id, state, opened_at, paged, quiet, told_global,

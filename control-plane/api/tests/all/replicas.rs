@@ -25,9 +25,9 @@ async fn register_owner_concurrently(apps: &[TestApp; 2]) -> String {
         async move { (n, app.post("/auth/register", "", body).await.status.as_u16()) }
     });
     let responses = join_all(registrations).await;
-    let successful: Vec<_> = responses.iter().filter(|(_, status)| *status == 201).collect();
-    assert_eq!(successful.len(), 1, "{responses:?}");
-    let tokens = apps[0].login(&format!("u{}@example.com", successful[0].0)).await;
+    let successful_responses: Vec<_> = responses.iter().filter(|(_, status)| *status == 201).collect();
+    assert_eq!(successful_responses.len(), 1, "{responses:?}");
+    let tokens = apps[0].login(&format!("u{}@example.com", successful_responses[0].0)).await;
     tokens["access_token"].as_str().unwrap().to_owned()
 }
 
@@ -59,25 +59,25 @@ async fn concurrent_writes_across_replicas_stay_consistent() {
 
         let monitor = json!({ "name": "one", "target": "https://example.com/" });
         let key = ("idempotency-key", "k");
-        let created = join_all((0..6).map(|n| {
+        let create_responses = join_all((0..6).map(|n| {
             send_with_header(&apps[n % 2], token, "POST", "/monitors", key, monitor.clone())
         }))
         .await;
         assert!(
-            created.iter().all(|response| response == &created[0] && response.0 == 201),
-            "{created:?}"
+            create_responses.iter().all(|response| response == &create_responses[0] && response.0 == 201),
+            "{create_responses:?}"
         );
 
-        let id = serde_json::from_str::<Value>(&created[0].1).unwrap()["id"].clone();
+        let id = serde_json::from_str::<Value>(&create_responses[0].1).unwrap()["id"].clone();
         let path = format!("/monitors/{}", id.as_str().unwrap());
         let if_match = ("if-match", "\"1\"");
-        let patched = join_all((0..6).map(|n| {
+        let patch_responses = join_all((0..6).map(|n| {
             let patch = json!({ "interval": format!("{}s", 30 + n) });
             send_with_header(&apps[n % 2], token, "PATCH", &path, if_match, patch)
         }))
         .await;
-        let count = |status: u16| patched.iter().filter(|response| response.0 == status).count();
-        assert_eq!((count(200), count(412)), (1, 5), "{patched:?}");
+        let count_with_status = |status: u16| patch_responses.iter().filter(|response| response.0 == status).count();
+        assert_eq!((count_with_status(200), count_with_status(412)), (1, 5), "{patch_responses:?}");
 
         let body = json!({ "region": "eu-west" });
         let tokens = join_all(

@@ -35,9 +35,9 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
         }
 
         let path = format!("reports?{period}&label=team:shop");
-        let before = fixture.get(&path).await;
-        let total = &before["total"];
-        let objectives = &before["objectives"];
+        let original_report = fixture.get(&path).await;
+        let total = &original_report["total"];
+        let objectives = &original_report["objectives"];
         assert_eq!(
             json!([total["monitors"], total["time"]["uptime"], total["time"]["unknown"]]),
             json!([1, 0.975, 72_000.0])
@@ -47,7 +47,7 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
             json!([objectives[0]["budget"]["status"], objectives[1]]),
             json!(["missed", null])
         );
-        assert_eq!(before["labels"][0]["figures"], *total);
+        assert_eq!(original_report["labels"][0]["figures"], *total);
         let page = fixture.request(&format!("GET {path}&format=html"), Value::Null, 200).await;
         assert!(page.contains("judged on 3d 8h of 4d 4h"), "{page}");
 
@@ -60,15 +60,15 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
             .await;
         fixture.request("PATCH monitors/wiki", json!({ "labels": { "team": "shop" } }), 200).await;
         fixture.request("DELETE monitors/basket", Value::Null, 204).await;
-        let mut after = fixture.get(&path).await;
-        assert!(after["monitors"][0]["deleted_at"].take().is_string());
-        assert_eq!(after, before);
+        let mut regenerated_report = fixture.get(&path).await;
+        assert!(regenerated_report["monitors"][0]["deleted_at"].take().is_string());
+        assert_eq!(regenerated_report, original_report);
 
         // Each monitor has had both labels at some point, but the `docs` SLO is excluded because it
         // covers different periods from this report.
-        let current = fixture.get(&format!("reports?from={start}&to=now&label=team:shop")).await;
+        let current_report = fixture.get(&format!("reports?from={start}&to=now&label=team:shop")).await;
         assert_eq!(
-            json!([current["objectives"][0]["name"], current["objectives"][1]]),
+            json!([current_report["objectives"][0]["name"], current_report["objectives"][1]]),
             json!(["shop", null])
         );
     })
@@ -76,7 +76,7 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
 }
 
 #[tokio::test]
-async fn boundary_check_counts_are_unchanged_by_compaction() {
+async fn compaction_preserves_check_counts_at_report_period_boundaries() {
     on_both_databases(async |store| {
         let (mut fixture, start, period) = setup_with_outage(store).await;
         for (hour, slow_monitors) in [(0, &[][..]), (50, &[]), (100, &[0])] {

@@ -10,7 +10,7 @@ use hyperverge_test_fixtures::seed::insert_enrolled_agent;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-const FIRST_DUE: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
+const FIRST_DUE_AT: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
 
 /// Creates a monitor with three results in each of two regions, and returns its ID.
 pub(crate) async fn create_monitor_with_results(
@@ -43,14 +43,14 @@ pub(crate) async fn create_monitor_with_results(
 }
 
 fn failed_result(monitor_id: MonitorId, slot: i64) -> NewResult {
-    let due = FIRST_DUE + slot * Micros::from_secs(60);
+    let due_at = FIRST_DUE_AT + slot * Micros::from_secs(60);
     NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due,
-        started: due + Micros::from_micros(1_000),
-        ended: due + Micros::from_micros(52_500),
+        due: due_at,
+        started: due_at + Micros::from_micros(1_000),
+        ended: due_at + Micros::from_micros(52_500),
         outcome: 3,
         reason: Some("status".into()),
         message: Some("HTTP 503".into()),
@@ -93,12 +93,12 @@ async fn results_are_paginated_newest_first_and_filtered_by_region() {
     let items = page["items"].as_array().unwrap();
     assert_eq!(items.len(), 3);
     assert!(items.iter().all(|item| item["region"] == "us-east"));
-    let latest = &items[0];
-    assert_eq!((&latest["outcome"], &latest["status"]), (&json!("fail"), &json!(503)));
-    assert_eq!(latest["due_at"], "2026-01-31T12:02:00.000Z");
-    assert_eq!(latest["phases"]["connect"], 10.0);
-    assert!(latest["phases"]["tls"].is_null());
-    assert_eq!(latest["sample"], "oops \u{fffd}");
+    let latest_result = &items[0];
+    assert_eq!((&latest_result["outcome"], &latest_result["status"]), (&json!("fail"), &json!(503)));
+    assert_eq!(latest_result["due_at"], "2026-01-31T12:02:00.000Z");
+    assert_eq!(latest_result["phases"]["connect"], 10.0);
+    assert!(latest_result["phases"]["tls"].is_null());
+    assert_eq!(latest_result["sample"], "oops \u{fffd}");
 
     app.request(Method::DELETE, &format!("/monitors/{id}"), &token, Value::Null)
         .await
@@ -140,6 +140,6 @@ async fn unassigned_region_is_reported_as_unknown() {
     let mut tx = app.shared.store.read().await.unwrap();
     let id: MonitorId = id.parse().unwrap();
     let now = tx.now().await.unwrap();
-    let stored = states::load_overview(&mut tx, organisation, id, now).await.unwrap().unwrap();
-    assert_eq!(stored.items.len(), items.len());
+    let stored_overview = states::load_overview(&mut tx, organisation, id, now).await.unwrap().unwrap();
+    assert_eq!(stored_overview.items.len(), items.len());
 }

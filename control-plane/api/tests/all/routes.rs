@@ -64,21 +64,21 @@ async fn route_can_be_created_updated_and_deleted() {
             send_if_match(&app, "PATCH", &path, &token, "\"1\"", critical_only.clone()).await,
             412
         );
-        let unchanged =
+        let no_op_response =
             app.request(Method::PATCH, &path, &token, critical_only).await.assert_status(200);
-        assert_eq!(unchanged.headers["etag"], "\"2\"", "what changes nothing makes no revision");
-        assert_eq!(unchanged.json()["match"]["scope"], json!([]), "the match as a whole");
-        assert_eq!(unchanged.json()["channels"], json!(["on-call"]));
+        assert_eq!(no_op_response.headers["etag"], "\"2\"", "what changes nothing makes no revision");
+        assert_eq!(no_op_response.json()["match"]["scope"], json!([]), "the match as a whole");
+        assert_eq!(no_op_response.json()["channels"], json!(["on-call"]));
         let replacement = json!({ "name": "far", "match": { "labels": { "team": "*" } },
             "channels": ["on-call"] });
         app.request(Method::PUT, &path, &token, replacement).await.assert_status(200);
         let mut tx = app.shared.store.read().await.unwrap();
-        let stored = routes::list_all(&mut tx, organisation).await.unwrap().remove(0);
-        assert_eq!((stored.name.as_str(), stored.matcher.labels["team"].as_str()), ("far", "*"));
+        let stored_route = routes::list_all(&mut tx, organisation).await.unwrap().remove(0);
+        assert_eq!((stored_route.name.as_str(), stored_route.matcher.labels["team"].as_str()), ("far", "*"));
         drop(tx);
 
-        let invalid = json!({ "match": [] });
-        app.request(Method::PATCH, &path, &token, invalid)
+        let invalid_patch = json!({ "match": [] });
+        app.request(Method::PATCH, &path, &token, invalid_patch)
             .await
             .assert_status(422)
             .assert_field_error("match");
@@ -87,12 +87,12 @@ async fn route_can_be_created_updated_and_deleted() {
             .await
             .assert_status(409)
             .assert_field_error("name");
-        let rejected = app
+        let delete_response = app
             .request(Method::DELETE, &channel_path, &token, Value::Null)
             .await
             .assert_status(409);
         assert_eq!(
-            rejected.json()["detail"],
+            delete_response.json()["detail"],
             "routes name this channel, so it cannot be deleted: far"
         );
         assert_eq!(send_if_match(&app, "DELETE", &path, &token, "\"2\"", json!({})).await, 412);
@@ -156,7 +156,7 @@ async fn invalid_routes_are_rejected_and_not_stored() {
 }
 
 #[tokio::test]
-async fn route_test_reports_recipients_and_reasons() {
+async fn routing_dry_run_reports_recipients_and_reasons() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     for (name, default) in [("phone", false), ("chat", false), ("mail", true)] {
@@ -199,9 +199,9 @@ async fn route_test_reports_recipients_and_reasons() {
         (&local_outage["quiet"], &local_outage["channels"]),
         (&json!(true), &json!(["mail"]))
     );
-    let degraded = test_routes(json!({ "monitor": "shop", "verdict": "degraded" })).await;
+    let degraded_result = test_routes(json!({ "monitor": "shop", "verdict": "degraded" })).await;
     assert_eq!(
-        (&degraded["quiet"], &degraded["channels"]),
+        (&degraded_result["quiet"], &degraded_result["channels"]),
         (&json!(false), &json!(["phone", "chat"]))
     );
     let agent_offline = test_routes(json!({ "subject": "agent" })).await;
@@ -214,9 +214,9 @@ async fn route_test_reports_recipients_and_reasons() {
         (&regional_agent["told"], &regional_agent["why"]),
         (&json!("nobody"), &json!("no route names it"))
     );
-    let unmatched = test_routes(json!({ "labels": { "team": "data" } })).await;
+    let unmatched_result = test_routes(json!({ "labels": { "team": "data" } })).await;
     assert_eq!(
-        (&unmatched["told"], &unmatched["channels"]),
+        (&unmatched_result["told"], &unmatched_result["channels"]),
         (&json!("defaults"), &json!(["mail"]))
     );
 

@@ -69,7 +69,7 @@ async fn secret_source_is_restricted_to_allowed_directory() {
 }
 
 #[tokio::test]
-async fn last_value_is_kept_while_source_is_unavailable() {
+async fn secret_keeps_last_value_while_source_file_is_unavailable() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         let dir = tempfile::tempdir().unwrap();

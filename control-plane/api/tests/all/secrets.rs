@@ -30,22 +30,22 @@ struct MonitorFixture {
     organisation: OrganisationId,
     editor_token: String,
     path: String,
-    created: Value,
+    created_monitor: Value,
 }
 
 async fn setup(monitor: Value) -> MonitorFixture {
     let app = TestApp::new().await;
     let (organisation, _) = app.create_organisation().await;
     let editor_token = app.create_member_token(organisation, Role::Editor).await;
-    let created = app.post("/monitors", &editor_token, monitor).await.assert_status(201).json();
-    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
-    MonitorFixture { app, organisation, editor_token, path, created }
+    let created_monitor = app.post("/monitors", &editor_token, monitor).await.assert_status(201).json();
+    let path = format!("/monitors/{}", created_monitor["id"].as_str().unwrap());
+    MonitorFixture { app, organisation, editor_token, path, created_monitor }
 }
 
 impl MonitorFixture {
     /// Returns the decrypted specification that the planner would send to agents.
     async fn stored_spec(&self) -> Value {
-        let id = self.created["id"].as_str().unwrap().parse().unwrap();
+        let id = self.created_monitor["id"].as_str().unwrap().parse().unwrap();
         let mut tx = self.app.shared.store.read().await.unwrap();
         let sql = "SELECT organisation_id FROM monitors WHERE id = $1";
         let query_params = hyperverge_control_store::params![id];
@@ -59,7 +59,7 @@ impl MonitorFixture {
 
     /// Returns the specification from the API response, without server-managed fields.
     fn redacted_spec(&self) -> Value {
-        let mut spec = self.created.clone();
+        let mut spec = self.created_monitor.clone();
         for name in ["id", "revision", "created_at", "updated_at", "state"] {
             spec.as_object_mut().unwrap().remove(name);
         }
@@ -75,9 +75,9 @@ async fn responses_redact_only_secret_values() {
         let response = fixture.app.get(path, &fixture.editor_token).await.json().to_string();
         assert!(!response.contains(SECRET), "{path}: {response}");
     }
-    let http = &fixture.created["http"];
+    let http = &fixture.created_monitor["http"];
     assert_eq!(
-        fixture.created["target"],
+        fixture.created_monitor["target"],
         format!("https://example.com/health?verbose=1&api_key={REDACTED}")
     );
     assert_eq!(http["headers"], json!({"X-Api-Key": REDACTED, "Accept": "application/json"}));
@@ -87,7 +87,7 @@ async fn responses_redact_only_secret_values() {
 #[tokio::test]
 async fn resubmitting_redacted_spec_preserves_secrets() {
     let fixture = setup(monitor_with_secrets()).await;
-    let stored = fixture.stored_spec().await;
+    let original_spec = fixture.stored_spec().await;
     let mut spec = fixture.redacted_spec();
     let response =
         fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec.clone()).await;
@@ -105,7 +105,7 @@ async fn resubmitting_redacted_spec_preserves_secrets() {
         .request(Method::PATCH, &fixture.path, &fixture.editor_token, patch)
         .await
         .assert_status(200);
-    let mut expected = stored;
+    let mut expected = original_spec;
     expected["interval"] = json!("30s");
     expected["http"]["headers"]["Accept"] = json!("text/html");
     assert_eq!(fixture.stored_spec().await, expected);
@@ -144,7 +144,7 @@ async fn new_monitor_rejects_redacted_placeholders() {
 #[tokio::test]
 async fn changing_destination_requires_reentering_secrets() {
     let fixture = setup(monitor_with_secrets()).await;
-    let before = fixture.stored_spec().await;
+    let original_spec = fixture.stored_spec().await;
     for patch in [
         json!({"target": "http://example.com/health"}),
         json!({"target": "https://example.org/health"}),
@@ -178,15 +178,15 @@ async fn changing_destination_requires_reentering_secrets() {
         let response =
             fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec).await;
         response.assert_status(422).assert_field_error("http.auth.basic.password");
-        assert_eq!(fixture.stored_spec().await, before, "{patch}");
+        assert_eq!(fixture.stored_spec().await, original_spec, "{patch}");
     }
 
     // The destination can be changed if the secrets are supplied again or removed.
-    let mut retargeted = monitor_with_secrets();
-    retargeted["target"] = json!("https://example.org/health");
+    let mut retargeted_monitor = monitor_with_secrets();
+    retargeted_monitor["target"] = json!("https://example.org/health");
     fixture
         .app
-        .request(Method::PUT, &fixture.path, &fixture.editor_token, retargeted)
+        .request(Method::PUT, &fixture.path, &fixture.editor_token, retargeted_monitor)
         .await
         .assert_status(200);
     let without_secrets = json!({"target": "http://example.net/", "http": {"auth": null, "headers": null, "body": null, "method": null}});
@@ -247,10 +247,10 @@ async fn slack_webhook_path_is_fully_redacted() {
         (&json!(redacted_url), &Value::Null)
     );
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
-    let fetched = fixture.app.get(&path, &fixture.editor_token).await.assert_status(200).json();
+    let fetched_channel = fixture.app.get(&path, &fixture.editor_token).await.assert_status(200).json();
     let list =
         fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
-    for response in [&channel, &fetched, &list["items"][0]] {
+    for response in [&channel, &fetched_channel, &list["items"][0]] {
         assert_eq!(
             (&response["kind"], &response["config"]["url"]),
             (&json!("slack_webhook"), &json!(redacted_url))
@@ -261,27 +261,27 @@ async fn slack_webhook_path_is_fully_redacted() {
     let patch =
         async |body| fixture.app.request(Method::PATCH, &path, &fixture.editor_token, body).await;
     assert_eq!(
-        patch(fetched.clone()).await.assert_status(200).json()["revision"],
+        patch(fetched_channel.clone()).await.assert_status(200).json()["revision"],
         1,
         "nothing changed"
     );
     let stored_config = async || {
-        let id = fetched["id"].as_str().unwrap().parse().unwrap();
+        let id = fetched_channel["id"].as_str().unwrap().parse().unwrap();
         let organisation = fixture.organisation;
         let mut tx = fixture.app.shared.store.read().await.unwrap();
-        let stored = channels::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        serde_json::to_value(decrypt_config(&fixture.app.shared.keys, &stored).unwrap()).unwrap()
+        let stored_channel = channels::get(&mut tx, organisation, id).await.unwrap().unwrap();
+        serde_json::to_value(decrypt_config(&fixture.app.shared.keys, &stored_channel).unwrap()).unwrap()
     };
     assert_eq!(stored_config().await, json!({"url": url}));
 
     for other_base in
         ["https://chat.example.com", "http://hooks.slack.com", "https://hooks.slack.com/services"]
     {
-        let retargeted = json!({"config": {"url": format!("{other_base}/{REDACTED}")}});
-        patch(retargeted).await.assert_status(422).assert_field_error("config.url");
+        let url_patch = json!({"config": {"url": format!("{other_base}/{REDACTED}")}});
+        patch(url_patch).await.assert_status(422).assert_field_error("config.url");
     }
 
-    let mut copy = fetched.clone();
+    let mut copy = fetched_channel.clone();
     copy["name"] = json!("copy");
     fixture
         .app

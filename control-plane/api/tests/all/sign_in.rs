@@ -13,7 +13,7 @@ const PROXY_IP: &str = "10.0.0.1";
 const USER_IP: &str = "192.0.2.1";
 const ATTACKER_IP: &str = "198.51.100.1";
 /// Enough attempts to exceed the per-minute limit for a single network.
-const GUESS_COUNT: u32 = 20;
+const PASSWORD_GUESS_COUNT: u32 = 20;
 
 /// Creates an app that trusts the given proxies, and registers `ann@example.com` as its owner.
 async fn app_with_trusted_proxies(trusted_proxies: &[&str]) -> TestApp {
@@ -37,11 +37,11 @@ async fn sign_in(app: &TestApp, peer: &str, client: &str, email: &str, password:
     app.send(request.body(Body::from(body)).unwrap()).await.status.as_u16()
 }
 
-/// Tries a wrong password against `GUESS_COUNT` accounts, and asserts that the rate limit is
+/// Tries a wrong password against `PASSWORD_GUESS_COUNT` accounts, and asserts that the rate limit is
 /// reached.
 async fn exhaust_rate_limit(app: &TestApp, peer: &str, client: impl Fn(u32) -> String) {
     let mut statuses = Vec::new();
-    for n in 0..GUESS_COUNT {
+    for n in 0..PASSWORD_GUESS_COUNT {
         let email = format!("user{n}@example.com");
         statuses.push(sign_in(app, peer, &client(n), &email, "a wrong one").await);
     }
@@ -71,14 +71,14 @@ async fn known_user_can_sign_in_from_throttled_ip() {
 }
 
 #[tokio::test]
-async fn distributed_guessing_does_not_block_known_ip() {
+async fn distributed_brute_force_does_not_block_sign_in_from_known_ip() {
     let app = app_with_trusted_proxies(&[PROXY_IP]).await;
     assert_eq!(sign_in(&app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
     // Repeat on a replica, which shares the database but has fresh in-memory state, like a
     // restarted process.
     for app in [&app, &TestApp::replica_of(&app)] {
         let mut statuses = Vec::new();
-        for n in 0..2 * GUESS_COUNT {
+        for n in 0..2 * PASSWORD_GUESS_COUNT {
             let client = format!("203.0.113.{n}");
             statuses.push(sign_in(app, PROXY_IP, &client, "ann@example.com", "a wrong one").await);
         }

@@ -13,7 +13,7 @@ fn monitor_body() -> Value {
 }
 
 #[tokio::test]
-async fn unavailable_region_reports_reason() {
+async fn one_off_check_explains_why_region_is_unavailable() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
     for region in ["away", "old"] {
@@ -59,19 +59,19 @@ async fn check_results_stream_as_ndjson() {
 }
 
 #[tokio::test]
-async fn redacted_secrets_require_monitor_id_and_same_host() {
+async fn one_off_check_reuses_secrets_only_for_same_monitor_and_host() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let saved = app.post("/monitors", &token, monitor_body()).await.assert_status(201).json();
-    assert!(saved["target"].as_str().unwrap().ends_with("__redacted__"), "{saved}");
-    app.post("/api/v1/checks", &token, saved.clone()).await.assert_status(200);
-    let mut other_host = saved.clone();
+    let saved_monitor = app.post("/monitors", &token, monitor_body()).await.assert_status(201).json();
+    assert!(saved_monitor["target"].as_str().unwrap().ends_with("__redacted__"), "{saved_monitor}");
+    app.post("/api/v1/checks", &token, saved_monitor.clone()).await.assert_status(200);
+    let mut other_host = saved_monitor.clone();
     other_host["target"] = json!("https://example.org/?key=__redacted__");
     app.post("/api/v1/checks", &token, other_host)
         .await
         .assert_status(422)
         .assert_field_error("target");
-    let mut without_id = saved;
+    let mut without_id = saved_monitor;
     without_id.as_object_mut().unwrap().remove("id");
     app.post("/api/v1/checks", &token, without_id)
         .await

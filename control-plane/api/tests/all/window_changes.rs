@@ -5,7 +5,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
-async fn monthly_window_applies_idempotently_and_replaces_atomically() {
+async fn monthly_maintenance_window_can_be_reapplied_and_replaced() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
         let file = json!([{ "kind": "MaintenanceWindow", "name": "patches", "matchers": { "monitors": ["*"] },

@@ -119,10 +119,10 @@ impl SsoFixture {
             .route("/info", get(user_info_endpoint));
         tokio::spawn(axum::serve(listener, routes.with_state(provider.clone())).into_future());
 
-        let registered = app
+        let register_response = app
             .post("/auth/register", "", json!({ "email": OWNER_EMAIL, "password": PASSWORD }))
             .await;
-        let organisation = registered.assert_status(201).json()["organisation_id"]
+        let organisation = register_response.assert_status(201).json()["organisation_id"]
             .as_str()
             .unwrap()
             .parse()

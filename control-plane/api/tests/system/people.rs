@@ -42,14 +42,14 @@ async fn enable_two_factor(app: &TestApp, email: &str) -> (String, String) {
 #[tokio::test]
 async fn invitation_shows_token_owner_as_inviter() {
     let app = TestApp::new().await;
-    let (_, owner) = app.create_organisation().await;
+    let (_, owner_token) = app.create_organisation().await;
     let mut smtp = start_smtp_server(&app).await;
-    let inviter = app.get("/api/v1/me", &owner).await.assert_status(200).json()["email"].clone();
+    let inviter = app.get("/api/v1/me", &owner_token).await.assert_status(200).json()["email"].clone();
     let token_request = json!({ "name": "onboarding", "role": "admin" });
     let api_token =
-        app.post("/api/v1/api-tokens", &owner, token_request).await.assert_status(201).json();
+        app.post("/api/v1/api-tokens", &owner_token, token_request).await.assert_status(201).json();
 
-    for caller in [owner.as_str(), api_token["token"].as_str().unwrap()] {
+    for caller in [owner_token.as_str(), api_token["token"].as_str().unwrap()] {
         let invitee = json!({ "email": "ann@example.com", "role": "editor" });
         let link = app.post("/api/v1/people", caller, invitee).await.assert_status(201).json();
         let text = smtp.next_email().await.text;
@@ -67,7 +67,7 @@ async fn invitation_shows_token_owner_as_inviter() {
         }
 
         let invitation_path = "/api/v1/people/invitations/ann@example.com";
-        app.request(Method::DELETE, invitation_path, &owner, Value::Null).await.assert_status(204);
+        app.request(Method::DELETE, invitation_path, &owner_token, Value::Null).await.assert_status(204);
         app.post("/api/v1/auth/invitation", "", body).await.assert_status(410);
     }
 }
@@ -93,9 +93,9 @@ async fn totp_and_recovery_codes_are_single_use() {
     assert!(enrolment["qr"].as_array().unwrap().len() > 20);
     let code = current_totp_code(enrolment["secret"].as_str().unwrap());
     sign_in(&app, &email, PASSWORD, "").await.assert_status(200);
-    let confirm = json!({ "code": code });
+    let confirm_body = json!({ "code": code });
     let codes =
-        app.post("/api/v1/me/second-factor/confirm", &token, confirm).await.assert_status(200);
+        app.post("/api/v1/me/second-factor/confirm", &token, confirm_body).await.assert_status(200);
     let recovery_code = codes.json()["recovery_codes"][0].as_str().unwrap().to_owned();
 
     sign_in(&app, &email, PASSWORD, "").await.assert_status(401).assert_field_error("code");
@@ -104,12 +104,12 @@ async fn totp_and_recovery_codes_are_single_use() {
     sign_in(&app, &email, PASSWORD, &recovery_code).await.assert_status(429);
 
     let mut tx = app.shared.store.begin().await.unwrap();
-    let stored = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
-    let (factor, last_used_step): (TotpSecret, Option<i64>) = stored.unwrap();
+    let stored_totp = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
+    let (factor, last_used_step): (TotpSecret, Option<i64>) = stored_totp.unwrap();
     assert_eq!(last_used_step, factor.verify(&code, clock::wall()).or(last_used_step));
     let row = tx.fetch_optional("SELECT sealed_factor FROM users WHERE id = $1", params![id]).await;
-    let encrypted: Vec<u8> = row.unwrap().unwrap().get("sealed_factor").unwrap();
-    assert_ne!(encrypted, factor.as_bytes());
+    let encrypted_secret: Vec<u8> = row.unwrap().unwrap().get("sealed_factor").unwrap();
+    assert_ne!(encrypted_secret, factor.as_bytes());
 }
 
 const DISABLE_2FA_PATH: &str = "/api/v1/me/second-factor/remove";
@@ -146,11 +146,11 @@ async fn wrong_code_throttles_all_two_factor_endpoints() {
     let (organisation, owner) = app.create_organisation().await;
     let (_, email) = app.create_user(organisation, Role::Viewer).await;
     let (session, recovery_code) = enable_two_factor(&app, &email).await;
-    let remove = async |code: &str| {
+    let disable_two_factor = async |code: &str| {
         app.post(DISABLE_2FA_PATH, &session, json!({ "password": PASSWORD, "code": code })).await
     };
-    remove("").await.assert_status(422).assert_field_error("code");
-    remove("wrong").await.assert_status(422).assert_field_error("code");
+    disable_two_factor("").await.assert_status(422).assert_field_error("code");
+    disable_two_factor("wrong").await.assert_status(422).assert_field_error("code");
     sign_in(&app, &email, PASSWORD, &recovery_code).await.assert_status(429);
 
     app.post("/api/v1/me/second-factor", &owner, json!({ "password": PASSWORD }))
@@ -180,7 +180,7 @@ async fn admin_can_reset_two_factor_for_other_user() {
 }
 
 #[tokio::test]
-async fn email_match_does_not_link_protected_accounts() {
+async fn sso_does_not_auto_link_protected_accounts_by_email() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     let app = &fixture.app;
     let (_, two_factor_email) = app.create_user(fixture.organisation, Role::Admin).await;
@@ -205,7 +205,7 @@ async fn email_match_does_not_link_protected_accounts() {
 }
 
 #[tokio::test]
-async fn legacy_account_links_once_and_takes_provider_role() {
+async fn legacy_account_links_to_sso_once_and_gets_mapped_role() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     let mut smtp = start_smtp_server(&fixture.app).await;
     let (_, email) = fixture.app.create_user(fixture.organisation, Role::Admin).await;
@@ -251,7 +251,7 @@ async fn sso_account_receives_no_password_reset_link() {
 }
 
 #[tokio::test]
-async fn rejected_refresh_suspends_tokens_until_next_sign_in() {
+async fn rejected_sso_refresh_suspends_api_tokens_until_next_sign_in() {
     let (fixture, token) = fixture_with_sso_admin().await;
     let mut smtp = start_smtp_server(&fixture.app).await;
     let zitadel_error = json!({ "error": "invalid_request", "error_description": "Errors.OIDCSession.RefreshTokenInvalid" });

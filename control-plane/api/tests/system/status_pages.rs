@@ -34,7 +34,7 @@ fn page(name: &str) -> Value {
 }
 
 #[tokio::test]
-async fn public_formats_show_components_and_hide_monitor_details() {
+async fn status_page_shows_components_but_hides_monitor_details_in_all_formats() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
         let (organisation, owner) = app.create_organisation().await;
@@ -58,9 +58,9 @@ async fn public_formats_show_components_and_hide_monitor_details() {
         assert_eq!(components[0]["name"], "Payments");
 
         let feed = app.get(&format!("{path}.atom"), "").await.assert_status(200);
-        let parsed = parse_feed(&feed.text);
-        assert!(parsed[1].as_str().unwrap().contains("Shop"), "{parsed}");
-        assert!(parsed[2].as_str().unwrap().contains("Looking into it"), "{parsed}");
+        let parsed_feed = parse_feed(&feed.text);
+        assert!(parsed_feed[1].as_str().unwrap().contains("Shop"), "{parsed_feed}");
+        assert!(parsed_feed[2].as_str().unwrap().contains("Looking into it"), "{parsed_feed}");
 
         let badge = app.get(&format!("{path}.svg"), "").await.assert_status(200);
         assert!(badge.text.contains(">disrupted</text>"), "{}", badge.text);

@@ -33,12 +33,12 @@ fn spawn_notifier(app: &TestApp, server: Option<&SmtpServer>) -> DropGuard {
 
 async fn create_page_with_subscribers(
     app: &TestApp,
-    owner: &str,
+    owner_token: &str,
     name: &str,
     addresses: &[String],
 ) {
     let page = json!({ "name": name, "title": name, "published": true });
-    app.post("/api/v1/status-pages", owner, page).await.assert_status(201);
+    app.post("/api/v1/status-pages", owner_token, page).await.assert_status(201);
     let mut tx = app.shared.store.begin().await.unwrap();
     let (organisation_id, page) = status_pages::find_by_name(&mut tx, name).await.unwrap().unwrap();
     for address in addresses {
@@ -58,10 +58,10 @@ async fn create_page_with_subscribers(
     tx.commit().await.unwrap();
 }
 
-async fn publish_post(app: &TestApp, owner: &str, page: &str) {
+async fn publish_post(app: &TestApp, owner_token: &str, page: &str) {
     let post = json!({ "page": page, "kind": "incident", "title": "Slow",
         "updates": [{ "state": "looking", "text": "We look." }] });
-    app.post("/api/v1/status-posts", owner, post).await.assert_status(201);
+    app.post("/api/v1/status-posts", owner_token, post).await.assert_status(201);
 }
 
 async fn wait_for_requests(receiver: &MockReceiver, count: usize) {
@@ -89,8 +89,8 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
         app.shared.set_settings(settings);
         let _notifier = spawn_notifier(&app, Some(&server));
 
-        let hanging = MockReceiver::start(vec![MockResponse::Hang; 1_000]).await;
-        let mut addresses = webhook_urls(&hanging, 40);
+        let hanging_receiver = MockReceiver::start(vec![MockResponse::Hang; 1_000]).await;
+        let mut addresses = webhook_urls(&hanging_receiver, 40);
         addresses.extend((0..40).map(|number| format!("hang-{number}@example.com")));
         let (_, owner) = app.create_organisation().await;
         let (_, other_owner) = app.create_organisation().await;
@@ -98,17 +98,17 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
             create_page_with_subscribers(&app, &owner, page, &addresses).await;
             publish_post(&app, &owner, page).await;
         }
-        wait_for_requests(&hanging, 32).await;
+        wait_for_requests(&hanging_receiver, 32).await;
 
         for (owner, page) in [(&owner, "own"), (&other_owner, "other")] {
             // Use several subscribers, to check that deliveries for this page continue after the
             // first one.
-            let healthy = MockReceiver::start([]).await;
+            let healthy_receiver = MockReceiver::start([]).await;
             let addresses =
-                [webhook_urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
+                [webhook_urls(&healthy_receiver, 3), vec![format!("{page}@example.com")]].concat();
             create_page_with_subscribers(&app, owner, page, &addresses).await;
             publish_post(&app, owner, page).await;
-            wait_for_requests(&healthy, 3).await;
+            wait_for_requests(&healthy_receiver, 3).await;
             let email = tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email())
                 .await
                 .expect("a mail waits");
@@ -139,12 +139,12 @@ async fn subscriber_emails_respect_daily_limit() {
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();
-        let pending =
+        let pending_emails =
             tx.fetch_all("SELECT * FROM status_letters WHERE attempts = 0", Vec::new()).await;
-        assert_eq!(pending.unwrap().len(), 1);
+        assert_eq!(pending_emails.unwrap().len(), 1);
         tx.execute("UPDATE bulk_mails SET sent_at = sent_at - 86400000", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
-        app.shared.wake.notify_subscriber_queues();
+        app.shared.wake_signals.notify_subscriber_queues();
         tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email())
             .await
             .expect("the third mail on the next day");
@@ -158,12 +158,12 @@ async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
     let server = SmtpServer::start().await;
     let _notifier = spawn_notifier(&app, Some(&server));
     let (_, owner) = app.create_organisation().await;
-    let hanging = MockReceiver::start(vec![MockResponse::Hang; 10]).await;
+    let hanging_receiver = MockReceiver::start(vec![MockResponse::Hang; 10]).await;
     let mut addresses: Vec<_> = (0..4).map(|number| format!("hang-{number}@example.com")).collect();
-    addresses.extend(webhook_urls(&hanging, 1));
+    addresses.extend(webhook_urls(&hanging_receiver, 1));
     create_page_with_subscribers(&app, &owner, "a", &addresses).await;
     publish_post(&app, &owner, "a").await;
-    wait_for_requests(&hanging, 1).await;
+    wait_for_requests(&hanging_receiver, 1).await;
 
     let channel =
         json!({ "name": "mail", "kind": "email", "config": { "to": ["ann@example.com"] } });
@@ -178,17 +178,17 @@ async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
 async fn failing_subscribers_do_not_delay_healthy_subscribers() {
     let app = TestApp::new().await;
     let _notifier = spawn_notifier(&app, None);
-    let failing = MockReceiver::start(
+    let failing_receiver = MockReceiver::start(
         [vec![MockResponse::Disconnect; 20], vec![MockResponse::Hang; 100]].concat(),
     )
     .await;
-    let healthy = MockReceiver::start([]).await;
+    let healthy_receiver = MockReceiver::start([]).await;
     let (_, owner) = app.create_organisation().await;
     create_page_with_subscribers(
         &app,
         &owner,
         "a",
-        &[webhook_urls(&failing, 20), webhook_urls(&healthy, 1)].concat(),
+        &[webhook_urls(&failing_receiver, 20), webhook_urls(&healthy_receiver, 1)].concat(),
     )
     .await;
     publish_post(&app, &owner, "a").await;
@@ -202,5 +202,5 @@ async fn failing_subscribers_do_not_delay_healthy_subscribers() {
     tokio::time::timeout(DELIVERY_TIMEOUT, all_failed).await.expect("each has failed once");
 
     publish_post(&app, &owner, "a").await;
-    wait_for_requests(&healthy, 2).await;
+    wait_for_requests(&healthy_receiver, 2).await;
 }

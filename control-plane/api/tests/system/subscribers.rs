@@ -65,17 +65,17 @@ async fn wait_for_request(receiver: &MockReceiver, index: usize) -> Value {
     }
 }
 
-async fn post_incident(app: &TestApp, owner: &str, title: &str) -> Value {
+async fn post_incident(app: &TestApp, owner_token: &str, title: &str) -> Value {
     let post = json!({ "page": "shop", "kind": "incident", "title": title, "parts": ["Search"],
         "updates": [{ "state": "looking", "text": "We look\nat <it>." }] });
-    app.post("/api/v1/status-posts", owner, post).await.assert_status(201).json()
+    app.post("/api/v1/status-posts", owner_token, post).await.assert_status(201).json()
 }
 
-async fn post_cancelled_maintenance(app: &TestApp, owner: &str) {
+async fn post_cancelled_maintenance(app: &TestApp, owner_token: &str) {
     let post = json!({ "page": "shop", "kind": "maintenance", "title": "Move",
         "starts_at": "2998-01-01T00:00:00Z", "ends_at": "2998-01-01T02:00:00Z",
         "updates": [{ "state": "over", "cancelled": true, "text": "Not this year." }] });
-    app.post("/api/v1/status-posts", owner, post).await.assert_status(201);
+    app.post("/api/v1/status-posts", owner_token, post).await.assert_status(201);
 }
 
 #[tokio::test]
@@ -84,9 +84,9 @@ async fn email_subscriber_confirms_receives_updates_and_unsubscribes() {
     let (app, owner, stop) = setup_status_page(&server).await;
     let form = app.get("/status/shop/subscribe", "").await.assert_status(200).text;
     assert!(form.contains("name=\"address\"") && !form.contains("<b>Shop"), "{form}");
-    let rejected =
+    let error_response =
         submit_form(&app, "/status/shop/subscribe", "address=ann").await.assert_status(422);
-    assert!(rejected.text.contains("neither an e-mail address nor a URL"), "{}", rejected.text);
+    assert!(error_response.text.contains("neither an e-mail address nor a URL"), "{}", error_response.text);
 
     submit_form(&app, "/status/shop/subscribe", "address=Ann%40Example.com")
         .await
@@ -235,8 +235,8 @@ async fn page_supports_custom_domain_and_network_allowlist() {
     let stop = CancellationToken::new();
     let shared = app.shared.clone();
     let roles = Roles::new(&[]);
-    let process = TaskContext { shared, roles, can_scrub_database: false, stop: stop.clone() };
-    let refresh_task = tokio::spawn(table::STATUS_PAGES.run(process));
+    let task_context = TaskContext { shared, roles, can_scrub_database: false, stop: stop.clone() };
+    let refresh_task = tokio::spawn(table::STATUS_PAGES.run(task_context));
     let get_via_custom_domain = async |path: &str| {
         let request = Request::get(path).header(HOST, "status.example.com:443");
         app.send(request.body(Body::empty()).unwrap()).await

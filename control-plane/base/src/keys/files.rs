@@ -184,9 +184,9 @@ fn create_if_absent(path: &Path, text: &str, mode: u32) -> Result<(), KeyFileErr
             .open(&temp_path)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
-        let linked = fs::hard_link(&temp_path, path);
+        let link_result = fs::hard_link(&temp_path, path);
         fs::remove_file(&temp_path)?;
-        match linked {
+        match link_result {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             other => other?,
         }
@@ -227,18 +227,18 @@ mod tests {
     fn keys_are_created_once_with_owner_only_permissions() {
         let dir = tempfile::tempdir().unwrap();
         let settings = settings(dir.path());
-        let first = load(&settings, true, OnMissingKey::Create).unwrap();
-        let second = load(&settings, true, OnMissingKey::Fail).unwrap();
-        assert_eq!(first.all_fingerprints(), second.all_fingerprints());
+        let created_keys = load(&settings, true, OnMissingKey::Create).unwrap();
+        let reloaded_keys = load(&settings, true, OnMissingKey::Fail).unwrap();
+        assert_eq!(created_keys.all_fingerprints(), reloaded_keys.all_fingerprints());
         for file in ["link.pem", "assignment.pem", "session.pem", "wrapping.key"] {
             let path = dir.path().join("keys").join(file);
             assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600, "{file}");
         }
 
         fs::remove_file(dir.path().join("keys/session.pem")).unwrap();
-        let missing = load(&settings, true, OnMissingKey::Fail);
+        let result = load(&settings, true, OnMissingKey::Fail);
         assert!(
-            matches!(missing, Err(KeyFileError::Missing(path)) if path.ends_with("session.pem"))
+            matches!(result, Err(KeyFileError::Missing(path)) if path.ends_with("session.pem"))
         );
 
         let world_readable = fs::Permissions::from_mode(0o644);
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn inline_keys_replace_files_and_are_validated() {
+    fn keys_in_config_override_key_files_and_are_validated() {
         let dir = tempfile::tempdir().unwrap();
         let mut settings = settings(dir.path());
         settings.keys.link = Secret::new(hex::encode([7; 32]));

@@ -145,18 +145,18 @@ mod tests {
     fn parse_accepts_multiple_pem_and_hex_keys() {
         let kind = KeyKind::Link;
         let seeds = vec![[1; 32], [2; 32]];
-        let first = kind.encode(&seeds[..1]);
-        let second = hex::encode(seeds[1]);
+        let pem_key = kind.encode(&seeds[..1]);
+        let hex_key = hex::encode(seeds[1]);
         for text in [
             kind.encode(&seeds),
             kind.encode(&seeds).replace('\n', "\r\n"),
-            format!("Bag Attributes\n{first}{second}\n"),
-            format!("{}, {}", hex::encode(seeds[0]), second.to_uppercase()),
+            format!("Bag Attributes\n{pem_key}{hex_key}\n"),
+            format!("{}, {}", hex::encode(seeds[0]), hex_key.to_uppercase()),
         ] {
             assert_eq!(kind.parse(&text).as_ref(), Some(&seeds), "{text}");
         }
 
-        for text in ["", &format!("{first}{}", &second[1..]), &first[..60]] {
+        for text in ["", &format!("{pem_key}{}", &hex_key[1..]), &pem_key[..60]] {
             assert_eq!(kind.parse(text), None, "{text}");
         }
     }

@@ -58,12 +58,12 @@ impl Fingerprints {
     /// this trusted set.
     pub fn missing_kinds<'a>(
         &'a self,
-        known: &'a [KnownKey],
+        known_keys: &'a [KnownKey],
     ) -> impl Iterator<Item = KeyKind> + 'a {
-        let required = known
+        let required_keys = known_keys
             .iter()
             .filter(|key| key.state == KeyState::Current && key.kind.is_used_by_agents());
-        required.filter(|key| !self.trusts(&key.fingerprint)).map(|key| key.kind)
+        required_keys.filter(|key| !self.trusts(&key.fingerprint)).map(|key| key.kind)
     }
 }
 

@@ -11,18 +11,18 @@ pub(super) struct Key {
     /// The private key material. An API-only process doesn't have this for the assignment key.
     pub(super) seed: Option<Seed>,
     /// The public key, or `None` for the symmetric wrapping key.
-    pub(super) public: Option<VerifyingKey>,
+    pub(super) public_key: Option<VerifyingKey>,
 }
 
 impl Key {
     pub(super) fn from_seed(kind: KeyKind, seed: Seed) -> Self {
-        let public =
+        let public_key =
             (kind != KeyKind::Wrapping).then(|| SigningKey::from_bytes(&seed).verifying_key());
-        Self { fingerprint: kind.fingerprint(&seed), seed: Some(seed), public }
+        Self { fingerprint: kind.fingerprint(&seed), seed: Some(seed), public_key }
     }
 
     pub(super) fn from_public_key(key: VerifyingKey) -> Self {
-        Self { fingerprint: Fingerprint::from_key(&key).to_string(), seed: None, public: Some(key) }
+        Self { fingerprint: Fingerprint::from_key(&key).to_string(), seed: None, public_key: Some(key) }
     }
 
     pub(super) fn signing_key(&self) -> Option<SigningKey> {
@@ -57,7 +57,7 @@ impl KeyRing {
     }
 
     /// Returns the old keys followed by the current key.
-    pub(super) fn active(&self) -> &[Key] {
+    pub(super) fn active_keys(&self) -> &[Key] {
         &self.keys[..=self.current_index]
     }
 
@@ -67,21 +67,21 @@ impl KeyRing {
     /// If an old or current key is unavailable, returns it as the error.
     pub(super) fn reconcile<'k>(
         &self,
-        extra: Option<&Self>,
-        known: impl Iterator<Item = &'k KnownKey>,
+        fallback_ring: Option<&Self>,
+        known_keys: impl Iterator<Item = &'k KnownKey>,
     ) -> Result<Self, &'k KnownKey> {
         let available_keys =
-            || self.keys.iter().chain(extra.into_iter().flat_map(|ring| &ring.keys));
+            || self.keys.iter().chain(fallback_ring.into_iter().flat_map(|ring| &ring.keys));
         let mut ring = Self::new(Vec::new());
 
-        for expected in known {
-            if expected.state == KeyState::Current {
+        for expected_key in known_keys {
+            if expected_key.state == KeyState::Current {
                 ring.current_index = ring.keys.len();
             }
-            match available_keys().find(|key| key.fingerprint == expected.fingerprint) {
+            match available_keys().find(|key| key.fingerprint == expected_key.fingerprint) {
                 Some(key) => ring.keys.push(key.clone()),
-                None if expected.state == KeyState::Next => {}
-                None => return Err(expected),
+                None if expected_key.state == KeyState::Next => {}
+                None => return Err(expected_key),
             }
         }
         Ok(if ring.keys.is_empty() { self.clone() } else { ring })

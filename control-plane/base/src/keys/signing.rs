@@ -26,32 +26,32 @@ impl Keys {
 
     /// Returns the old and current public keys of the given kind, oldest first.
     pub fn public_keys(&self, kind: KeyKind) -> Vec<VerifyingKey> {
-        self.rings()[kind].active().iter().filter_map(|key| key.public).collect()
+        self.rings()[kind].active_keys().iter().filter_map(|key| key.public_key).collect()
     }
 
     /// Returns the latest assignment key that an agent trusts, or `None` in an API-only process.
-    pub fn assignment_key(&self, trusted: &Fingerprints) -> Option<SigningKey> {
+    pub fn assignment_key(&self, trusted_keys: &Fingerprints) -> Option<SigningKey> {
         let ring = &self.rings()[KeyKind::Assignment];
-        let latest = ring.keys.iter().rfind(|key| trusted.contains(&key.fingerprint));
-        latest.unwrap_or(ring.oldest()).signing_key()
+        let latest_key = ring.keys.iter().rfind(|key| trusted_keys.contains(&key.fingerprint));
+        latest_key.unwrap_or(ring.oldest()).signing_key()
     }
 
     /// Returns `true` if `trusted_keys` includes at least one key of the given kind that has not
     /// been retired.
-    pub fn has_trusted_key(&self, kind: KeyKind, trusted: &Fingerprints) -> bool {
-        self.rings()[kind].keys.iter().any(|key| trusted.trusts(&key.fingerprint))
+    pub fn has_trusted_key(&self, kind: KeyKind, trusted_keys: &Fingerprints) -> bool {
+        self.rings()[kind].keys.iter().any(|key| trusted_keys.trusts(&key.fingerprint))
     }
 
     /// Returns the keys for an enrolment token, chosen so that the agent works both before and
     /// after old keys are retired.
     pub fn enrolment_keys(&self) -> TokenKeys {
         let rings = self.rings();
-        let link = rings[KeyKind::Link].active();
-        let assignment = rings[KeyKind::Assignment].current();
+        let link_keys = rings[KeyKind::Link].active_keys();
+        let assignment_key = rings[KeyKind::Assignment].current();
         TokenKeys {
-            link: link.iter().filter_map(|key| key.public).collect(),
-            assignment: assignment.public.expect(MISSING_KEY_MESSAGE),
-            fingerprints: link.iter().chain([assignment]).map(|key| &key.fingerprint).collect(),
+            link: link_keys.iter().filter_map(|key| key.public_key).collect(),
+            assignment: assignment_key.public_key.expect(MISSING_KEY_MESSAGE),
+            fingerprints: link_keys.iter().chain([assignment_key]).map(|key| &key.fingerprint).collect(),
         }
     }
 
@@ -63,6 +63,6 @@ impl Keys {
     /// Returns the public session key whose fingerprint starts with `key_id`.
     pub fn session_public_key(&self, key_id: &str) -> Option<VerifyingKey> {
         let matches_id = |key: &&Key| key.fingerprint.starts_with(key_id);
-        self.rings()[KeyKind::Session].keys.iter().find(matches_id)?.public
+        self.rings()[KeyKind::Session].keys.iter().find(matches_id)?.public_key
     }
 }

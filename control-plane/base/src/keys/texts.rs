@@ -26,9 +26,9 @@ pub struct KeyFile {
 impl KeyFile {
     /// Returns the files needed to store the given keys.
     pub fn for_keys(kind: KeyKind, seeds: &[Seed]) -> Vec<Self> {
-        let private = Self { name: kind.file_name(), text: kind.encode(seeds), mode: 0o600 };
-        let public = (kind == KeyKind::Assignment).then(|| Self::for_public_keys(seeds));
-        [private].into_iter().chain(public).collect()
+        let private_file = Self { name: kind.file_name(), text: kind.encode(seeds), mode: 0o600 };
+        let public_file = (kind == KeyKind::Assignment).then(|| Self::for_public_keys(seeds));
+        [private_file].into_iter().chain(public_file).collect()
     }
 
     /// Returns the file that contains the public assignment keys.

@@ -29,10 +29,10 @@ pub(super) struct Validator<'a> {
 }
 
 impl Validator<'_> {
-    pub(super) fn require(&mut self, condition: bool, key: &'static str, rule: impl Into<String>) {
+    pub(super) fn require(&mut self, condition: bool, key: &'static str, message: impl Into<String>) {
         if !condition {
             let location = self.sources.location(key).to_owned();
-            self.errors.push(InvalidSetting { location, key, rule: rule.into() });
+            self.errors.push(InvalidSetting { location, key, rule: message.into() });
         }
     }
 
@@ -45,14 +45,14 @@ impl Validator<'_> {
 
     pub(super) fn require_cidrs(&mut self, entries: &[String], key: &'static str) {
         for entry in entries {
-            let parsed = entry.parse::<Cidr>().map_err(|rule| format!("entry {entry:?} {rule}"));
+            let parsed = entry.parse::<Cidr>().map_err(|error| format!("entry {entry:?} {error}"));
             self.require_ok(parsed, key);
         }
     }
 
     pub(super) fn require_range(&mut self, value: u32, min: u32, max: u32, key: &'static str) {
-        let rule = format!("must be between {min} and {max}, not {value}");
-        self.require((min..=max).contains(&value), key, rule);
+        let message = format!("must be between {min} and {max}, not {value}");
+        self.require((min..=max).contains(&value), key, message);
     }
 }
 
@@ -117,7 +117,7 @@ fn validate_server_and_link(settings: &Settings, validator: &mut Validator<'_>) 
     );
 
     for entry in server.cors_origins.iter().filter(|entry| *entry != "*") {
-        let parsed = parse_origin(entry).map_err(|rule| format!("entry {entry:?} {rule}"));
+        let parsed = parse_origin(entry).map_err(|error| format!("entry {entry:?} {error}"));
         validator.require_ok(parsed, "server.cors_origins");
     }
     validator.require(
@@ -131,12 +131,12 @@ fn validate_page_hosts(entries: &[String], validator: &mut Validator<'_>) {
     for entry in entries {
         let is_host_char = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
         let is_valid = entry.contains('.') && entry.trim().chars().all(is_host_char);
-        let rule =
+        let message =
             format!("entry {entry:?} must be a host name in ASCII, such as status.example.com");
-        validator.require(is_valid, "server.page_hosts", rule);
+        validator.require(is_valid, "server.page_hosts", message);
     }
-    let rule = format!("must hold at most {MAX_PAGE_HOSTS} names");
-    validator.require(entries.len() <= MAX_PAGE_HOSTS, "server.page_hosts", rule);
+    let message = format!("must hold at most {MAX_PAGE_HOSTS} names");
+    validator.require(entries.len() <= MAX_PAGE_HOSTS, "server.page_hosts", message);
 }
 
 /// Returns `true` for a valid `host:port`. The host follows the same rules as a monitor target, and
@@ -190,9 +190,9 @@ fn validate_database_url(url: &str) -> Result<(), String> {
 fn validate_email_and_egress(settings: &Settings, validator: &mut Validator<'_>) {
     super::mail::validate(&settings.mail, &settings.mail_oauth, validator);
     settings.egress.validate(validator);
-    let watchdog = settings.watchdog.url.expose();
-    if !watchdog.is_empty() {
-        let parsed = parse_url(watchdog).map_err(|rule| rule.to_string());
+    let watchdog_url = settings.watchdog.url.expose();
+    if !watchdog_url.is_empty() {
+        let parsed = parse_url(watchdog_url).map_err(|error| error.to_string());
         validator.require_ok(parsed, "watchdog.url");
     }
 }
@@ -203,11 +203,11 @@ fn validate_log_and_limits(settings: &Settings, validator: &mut Validator<'_>) {
 
     validator.require_range(settings.retention.results_days, 1, 3_650, "retention.results_days");
     validator.require_range(settings.retention.uptime_days, 1, 3_650, "retention.uptime_days");
-    let group_wait = settings.correlator.group_wait.as_millis();
-    validator.require(group_wait <= 600_000, "correlator.group_wait", "must be at most 10m");
-    let grace = settings.liveness.grace.as_millis();
+    let group_wait_ms = settings.correlator.group_wait.as_millis();
+    validator.require(group_wait_ms <= 600_000, "correlator.group_wait", "must be at most 10m");
+    let grace_ms = settings.liveness.grace.as_millis();
     validator.require(
-        (1_000..=3_600_000).contains(&grace),
+        (1_000..=3_600_000).contains(&grace_ms),
         "liveness.grace",
         "must be between 1s and 1h",
     );

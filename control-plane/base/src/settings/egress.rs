@@ -43,8 +43,8 @@ impl EgressSettings {
         validator.require_cidrs(&self.subscribers, "egress.subscribers");
         validator.require_ok(self.parsed_proxy(), "egress.proxy");
         for entry in &self.no_proxy {
-            let rule = format!("entry {entry:?} must be a domain, an address or a network");
-            validator.require(no_proxy::is_entry(entry), "egress.no_proxy", rule);
+            let message = format!("entry {entry:?} must be a domain, an address or a network");
+            validator.require(no_proxy::is_entry(entry), "egress.no_proxy", message);
         }
     }
 }

@@ -97,15 +97,15 @@ impl ConfigLoader {
 
         let file_name =
             self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
-        let layered = merge_layers::<Settings>(&file_name, text.as_deref(), &overrides);
-        errors.extend(layered.problems.into_iter().map(LoadError::from));
+        let merged_config = merge_layers::<Settings>(&file_name, text.as_deref(), &overrides);
+        errors.extend(merged_config.problems.into_iter().map(LoadError::from));
         let is_syntax_error =
             |error: &LoadError| matches!(error, LoadError::Parse(SettingsError::Syntax { .. }));
         if errors.iter().any(is_syntax_error) {
             return Err(LoadError::Multiple(errors));
         }
 
-        let mut settings = layered.settings;
+        let mut settings = merged_config.settings;
         let mut sources = SettingSources::default();
         for key in text.as_deref().map(dotted_keys).unwrap_or_default() {
             sources.record(&key, &file_name);
@@ -124,10 +124,10 @@ impl ConfigLoader {
                 Ok(value) => {
                     overrides.push(Override::new(key, value.trim(), sources.location(key)))
                 }
-                Err(rule) => secret_errors.push(InvalidSetting {
+                Err(message) => secret_errors.push(InvalidSetting {
                     location: sources.location(key).to_owned(),
                     key,
-                    rule,
+                    rule: message,
                 }),
             }
             settings = merge_layers(&file_name, text.as_deref(), &overrides).settings;
@@ -135,9 +135,9 @@ impl ConfigLoader {
 
         trim_whitespace(&mut settings);
         postgres_urls::merge_password_and_ca(&mut settings);
-        settings.certificates.is_set = sources.is_set("certificates.warn");
-        if let Some(host) = SingleHostSetup::detect(&settings) {
-            apply_single_host_defaults(&host, &mut settings.server, &sources);
+        settings.certificates.is_explicitly_set = sources.is_set("certificates.warn");
+        if let Some(setup) = SingleHostSetup::detect(&settings) {
+            apply_single_host_defaults(&setup, &mut settings.server, &sources);
         }
 
         let has_listen_override = overrides.iter().any(|entry| entry.key == "server.listen");
@@ -163,7 +163,7 @@ impl ConfigLoader {
 /// Applies the defaults for a single-host installation, which users and agents reach without a
 /// reverse proxy.
 fn apply_single_host_defaults(
-    host: &SingleHostSetup,
+    setup: &SingleHostSetup,
     server: &mut ServerSettings,
     sources: &SettingSources,
 ) {
@@ -171,7 +171,7 @@ fn apply_single_host_defaults(
         "0.0.0.0:4000".clone_into(&mut server.listen);
     }
     if !sources.is_set("server.public_url")
-        && let Some(url) = host.public_url()
+        && let Some(url) = setup.public_url()
     {
         server.public_url = url;
     }
@@ -223,13 +223,13 @@ fn environment_overrides(
     }
 
     for (name, text) in environment {
-        let stem =
+        let name_without_suffix =
             name.strip_suffix("_FILE").filter(|_| has_env_prefix(name) && name != CA_FILE_ENV_VAR);
-        let parsed = Override::from_env(stem.unwrap_or(name), text);
-        match (parsed, stem) {
+        let parsed = Override::from_env(name_without_suffix.unwrap_or(name), text);
+        match (parsed, name_without_suffix) {
             (Some(entry), None) => overrides.push(entry),
             (Some(entry), Some(_)) => match read_secret_override(&entry.key, name, text) {
-                Ok(from_file) => overrides.push(from_file),
+                Ok(file_override) => overrides.push(file_override),
                 Err(error) => errors.push(error),
             },
             (None, _) => {}
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_identify_source_and_suggest_similar_key() {
+    fn config_errors_name_their_source_and_suggest_similar_key() {
         let error = load(None, &env(&[("HYPERVERGE_SERVER__LISTEM", "x")]), &[]).unwrap_err();
         assert!(
             error.to_string().contains("HYPERVERGE_SERVER__LISTEM: unknown key `server.listem`; did you mean `server.listen`?"),

@@ -25,7 +25,7 @@ impl MailSettings {
     /// there is no known limit.
     ///
     /// The rest of the mailbox's quota is reserved for alerts.
-    pub fn bulk_budget(&self) -> Option<(u32, u32)> {
+    pub fn bulk_rate_limits(&self) -> Option<(u32, u32)> {
         let server = SmtpServer::parse(self.smtp_url.expose()).ok()?;
         let defaults = match server.host().to_lowercase().trim_end_matches('.') {
             // A free Gmail account can send 500 emails per day.
@@ -74,17 +74,17 @@ impl Default for MailSettings {
 pub(super) fn validate(mail: &MailSettings, oauth: &OauthSettings, validator: &mut Validator<'_>) {
     let server = SmtpServer::parse(mail.smtp_url.expose());
     validator.require_ok(server.as_ref(), "mail.smtp_url");
-    let from = mail.from.parse::<lettre::message::Mailbox>();
+    let sender = mail.from.parse::<lettre::message::Mailbox>();
     validator.require(
-        from.is_ok(),
+        sender.is_ok(),
         "mail.from",
         "must be a mail address, such as Name <name@host>",
     );
     validator.require_range(mail.connections, 1, 100, "mail.connections");
 
     if oauth.token_url.is_empty() {
-        let rule = "must be set if other keys of [mail_oauth] are";
-        return validator.require(*oauth == OauthSettings::default(), "mail_oauth.token_url", rule);
+        let message = "must be set if other keys of [mail_oauth] are";
+        return validator.require(*oauth == OauthSettings::default(), "mail_oauth.token_url", message);
     }
     validator.require_ok(parse_url(&oauth.token_url), "mail_oauth.token_url");
     validator.require(!oauth.client_id.is_empty(), "mail_oauth.client_id", "must not be empty");
@@ -96,7 +96,7 @@ pub(super) fn validate(mail: &MailSettings, oauth: &OauthSettings, validator: &m
     );
 
     let Ok(server) = server else { return };
-    let rule = "must have a user and TLS for [mail_oauth], such as \
+    let message = "must have a user and TLS for [mail_oauth], such as \
                 smtp://alerts%40example.com@smtp.office365.com:587?tls=required";
-    validator.require(server.user.is_some() && server.is_secure(), "mail.smtp_url", rule);
+    validator.require(server.user.is_some() && server.is_secure(), "mail.smtp_url", message);
 }

@@ -90,7 +90,7 @@ impl OidcSettings {
     pub(super) fn validate(&self, validator: &mut Validator<'_>) {
         if !self.issuer.is_empty() {
             validator.require_ok(
-                parse_url(&self.issuer).map_err(|rule| rule.to_string()),
+                parse_url(&self.issuer).map_err(|error| error.to_string()),
                 "oidc.issuer",
             );
         }
@@ -106,11 +106,11 @@ impl OidcSettings {
         validator.require(are_groups_valid, "oidc.groups", "must be entries such as \"ops=admin\"");
 
         for entry in &self.allowed_domains {
-            let rule = format!("must be domains such as \"example.com\", not {entry:?}");
+            let message = format!("must be domains such as \"example.com\", not {entry:?}");
             validator.require(
                 is_valid_domain(&normalise_domain(entry)),
                 "oidc.allowed_domains",
-                rule,
+                message,
             );
         }
 
@@ -125,10 +125,10 @@ impl OidcSettings {
             let name = entry.split_once('=').map(|(name, _)| name.trim());
             let is_allowed =
                 name.is_some_and(|name| !name.is_empty() && !RESERVED_PARAMETERS.contains(&name));
-            let rule = format!(
+            let message = format!(
                 "must be entries such as \"prompt=consent\", and none that HyperVerge sets, not {entry:?}"
             );
-            validator.require(is_allowed, "oidc.parameters", rule);
+            validator.require(is_allowed, "oidc.parameters", message);
         }
     }
 }

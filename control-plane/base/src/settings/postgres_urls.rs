@@ -70,8 +70,8 @@ fn split_urls(text: &str) -> Vec<&str> {
     let mut urls = Vec::new();
     let mut start = 0;
     for (comma, _) in text.match_indices(',') {
-        let next = text[comma + 1..].trim_start();
-        if next.is_empty() || SCHEMES.iter().any(|scheme| next.starts_with(scheme)) {
+        let remainder = text[comma + 1..].trim_start();
+        if remainder.is_empty() || SCHEMES.iter().any(|scheme| remainder.starts_with(scheme)) {
             urls.push(text[start..comma].trim());
             start = comma + 1;
         }

@@ -72,7 +72,7 @@ impl SecretsSettings {
     }
 
     /// Returns the refresh interval.
-    pub fn refresh(&self) -> TimeDelta {
+    pub fn refresh_interval(&self) -> TimeDelta {
         TimeDelta::from_std(self.refresh.0)
     }
 
@@ -95,17 +95,17 @@ impl SecretsSettings {
         }
     }
 
-    pub(super) fn validate(&self, checker: &mut Validator<'_>) {
+    pub(super) fn validate(&self, validator: &mut Validator<'_>) {
         for entry in &self.allow {
-            let parsed = entry.parse::<Grant>().map_err(|rule| format!("entry {entry:?} {rule}"));
-            checker.require_ok(parsed, "secrets.allow");
+            let parsed = entry.parse::<Grant>().map_err(|error| format!("entry {entry:?} {error}"));
+            validator.require_ok(parsed, "secrets.allow");
         }
 
         let message = format!("must hold at most {MAX_SECRET_GRANTS} paths");
-        checker.require(self.allow.len() <= MAX_SECRET_GRANTS, "secrets.allow", message);
+        validator.require(self.allow.len() <= MAX_SECRET_GRANTS, "secrets.allow", message);
 
         let is_in_range = (1..=86_400).contains(&self.refresh.0.as_secs());
-        checker.require(is_in_range, "secrets.refresh", "must be between 1s and 24h");
+        validator.require(is_in_range, "secrets.refresh", "must be between 1s and 24h");
 
         for (url, key) in [
             (&self.vault_url, "secrets.vault_url"),
@@ -113,13 +113,13 @@ impl SecretsSettings {
             (&self.aws_sts_url, "secrets.aws_sts_url"),
         ] {
             if !url.is_empty() {
-                checker.require_ok(parse_url(url), key);
+                validator.require_ok(parse_url(url), key);
             }
         }
 
         let is_valid_region =
             self.aws_region.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
-        checker.require(
+        validator.require(
             is_valid_region,
             "secrets.aws_region",
             "must be a region such as eu-west-1",

@@ -82,11 +82,11 @@ impl SmtpServer {
 
 fn parse_tls_mode(url: &Url) -> Result<SmtpTlsMode, SmtpUrlError> {
     let mut pairs = url.query_pairs();
-    let first = pairs.next();
+    let first_param = pairs.next();
     if pairs.next().is_some() {
         return Err(SmtpUrlError::InvalidQuery);
     }
-    match (url.scheme(), first.as_ref().map(|(key, value)| (&**key, &**value))) {
+    match (url.scheme(), first_param.as_ref().map(|(key, value)| (&**key, &**value))) {
         ("smtps", None | Some(("tls", "required"))) => Ok(SmtpTlsMode::Implicit),
         ("smtp", None | Some(("tls", "none"))) => Ok(SmtpTlsMode::Disabled),
         ("smtp", Some(("tls", "required"))) => Ok(SmtpTlsMode::StartTls),

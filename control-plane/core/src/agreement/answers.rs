@@ -22,10 +22,10 @@ const MAX_TTL_WINDOW: TimeDelta = TimeDelta::from_hours(1);
 /// Returns the length of the comparison window for answers with the given TTL.
 fn comparison_window(spec: &MonitorSpec, ttl: TimeDelta) -> TimeDelta {
     let interval = TimeDelta::from_std(spec.interval.0);
-    let checks =
+    let check_count =
         i64::from(spec.policy.fail_after).max(MIN_ANSWERS).min(CHECKS_PER_REGION as i64 - 1);
     let ttl_window = ttl.saturating_mul(MIN_ANSWERS).min(MAX_TTL_WINDOW);
-    interval.saturating_mul(checks).max(ttl_window)
+    interval.saturating_mul(check_count).max(ttl_window)
 }
 
 /// Returns `n` such that sampling every `n`th check covers the comparison window.
@@ -71,13 +71,13 @@ impl<'a> RegionAnswers<'a> {
         let slack = window / 50;
         region.readings.first().filter(|oldest| oldest.at <= start + slack)?;
 
-        let mut in_window = region.readings.iter().filter(|reading| reading.at >= start - slack);
+        let mut recent_readings = region.readings.iter().filter(|reading| reading.at >= start - slack);
         let values =
-            in_window.clone().flat_map(|reading| reading.values.iter().map(String::as_str));
+            recent_readings.clone().flat_map(|reading| reading.values.iter().map(String::as_str));
         Some(Self {
-            since: in_window.clone().map(|reading| reading.at).min()?,
+            since: recent_readings.clone().map(|reading| reading.at).min()?,
             answers: values.collect(),
-            is_stable: in_window.all(|reading| reading.values == latest.values),
+            is_stable: recent_readings.all(|reading| reading.values == latest.values),
         })
     }
 

@@ -52,13 +52,13 @@ pub fn compare(
 ) -> Option<Difference> {
     let previous = previous
         .filter(|difference| (difference.revision, difference.aspect) == (revision, aspect));
-    let to_millis = |span: Span| TimeDelta::from_std(span.0);
-    let ttls_ms = regions.iter().flat_map(|region| &region.readings).map(|reading| reading.ttl);
+    let to_time_delta = |span: Span| TimeDelta::from_std(span.0);
+    let ttls = regions.iter().flat_map(|region| &region.readings).map(|reading| reading.ttl);
 
     // When checks are sampled, the latest reading may be several intervals old.
-    let sample_interval = to_millis(spec.interval)
-        .saturating_mul(sampling_step(spec, ttls_ms.max().unwrap_or(TimeDelta::ZERO)));
-    let max_age = to_millis(spec.stale_after()).saturating_add(sample_interval);
+    let sample_interval = to_time_delta(spec.interval)
+        .saturating_mul(sampling_step(spec, ttls.max().unwrap_or(TimeDelta::ZERO)));
+    let max_age = to_time_delta(spec.stale_after()).saturating_add(sample_interval);
     let is_fresh = |region: &&RegionReadings| {
         region.readings.last().is_some_and(|latest| (now - latest.at).abs() <= max_age)
     };
@@ -101,9 +101,9 @@ pub struct RegionMismatch {
 impl Difference {
     /// Returns the observation from `region`, or `None` if this difference is for another revision.
     pub fn for_region(&self, revision: i64, region: &str) -> Option<RegionMismatch> {
-        let observed = self.values_by_region.get(region).filter(|_| self.revision == revision)?;
+        let observed_values = self.values_by_region.get(region).filter(|_| self.revision == revision)?;
         let reason = reason_code(self.aspect).to_owned();
-        let message = observed.clone();
+        let message = observed_values.clone();
         Some(RegionMismatch { since: self.since, reason, message })
     }
 }

@@ -23,7 +23,7 @@ pub struct Reading {
 
 /// Extracts the value of `aspect`, if present, from a check that started at `at`.
 pub fn extract_reading(aspect: Aspect, at: Timestamp, details: &Details) -> Option<Reading> {
-    let single_value = |value: &str, description: String| {
+    let single_value_reading = |value: &str, description: String| {
         let values = vec![value.to_owned()];
         (!value.is_empty()).then_some(Reading { at, values, description, ttl: TimeDelta::ZERO })
     };
@@ -42,18 +42,18 @@ pub fn extract_reading(aspect: Aspect, at: Timestamp, details: &Details) -> Opti
                 format_utc(Timestamp::from_millis(tls.leaf_expires_s.saturating_mul(1_000)));
             let fingerprint = short_hash(&tls.fingerprint);
             let issuer = &tls.issuer;
-            single_value(
+            single_value_reading(
                 &tls.fingerprint,
                 format!("certificate {fingerprint} by {issuer}, good until {expires_at}"),
             )
         }
         Aspect::Body => {
             let hash = &details.http.as_ref()?.body_sha256;
-            single_value(hash, format!("body with the SHA-256 {}", short_hash(hash)))
+            single_value_reading(hash, format!("body with the SHA-256 {}", short_hash(hash)))
         }
         Aspect::HttpVersion => {
             let version = &details.http.as_ref()?.version;
-            single_value(version, format!("HTTP/{version}"))
+            single_value_reading(version, format!("HTTP/{version}"))
         }
     }
 }

@@ -67,12 +67,12 @@ fn detects_region_with_different_certificate() {
 
 #[test]
 fn ignores_gradual_certificate_rollout() {
-    for changes_at in 0..6 {
-        let renewed =
-            |region, round| vec![if round * 3 + region >= changes_at { "new" } else { "old" }];
+    for renewal_index in 0..6 {
+        let certificate_for =
+            |region, round| vec![if round * 3 + region >= renewal_index { "new" } else { "old" }];
         for rounds in 1..6 {
             assert!(
-                find_difference("certificate", &build_readings(rounds, 3, renewed), None).is_none()
+                find_difference("certificate", &build_readings(rounds, 3, certificate_for), None).is_none()
             );
         }
     }
@@ -80,52 +80,52 @@ fn ignores_gradual_certificate_rollout() {
 
 #[test]
 fn detects_load_balancer_with_two_certificates() {
-    let mixed = |region, round| vec![if (region + round) % 2 == 0 { "old" } else { "new" }];
+    let alternating_certificates = |region, round| vec![if (region + round) % 2 == 0 { "old" } else { "new" }];
     let difference =
-        find_difference("certificate", &build_readings(4, 3, mixed), None).expect("found");
+        find_difference("certificate", &build_readings(4, 3, alternating_certificates), None).expect("found");
     assert_eq!(difference.values_by_region["r0"], "new and old");
 }
 
 #[test]
-fn difference_persists_until_regions_agree_twice() {
+fn certificate_mismatch_clears_after_two_matching_checks() {
     let stale_until = |end: i64| {
         move |region, round| vec![if region == 1 && round < end { "old" } else { "new" }]
     };
-    let before =
+    let initial_difference =
         find_difference("certificate", &build_readings(5, 3, stale_until(9)), None).expect("found");
     let difference_after = |rounds| {
-        find_difference("certificate", &build_readings(rounds, 3, stale_until(5)), Some(&before))
+        find_difference("certificate", &build_readings(rounds, 3, stale_until(5)), Some(&initial_difference))
     };
-    assert_eq!(difference_after(6).map(|difference| difference.since), Some(before.since));
+    assert_eq!(difference_after(6).map(|difference| difference.since), Some(initial_difference.since));
     assert_eq!(difference_after(7), None);
 
     let spec = spec("certificate", "");
-    let revised = compare(
+    let difference_after_edit = compare(
         &spec,
         2,
         spec.agree[0],
         &build_readings(7, 3, stale_until(6)),
-        Some(&before),
+        Some(&initial_difference),
         ts(7 * SECOND),
     );
-    assert_eq!(revised, None, "of another revision nothing is known");
+    assert_eq!(difference_after_edit, None, "of another revision nothing is known");
 }
 
 #[test]
 fn ignores_constantly_changing_body() {
     let texts = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"];
-    let changing = |region, round| vec![texts[(round * 3 + region) as usize % texts.len()]];
-    assert!(find_difference("body", &build_readings(4, 3, changing), None).is_none());
+    let changing_body = |region, round| vec![texts[(round * 3 + region) as usize % texts.len()]];
+    assert!(find_difference("body", &build_readings(4, 3, changing_body), None).is_none());
 }
 
 #[test]
-fn difference_clears_when_body_changes_constantly() {
+fn region_mismatch_clears_when_body_differs_on_every_check() {
     let one_stale_region = |region, _| vec![if region == 1 { "old" } else { "new" }];
-    let before =
+    let initial_difference =
         find_difference("body", &build_readings(3, 3, one_stale_region), None).expect("found");
     let texts = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"];
-    let changing = build_readings(4, 3, |region, round| vec![texts[(round * 3 + region) as usize]]);
-    assert_eq!(find_difference("body", &changing, Some(&before)), None);
+    let changing_readings = build_readings(4, 3, |region, round| vec![texts[(round * 3 + region) as usize]]);
+    assert_eq!(find_difference("body", &changing_readings, Some(&initial_difference)), None);
 }
 
 #[test]
@@ -156,17 +156,17 @@ fn detects_region_with_different_dns_answers() {
         find_difference("answers", &build_readings(9, 3, split_horizon), None).is_none(),
         "too early to tell"
     );
-    let overlapping =
+    let overlapping_answers =
         |region, _| vec!["192.0.2.7", if region == 2 { "192.0.2.8" } else { "192.0.2.9" }];
-    assert!(find_difference("answers", &build_readings(14, 3, overlapping), None).is_some());
+    assert!(find_difference("answers", &build_readings(14, 3, overlapping_answers), None).is_some());
 }
 
 #[test]
 fn dns_ttl_extends_comparison_window() {
     let split_horizon = |region, _| vec![if region == 2 { "10.0.0.7" } else { "192.0.2.7" }];
-    let mut cached = build_readings(20, 3, split_horizon);
-    cached[0].readings[3].ttl = ms(60 * SECOND);
-    assert!(find_difference("answers", &cached, None).is_none());
+    let mut cached_readings = build_readings(20, 3, split_horizon);
+    cached_readings[0].readings[3].ttl = ms(60 * SECOND);
+    assert!(find_difference("answers", &cached_readings, None).is_none());
 
     let spec = spec("answers", "");
     assert_eq!(
@@ -178,12 +178,12 @@ fn dns_ttl_extends_comparison_window() {
         (1, 40, 200)
     );
 
-    for reading in cached.iter_mut().flat_map(|region| &mut region.readings) {
+    for reading in cached_readings.iter_mut().flat_map(|region| &mut region.readings) {
         reading.at = ts(reading.at.as_millis() * 40);
     }
-    assert!(find_difference("answers", &cached, None).is_some());
+    assert!(find_difference("answers", &cached_readings, None).is_some());
 
     // The readings stay fresh until the next sample, which is due 40 s after the latest.
-    let later = latest_reading_time(&cached) + ms(39 * SECOND);
-    assert!(compare(&spec, 1, spec.agree[0], &cached, None, later).is_some());
+    let later = latest_reading_time(&cached_readings) + ms(39 * SECOND);
+    assert!(compare(&spec, 1, spec.agree[0], &cached_readings, None, later).is_some());
 }

@@ -16,19 +16,19 @@ pub(super) fn mismatch_since(
 ) -> Option<Timestamp> {
     let fail_after = spec.policy.fail_after;
     let recover_after = spec.policy.recover_after;
-    let latest = timeline(regions, if is_ongoing { recover_after as usize } else { 1 });
-    let all_equal = latest.windows(2).all(|pair| pair[0].1 == pair[1].1);
+    let latest_checks = timeline(regions, if is_ongoing { recover_after as usize } else { 1 });
+    let all_equal = latest_checks.windows(2).all(|pair| pair[0].1 == pair[1].1);
     if all_equal {
         return None;
     }
 
     let check_count = fail_after.max(if is_ongoing { recover_after } else { 0 }) as usize;
     let checks = timeline(regions, check_count.saturating_add(1));
-    let mut seen = BTreeSet::new();
+    let mut seen_values = BTreeSet::new();
     let mut recurrences = 0;
     let mut since = None;
     for (index, (at, value)) in checks.iter().enumerate() {
-        let is_new = seen.insert(value);
+        let is_new = seen_values.insert(value);
         let has_changed = index > 0 && checks[index - 1].1 != *value;
         if has_changed {
             since.get_or_insert(*at);

@@ -18,17 +18,17 @@ type MonitorRegionKey = (MonitorId, RegionId);
 /// have no data either. This includes monitors that are missing from `input` because they could not
 /// be read.
 pub fn monitors_without_votes(input: &PlannerInput, plan: &Plan) -> BTreeSet<MonitorId> {
-    let planned = PlannedAssignments::new(input, plan);
-    let enabled = || input.monitors.iter().filter(|monitor| monitor.enabled);
-    let mut monitor_ids: BTreeSet<MonitorId> = enabled()
-        .filter(|monitor| planned.lacks_votes(monitor))
+    let assignments = PlannedAssignments::new(input, plan);
+    let enabled_monitors = || input.monitors.iter().filter(|monitor| monitor.enabled);
+    let mut monitor_ids: BTreeSet<MonitorId> = enabled_monitors()
+        .filter(|monitor| assignments.has_too_few_agents(monitor))
         .map(|monitor| monitor.id)
         .collect();
 
-    let ended = plan.to_end.iter().map(|end| (end.monitor_id, end.region_id));
-    monitor_ids.extend(ended.filter(|key| !planned.assignees.contains_key(key)).map(|(id, _)| id));
-    for paused in input.monitors.iter().filter(|monitor| !monitor.enabled) {
-        monitor_ids.remove(&paused.id);
+    let ended_keys = plan.to_end.iter().map(|end| (end.monitor_id, end.region_id));
+    monitor_ids.extend(ended_keys.filter(|key| !assignments.assignees.contains_key(key)).map(|(id, _)| id));
+    for paused_monitor in input.monitors.iter().filter(|monitor| !monitor.enabled) {
+        monitor_ids.remove(&paused_monitor.id);
     }
     monitor_ids
 }
@@ -51,8 +51,8 @@ impl<'a> PlannedAssignments<'a> {
         for end in &plan.to_end {
             assignees.remove(&(end.monitor_id, end.region_id));
         }
-        let assigns = plan.to_start.iter();
-        assignees.extend(assigns.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)));
+        let new_assignments = plan.to_start.iter();
+        assignees.extend(new_assignments.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)));
 
         Self {
             regions: input.regions.iter().map(|region| (region.name.as_str(), region)).collect(),
@@ -61,12 +61,12 @@ impl<'a> PlannedAssignments<'a> {
         }
     }
 
-    fn lacks_votes(&self, monitor: &Monitor) -> bool {
-        let configured = monitor.regions.iter().map(String::as_str);
-        let public = self.regions.values().filter(|region| !region.is_private);
+    fn has_too_few_agents(&self, monitor: &Monitor) -> bool {
+        let configured_regions = monitor.regions.iter().map(String::as_str);
+        let public_regions = self.regions.values().filter(|region| !region.is_private);
         let voting_regions =
-            voting_region_names(configured, public.map(|region| region.name.as_str()));
-        let missing_votes = voting_regions
+            voting_region_names(configured_regions, public_regions.map(|region| region.name.as_str()));
+        let uncovered_region_count = voting_regions
             .iter()
             .filter(|region| !self.has_trusted_agent(monitor.id, region))
             .count();
@@ -74,7 +74,7 @@ impl<'a> PlannedAssignments<'a> {
         let quorum = monitor.quorum.votes(to_u32(voting_regions.len()));
         // Heartbeat monitors have no regions, so they need no agents.
         !monitor.regions.is_empty()
-            && (to_u32(voting_regions.len()) < quorum || to_u32(missing_votes) >= quorum)
+            && (to_u32(voting_regions.len()) < quorum || to_u32(uncovered_region_count) >= quorum)
     }
 
     fn has_trusted_agent(&self, monitor_id: MonitorId, region: &str) -> bool {

@@ -65,8 +65,8 @@ impl Layout {
 }
 
 /// Returns the maximum size of each part when an assignment list of `total_bytes` is first split.
-pub fn initial_max_part_bytes(total: usize) -> usize {
-    (total / MAX_SMALL_PARTS).clamp(SMALL_PART_BYTES, MAX_SET_PART_BYTES)
+pub fn initial_max_part_bytes(total_bytes: usize) -> usize {
+    (total_bytes / MAX_SMALL_PARTS).clamp(SMALL_PART_BYTES, MAX_SET_PART_BYTES)
 }
 
 /// Splits items with the given `sizes` into index ranges whose total size is at most `limit`.
@@ -93,19 +93,19 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn layout_requires_nil_lower_bound() {
+    fn id_ranges_must_start_at_nil_uuid() {
         assert_eq!(Layout::from_lower_bounds(Vec::new()), None);
         assert_eq!(Layout::from_lower_bounds(vec![MonitorId::from_u128(1)]), None);
     }
 
     proptest! {
         #[test]
-        fn each_id_belongs_to_exactly_one_part(
+        fn each_monitor_id_falls_in_exactly_one_range(
             lower_bounds in prop::collection::btree_set(1u128..1_000, 0..40), id in 0u128..1_000,
         ) {
             let mut layout = Layout::from_lower_bounds(vec![MonitorId::nil()]).expect("it covers everything");
-            for first in lower_bounds.iter().rev() {
-                layout.push(MonitorId::from_u128(*first));
+            for lower_bound in lower_bounds.iter().rev() {
+                layout.push(MonitorId::from_u128(*lower_bound));
             }
             let id = MonitorId::from_u128(id);
             let contains_id = |part: &usize| layout.range(*part).contains(&id);
@@ -127,7 +127,7 @@ mod tests {
         }
 
         #[test]
-        fn initial_layout_stays_within_protocol_limits(items in 0usize..=1_000) {
+        fn splitting_assignments_respects_protocol_size_limits(items in 0usize..=1_000) {
             let sizes = vec![100 * 1024; items];
             let limit = initial_max_part_bytes(sizes.iter().sum());
             prop_assert!(limit <= MAX_SET_PART_BYTES);

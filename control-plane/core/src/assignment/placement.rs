@@ -53,10 +53,10 @@ impl<'a> Placement<'a> {
     /// Ties are broken by rendezvous hashing. Each score depends only on the agent and the monitor,
     /// so adding or removing an agent only moves that agent's monitors.
     pub(super) fn pick_agent(&self, monitor: &Monitor, region_id: RegionId) -> Option<&'a Agent> {
-        let online = self.online_by_region.get(&region_id)?.iter().copied();
-        let capable = online
+        let online_agents = self.online_by_region.get(&region_id)?.iter().copied();
+        let capable_agents = online_agents
             .filter(|agent| monitor.missing_capabilities(&agent.capabilities).next().is_none());
-        capable.max_by_key(|agent| {
+        capable_agents.max_by_key(|agent| {
             let eligibility = self.eligibility(monitor, agent);
             let may_accept = eligibility != Eligibility::Rejected;
             (may_accept, !agent.is_draining, eligibility, rendezvous_score(monitor.id, &agent.id))
@@ -71,14 +71,14 @@ impl<'a> Placement<'a> {
         region_id: RegionId,
         assignee: Option<&'a Agent>,
     ) -> Option<(Option<&'a Agent>, Reason)> {
-        let best = || self.pick_agent(monitor, region_id);
+        let best_agent = || self.pick_agent(monitor, region_id);
         let Some(assignee) = assignee.filter(|agent| agent.health != Health::Barred) else {
-            return Some((best(), Reason::AgentBarred));
+            return Some((best_agent(), Reason::AgentBarred));
         };
 
         if assignee.health == Health::Healthy {
             if monitor.missing_capabilities(&assignee.capabilities).next().is_some() {
-                return Some((best(), Reason::AgentIncapable));
+                return Some((best_agent(), Reason::AgentIncapable));
             }
             if self.online_by_region.get(&region_id).is_none_or(|online| online.len() < 2) {
                 return None;
@@ -87,7 +87,7 @@ impl<'a> Placement<'a> {
 
         // An offline agent may still be running checks, so it keeps any monitors that no other
         // agent can take over.
-        let candidate = best().filter(|candidate| candidate.id != assignee.id)?;
+        let candidate = best_agent().filter(|candidate| candidate.id != assignee.id)?;
         let reason = match self.eligibility(monitor, candidate) {
             Eligibility::Rejected => return None,
             _ if assignee.health == Health::Offline => Reason::AgentSilent,

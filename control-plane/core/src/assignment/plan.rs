@@ -23,7 +23,7 @@ type MonitorRegionKey = (MonitorId, RegionId);
 pub fn plan(input: &PlannerInput, now: Timestamp) -> Plan {
     let planner = Planner::new(input);
     let mut plan = Plan::default();
-    let mut desired = BTreeSet::new();
+    let mut desired_keys = BTreeSet::new();
     let batch_size = input.batch_size.max(input.monitors.len());
 
     for monitor in input.monitors.iter().filter(|monitor| monitor.enabled) {
@@ -31,7 +31,7 @@ pub fn plan(input: &PlannerInput, now: Timestamp) -> Plan {
         let first_due_at = first_check_time(monitor.id, monitor.interval, batch_size, now);
         let first_new_index = plan.to_start.len();
         for (rank, region_id) in (0u32..).zip(&region_ids) {
-            desired.insert((monitor.id, *region_id));
+            desired_keys.insert((monitor.id, *region_id));
             let region_count = u32::try_from(region_ids.len()).unwrap_or(u32::MAX);
             let position = (monitor.id, monitor.interval, rank, region_count);
             let slots = match (
@@ -52,14 +52,14 @@ pub fn plan(input: &PlannerInput, now: Timestamp) -> Plan {
         }
 
         if monitor.check_immediately {
-            for assign in &mut plan.to_start[first_new_index..] {
-                planner.expedite_first_check(assign, first_due_at);
+            for assignment in &mut plan.to_start[first_new_index..] {
+                planner.expedite_first_check(assignment, first_due_at);
             }
         }
     }
 
     for current in &input.current {
-        if !desired.contains(&(current.monitor_id, current.region_id)) {
+        if !desired_keys.contains(&(current.monitor_id, current.region_id)) {
             let last_slot = handover_slot(current.slots, now) - 1;
             plan.to_end.push(planner.end_assignment(current, last_slot, Reason::OutOfScope));
         }
@@ -143,30 +143,30 @@ impl<'a> Planner<'a> {
         };
 
         let assignee = self.agents.get(current.agent_id.as_str()).copied();
-        let revised = current.revision != monitor.revision;
+        let is_revised = current.revision != monitor.revision;
         let clock_moved_back =
             is_too_far_ahead(current.slots.without_expedited_check(), current.first_slot, now);
         let (successor, reason) =
             match self.placement.find_reassignment(monitor, region_id, assignee) {
                 Some(change) => change,
-                None if revised => (assignee, Reason::Revised),
+                None if is_revised => (assignee, Reason::Revised),
                 None if clock_moved_back => (assignee, Reason::ClockSetBack),
                 None => return,
             };
 
-        let slots = if revised { new_slots } else { current.slots.without_expedited_check() };
-        let first_slot = if revised {
+        let slots = if is_revised { new_slots } else { current.slots.without_expedited_check() };
+        let first_slot = if is_revised {
             handover_slot(slots, now)
         } else {
             handover_slot_after(slots, current.first_slot - 1, now)
         };
         let last_slot =
-            if revised { handover_slot(current.slots, now) - 1 } else { first_slot - 1 };
+            if is_revised { handover_slot(current.slots, now) - 1 } else { first_slot - 1 };
         plan.to_end.push(self.end_assignment(current, last_slot, reason));
 
         if let Some(agent) = successor {
             let complete_through =
-                if revised { None } else { results_complete_through(current, assignee) };
+                if is_revised { None } else { results_complete_through(current, assignee) };
             let start = AssignmentStart {
                 first_slot,
                 slots,
@@ -185,13 +185,13 @@ impl<'a> Planner<'a> {
             .is_some_and(|agent| agent.capabilities.contains(FIRST_CHECK_CAPABILITY));
         let is_handed_over =
             self.current.get(&key).is_some_and(|current| current.revision == assignment.revision);
-        let ended = self.ended.get(&key).filter(|ended| ended.revision == assignment.revision);
-        let expedited =
+        let ended_assignment = self.ended.get(&key).filter(|ended_assignment| ended_assignment.revision == assignment.revision);
+        let expedited_schedule =
             assignment.slots.expedite(assignment.first_slot, first_due_at).filter(|(slot, _)| {
-                is_supported && !is_handed_over && ended.is_none_or(|ended| ended.last_slot < *slot)
+                is_supported && !is_handed_over && ended_assignment.is_none_or(|ended| ended.last_slot < *slot)
             });
         (assignment.first_slot, assignment.slots) =
-            expedited.unwrap_or((assignment.first_slot, assignment.slots));
+            expedited_schedule.unwrap_or((assignment.first_slot, assignment.slots));
     }
 
     /// Returns the first slot and the schedule for a region that has been without an agent. If the
@@ -238,20 +238,20 @@ fn handover_slot(slots: Slots, now: Timestamp) -> i64 {
 /// Returns the earliest handover slot after `last_assigned`. A slot is only assigned twice if the
 /// clock moved backwards.
 fn handover_slot_after(slots: Slots, last_assigned: i64, now: Timestamp) -> i64 {
-    let first = handover_slot(slots, now);
+    let earliest_slot = handover_slot(slots, now);
     if is_too_far_ahead(slots, last_assigned + 1, now) {
-        first
+        earliest_slot
     } else {
-        first.max(last_assigned + 1)
+        earliest_slot.max(last_assigned + 1)
     }
 }
 
 /// Returns `true` if `slot` is so far ahead that the clock must have moved backwards since it was
 /// assigned.
 fn is_too_far_ahead(slots: Slots, slot: i64, now: Timestamp) -> bool {
-    let latest =
+    let max_due_at =
         now + LEAD_TIME.min(slots.interval_ms) + slots.interval_ms + CLOCK_ROLLBACK_TOLERANCE;
-    slots.due_at(slot) > latest
+    slots.due_at(slot) > max_due_at
 }
 
 /// Returns the time up to which all results have arrived when a monitor changes agent, or `None` if

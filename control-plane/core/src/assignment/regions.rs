@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 /// The `*` wildcard expands to `public_regions`: the regions that have had an agent and are neither
 /// retired nor private.
 pub fn voting_region_names<'a>(
-    configured: impl Iterator<Item = &'a str>,
-    public: impl Iterator<Item = &'a str>,
+    configured_regions: impl Iterator<Item = &'a str>,
+    public_regions: impl Iterator<Item = &'a str>,
 ) -> BTreeSet<String> {
-    let configured: BTreeSet<String> = configured.map(str::to_owned).collect();
-    if configured.contains("*") { public.map(str::to_owned).collect() } else { configured }
+    let configured: BTreeSet<String> = configured_regions.map(str::to_owned).collect();
+    if configured.contains("*") { public_regions.map(str::to_owned).collect() } else { configured }
 }

@@ -25,10 +25,10 @@ const EXPEDITE_THRESHOLD: TimeDelta = TimeDelta::from_secs(3);
 type RegionPosition = (MonitorId, TimeDelta, u32, u32);
 
 /// Returns the delay between the first region's check and this region's check.
-fn region_offset((monitor_id, interval_ms, rank, region_count): RegionPosition) -> TimeDelta {
+fn region_offset((monitor_id, interval, rank, region_count): RegionPosition) -> TimeDelta {
     let region_count = i64::from(region_count.max(1));
     let order = (i64::from(rank) + stable_hash(monitor_id, 1, region_count)) % region_count;
-    interval_ms.max(TimeDelta::MILLISECOND) * order / region_count
+    interval.max(TimeDelta::MILLISECOND) * order / region_count
 }
 
 /// Hashes a monitor ID to a stable number below `bound`. Each `index` gives an independent hash.
@@ -85,45 +85,45 @@ impl Slots {
         rank: u32,
         region_count: u32,
     ) -> Self {
-        let interval_ms = interval.max(TimeDelta::MILLISECOND);
-        let phase = TimeDelta::from_millis(stable_hash(monitor_id, 0, interval_ms.as_millis()));
-        let step = interval_ms * i64::from(rank) / i64::from(region_count.max(1));
-        Self::new(Timestamp::UNIX_EPOCH + (phase + step) % interval_ms, interval_ms)
+        let interval = interval.max(TimeDelta::MILLISECOND);
+        let phase = TimeDelta::from_millis(stable_hash(monitor_id, 0, interval.as_millis()));
+        let step = interval * i64::from(rank) / i64::from(region_count.max(1));
+        Self::new(Timestamp::UNIX_EPOCH + (phase + step) % interval, interval)
     }
 
     /// Brings the first check forward from `first_slot` to `first_due_at`, and returns the new
     /// first slot and schedule. Returns `None` if this would save little time.
-    pub(super) fn expedite(self, first_slot: i64, first_due: Timestamp) -> Option<(i64, Self)> {
-        let is_worthwhile = self.due_at(first_slot) - first_due > EXPEDITE_THRESHOLD;
-        let slots = Self { first_due_ms: Some(first_due), ..self };
-        (is_worthwhile && self.first_after(first_due) == first_slot)
+    pub(super) fn expedite(self, first_slot: i64, first_due_at: Timestamp) -> Option<(i64, Self)> {
+        let is_worthwhile = self.due_at(first_slot) - first_due_at > EXPEDITE_THRESHOLD;
+        let slots = Self { first_due_ms: Some(first_due_at), ..self };
+        (is_worthwhile && self.first_after(first_due_at) == first_slot)
             .then_some((first_slot - 1, slots))
     }
 
     /// Creates a schedule that is staggered relative to another region, given that region's `rank`
     /// and `slots`.
     pub fn relative_to(position: RegionPosition, (rank, slots): (u32, Self)) -> Self {
-        let (monitor_id, interval_ms, _, region_count) = position;
+        let (monitor_id, interval, _, region_count) = position;
         Self::starting_at(
             position,
-            slots.anchor_ms - region_offset((monitor_id, interval_ms, rank, region_count)),
+            slots.anchor_ms - region_offset((monitor_id, interval, rank, region_count)),
         )
     }
 
     /// Creates a region's schedule, given that the first region checks at `first_due_at`.
     pub(super) fn starting_at(position: RegionPosition, first_due_at: Timestamp) -> Self {
-        let interval_ms = position.1.max(TimeDelta::MILLISECOND);
+        let interval = position.1.max(TimeDelta::MILLISECOND);
         Self::new(
             Timestamp::UNIX_EPOCH
-                + (first_due_at + region_offset(position)).rem_euclid(interval_ms),
-            interval_ms,
+                + (first_due_at + region_offset(position)).rem_euclid(interval),
+            interval,
         )
     }
 
     /// Returns the time at which `slot` is due.
     pub fn due_at(self, slot: i64) -> Timestamp {
-        let first = self.first_due_ms.filter(|first| self.slot_at(*first) == slot);
-        first.unwrap_or(self.anchor_ms.saturating_add(self.interval_ms.saturating_mul(slot)))
+        let expedited_due_at = self.first_due_ms.filter(|expedited_due_at| self.slot_at(*expedited_due_at) == slot);
+        expedited_due_at.unwrap_or(self.anchor_ms.saturating_add(self.interval_ms.saturating_mul(slot)))
     }
 
     /// Returns the first slot that is due after `time`.
@@ -166,29 +166,29 @@ mod tests {
             now in 0i64..4_000_000_000_000, other: u32,
         ) {
             let position = |rank| (MonitorId::from_u128(id), ms(interval), rank, regions);
-            let first = first_check_time(MonitorId::from_u128(id), ms(interval), 1, ts(now));
-            let slots: Vec<Slots> = (0..regions).map(|rank| Slots::starting_at(position(rank), first)).collect();
-            let due = slots.iter().map(|slots| slots.due_at(slots.first_after(ts(now) + LEAD_TIME)));
-            let mut due: Vec<i64> = due.map(Timestamp::as_millis).collect();
-            due.sort_unstable();
-            prop_assert!(ts(due[0]) <= ts( now) + LEAD_TIME + MIN_JITTER_WINDOW, "{due:?}");
+            let first_due_at = first_check_time(MonitorId::from_u128(id), ms(interval), 1, ts(now));
+            let slots: Vec<Slots> = (0..regions).map(|rank| Slots::starting_at(position(rank), first_due_at)).collect();
+            let due_times = slots.iter().map(|slots| slots.due_at(slots.first_after(ts(now) + LEAD_TIME)));
+            let mut due_times: Vec<i64> = due_times.map(Timestamp::as_millis).collect();
+            due_times.sort_unstable();
+            prop_assert!(ts(due_times[0]) <= ts( now) + LEAD_TIME + MIN_JITTER_WINDOW, "{due_times:?}");
 
-            due.push(due[0] + interval);
+            due_times.push(due_times[0] + interval);
             let expected_gap = interval / i64::from(regions);
-            for pair in due.windows(2) {
-                prop_assert!((pair[1] - pair[0] - expected_gap).abs() <= 1, "{due:?}");
+            for pair in due_times.windows(2) {
+                prop_assert!((pair[1] - pair[0] - expected_gap).abs() <= 1, "{due_times:?}");
             }
 
             // A region that joins later gets the offset that was reserved for it.
-            let other = other % regions;
+            let other_rank = other % regions;
             for rank in 0..regions {
-                let existing = (other, slots[other as usize]);
+                let existing = (other_rank, slots[other_rank as usize]);
                 prop_assert_eq!(Slots::relative_to(position(rank), existing), slots[rank as usize]);
             }
         }
 
         #[test]
-        fn first_after_returns_next_due_slot(
+        fn schedule_returns_first_slot_due_after_given_time(
             anchor in 0i64..86_400_000, interval in 1_000i64..86_400_000,
             time in 0i64..4_000_000_000_000,
         ) {

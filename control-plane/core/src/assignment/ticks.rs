@@ -26,16 +26,16 @@ impl Slots {
     #[must_use]
     pub fn align_to_tick(self, monitor_count: usize) -> Self {
         let count = i64::try_from(monitor_count).unwrap_or(i64::MAX);
-        let max_tick_ms =
+        let max_tick =
             self.interval_ms / (count / MAX_CHECKS_PER_TICK).max(MIN_TICKS_PER_INTERVAL);
         let tick = TICK_LENGTHS
             .into_iter()
-            .find(|tick| count > 0 && *tick <= max_tick_ms)
+            .find(|tick| count > 0 && *tick <= max_tick)
             .unwrap_or(TimeDelta::MILLISECOND);
-        let anchor_ms = self.anchor_ms + (Timestamp::UNIX_EPOCH - self.anchor_ms).rem_euclid(tick);
+        let aligned_anchor = self.anchor_ms + (Timestamp::UNIX_EPOCH - self.anchor_ms).rem_euclid(tick);
         Self {
-            anchor_ms: if anchor_ms < Timestamp::UNIX_EPOCH + self.interval_ms {
-                anchor_ms
+            anchor_ms: if aligned_anchor < Timestamp::UNIX_EPOCH + self.interval_ms {
+                aligned_anchor
             } else {
                 Timestamp::UNIX_EPOCH
             },
@@ -51,7 +51,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn tick_is_shorter_for_more_monitors_and_shorter_intervals() {
+    fn scheduler_tick_shrinks_as_check_rate_grows() {
         let tick = |(count, interval_ms)| {
             Slots::new(ts(1), ms(interval_ms)).align_to_tick(count).anchor_ms.as_millis()
         };
@@ -62,7 +62,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn alignment_delays_by_less_than_one_tick(
+        fn schedule_alignment_delays_checks_by_under_one_tick(
             before_end in 1i64..1_000, interval_ms in 1_000i64..100_000, count in 0usize..200_000,
         ) {
             let anchor_ms = interval_ms - before_end;

@@ -36,12 +36,12 @@ pub struct VersionInput<'a> {
 
 /// Groups agents by version and missing capabilities, latest version first.
 pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
-    let mut members: BTreeMap<(&str, Vec<&'static str>), Vec<&Agent>> = BTreeMap::new();
+    let mut agents_by_group: BTreeMap<(&str, Vec<&'static str>), Vec<&Agent>> = BTreeMap::new();
     for (version, agent) in input.agents {
-        members.entry((version, find_missing_capabilities(agent))).or_default().push(agent);
+        agents_by_group.entry((version, find_missing_capabilities(agent))).or_default().push(agent);
     }
 
-    let mut groups: Vec<VersionGroup> = (members.into_iter())
+    let mut groups: Vec<VersionGroup> = (agents_by_group.into_iter())
         .map(|((version, missing_capabilities), agents)| VersionGroup {
             version: version.to_owned(),
             unsupported_monitors: find_unsupported_monitors(input, &agents, &missing_capabilities),
@@ -83,21 +83,21 @@ fn find_unsupported_monitors(
     let requires = |monitor: &Monitor, capability: &str| {
         monitor.capability == capability || monitor.required_features.contains(capability)
     };
-    let unsupported = input.monitors.iter().filter(|monitor| {
+    let unsupported_monitors = input.monitors.iter().filter(|monitor| {
         missing_capabilities.iter().any(|capability| requires(monitor, capability))
             && regions.iter().any(|region| monitor.runs_in(region))
     });
-    unsupported.map(|monitor| monitor.id).collect()
+    unsupported_monitors.map(|monitor| monitor.id).collect()
 }
 
 fn find_exclusive_failures(input: &VersionInput<'_>, agents: &[&Agent]) -> BTreeSet<MonitorId> {
     let group_ids: BTreeSet<&str> = agents.iter().map(|agent| agent.id.as_str()).collect();
-    let online = input.agents.iter().filter(|(_, agent)| agent.health == Health::Healthy);
-    let online: BTreeSet<&str> = online.map(|(_, agent)| agent.id.as_str()).collect();
+    let online_agents = input.agents.iter().filter(|(_, agent)| agent.health == Health::Healthy);
+    let online_ids: BTreeSet<&str> = online_agents.map(|(_, agent)| agent.id.as_str()).collect();
     let monitors_where = |in_group: bool, fails: bool| -> BTreeSet<MonitorId> {
         let results = input.results.iter().filter(|(assignment, failing)| {
             let agent = assignment.agent_id.as_str();
-            online.contains(agent) && group_ids.contains(agent) == in_group && *failing == fails
+            online_ids.contains(agent) && group_ids.contains(agent) == in_group && *failing == fails
         });
         results.map(|(assignment, _)| assignment.monitor_id).collect()
     };

@@ -28,7 +28,7 @@ pub struct InputStats {
 pub fn list_caveats(
     history: &History,
     stats: &InputStats,
-    proposed: &MonitorSpec,
+    proposed_spec: &MonitorSpec,
     from: Timestamp,
 ) -> Vec<String> {
     let mut caveats = Vec::new();
@@ -37,14 +37,14 @@ pub fn list_caveats(
             caveats
                 .push("No results are stored for this time, so nobody would be notified.".into());
         }
-        Some(first) if first > from.saturating_add(max_first_result_delay(proposed)) => {
+        Some(first_result_at) if first_result_at > from.saturating_add(max_first_result_delay(proposed_spec)) => {
             caveats
                 .push("The first stored result is later than the time that you asked for.".into());
         }
         Some(_) => {}
     }
 
-    let missing_regions = regions_without_results(history, proposed);
+    let missing_regions = regions_without_results(history, proposed_spec);
     if !missing_regions.is_empty() {
         caveats.push(format!(
             "No result is stored from {}. Such a region has no data, and counts for the quorum.",

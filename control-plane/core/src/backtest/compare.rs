@@ -55,39 +55,39 @@ pub struct OutageComparison {
 /// Each baseline outage is paired with the first unmatched proposed outage that overlaps it. Open
 /// outages are treated as lasting indefinitely.
 pub fn compare(proposed: &[Outage], baseline: &[Outage]) -> Vec<OutageComparison> {
-    let notified = |outages: &[Outage]| -> Vec<(usize, Timestamp)> {
-        let indexed = outages.iter().enumerate();
-        indexed.filter_map(|(index, outage)| Some((index, outage.first_notified_at()?))).collect()
+    let notification_times = |outages: &[Outage]| -> Vec<(usize, Timestamp)> {
+        let indexed_outages = outages.iter().enumerate();
+        indexed_outages.filter_map(|(index, outage)| Some((index, outage.first_notified_at()?))).collect()
     };
-    let mut unmatched = notified(proposed);
+    let mut unmatched_outages = notification_times(proposed);
     let mut comparisons = Vec::new();
 
-    for (index, notified_at) in notified(baseline) {
+    for (index, notified_at) in notification_times(baseline) {
         let baseline_outage = &baseline[index];
-        let match_position = unmatched
+        let match_position = unmatched_outages
             .iter()
             .position(|(proposed_index, _)| overlaps(&proposed[*proposed_index], baseline_outage));
-        let matched = match_position.map(|position| unmatched.remove(position));
+        let matched_outage = match_position.map(|position| unmatched_outages.remove(position));
         let first_failed_at =
-            matched.map_or(baseline_outage.first_failed_at, |(proposed_index, _)| {
+            matched_outage.map_or(baseline_outage.first_failed_at, |(proposed_index, _)| {
                 proposed[proposed_index].first_failed_at.min(baseline_outage.first_failed_at)
             });
-        let (difference, reason) = match matched {
+        let (difference, reason) = match matched_outage {
             Some(_) => (Difference::Same, "people are notified with either policy".to_owned()),
             None => explain_dropped_notification(baseline_outage, proposed),
         };
         comparisons.push(OutageComparison {
             difference,
-            proposed: matched.map(|(proposed_index, _)| proposed_index),
+            proposed: matched_outage.map(|(proposed_index, _)| proposed_index),
             baseline: Some(index),
             first_failed_at,
-            proposed_delay: matched.map(|(_, at)| at - first_failed_at),
+            proposed_delay: matched_outage.map(|(_, at)| at - first_failed_at),
             baseline_delay: Some(notified_at - first_failed_at),
             reason,
         });
     }
 
-    for (index, notified_at) in unmatched {
+    for (index, notified_at) in unmatched_outages {
         let outage = &proposed[index];
         let had_incident = baseline.iter().any(|baseline_outage| overlaps(outage, baseline_outage));
         let reason = if had_incident {
@@ -112,13 +112,13 @@ pub fn compare(proposed: &[Outage], baseline: &[Outage]) -> Vec<OutageComparison
 
 /// Classifies and explains a notification that the proposed policy would not send.
 fn explain_dropped_notification(baseline: &Outage, proposed: &[Outage]) -> (Difference, String) {
-    let overlapping = proposed.iter().find(|outage| overlaps(outage, baseline));
-    if overlapping.is_some_and(|outage| outage.first_notified_at().is_some()) {
+    let overlapping_outage = proposed.iter().find(|outage| overlaps(outage, baseline));
+    if overlapping_outage.is_some_and(|outage| outage.first_notified_at().is_some()) {
         let reason = "it belongs to an outage that people know of";
         return (Difference::Saved, reason.to_owned());
     }
 
-    let outcome = match overlapping {
+    let outcome = match overlapping_outage {
         Some(_) => "the incident would stay below the quorum",
         None => "there would be no incident",
     };

@@ -90,15 +90,15 @@ pub fn run(
     let mut simulator = IncidentSimulator::new(group_wait);
 
     loop {
-        let due = simulator.next_due();
-        let next = [replay.next_event_at(), due].into_iter().flatten().min();
-        let Some(now) = next.filter(|at| *at <= until) else { return simulator.into_outages() };
+        let notification_due_at = simulator.next_due();
+        let next_event_at = [replay.next_event_at(), notification_due_at].into_iter().flatten().min();
+        let Some(now) = next_event_at.filter(|at| *at <= until) else { return simulator.into_outages() };
         replay.advance_to(now);
-        if let Some(ending) = replay.ending() {
+        if let Some(ending) = replay.close_reason() {
             simulator.close_open_incidents(ending, now);
         }
 
-        let latest_evaluation = match due {
+        let latest_evaluation = match notification_due_at {
             // A due notification needs the current verdict, even if it hasn't changed.
             Some(at) if at <= now => replay.evaluation(),
             _ => replay.evaluate_if_changed(),

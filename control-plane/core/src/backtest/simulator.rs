@@ -4,12 +4,12 @@ use super::{NotificationRecord, Outage};
 use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
 use crate::ids::IncidentId;
 use crate::incident::{
-    Change, ClosureReason, EventKind, Input, OpenIncident, OutagePhase, Plan, close_unrecovered,
+    Change, IncidentCloseReason, EventKind, Input, OpenIncident, OutagePhase, Plan, close_unrecovered,
     flap, plan,
 };
 use crate::notification::NoticeKind;
 use crate::paging::{
-    self, Candidate, GroupingAttributes, PendingIntent, PlannedAnnouncement, SuppressionReason,
+    self, Candidate, GroupingAttributes, PendingNotification, PlannedAnnouncement, SuppressionReason,
 };
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
@@ -39,7 +39,7 @@ struct SimulatedIncident {
     state: OpenIncident,
     /// Sequence number of the latest timeline event.
     last_event_number: i64,
-    pending: Vec<PendingIntent>,
+    pending_notifications: Vec<PendingNotification>,
     /// Whether the opening notification is being delayed by `notify_after`.
     is_suppressed: bool,
     /// Whether users have already been notified that the outage is global.
@@ -70,9 +70,9 @@ impl IncidentSimulator {
     ///
     /// Overdue notifications are ignored, because they are waiting for the verdict to change.
     pub(super) fn next_due(&self) -> Option<Timestamp> {
-        let pending = self.incidents.iter().flat_map(|incident| &incident.pending);
-        let due = pending.map(|intent| intent.due_at).chain(self.settle_until);
-        due.filter(|at| *at > self.last_polled_at).min()
+        let pending_notifications = self.incidents.iter().flat_map(|incident| &incident.pending_notifications);
+        let due_times = pending_notifications.map(|notification| notification.due_at).chain(self.settle_until);
+        due_times.filter(|at| *at > self.last_polled_at).min()
     }
 
     /// Runs the incident planner on `evaluation` and applies the resulting change.
@@ -87,7 +87,7 @@ impl IncidentSimulator {
             self.labels.clone_from(&spec.labels);
         }
 
-        let first_failing = evaluation.first_down_at();
+        let first_down_at = evaluation.first_down_at();
         self.verdict = evaluation.verdict;
         self.notify_after = TimeDelta::from_millis(spec.policy.notify_after_ms());
 
@@ -103,16 +103,16 @@ impl IncidentSimulator {
 
         let Some(change) = change else { return };
         let is_resolved = change.kind() == EventKind::Resolved;
-        self.apply(change, first_failing, now);
-        if is_resolved && input.open_incident.is_some_and(|open| open.is_outage()) {
+        self.apply(change, first_down_at, now);
+        if is_resolved && input.open_incident.is_some_and(|incident| incident.is_outage()) {
             self.handle_evaluation(spec, input.evaluation, now);
         }
     }
 
     /// Closes all open incidents because the monitor is no longer being checked.
-    pub(super) fn close_open_incidents(&mut self, ending: ClosureReason, now: Timestamp) {
-        while let Some(open) = self.current_incident().map(|incident| incident.state.clone()) {
-            let Some(change) = close_unrecovered(&self.name, &self.labels, &open, ending, now)
+    pub(super) fn close_open_incidents(&mut self, close_reason: IncidentCloseReason, now: Timestamp) {
+        while let Some(open_incident) = self.current_incident().map(|incident| incident.state.clone()) {
+            let Some(change) = close_unrecovered(&self.name, &self.labels, &open_incident, close_reason, now)
             else {
                 return;
             };
@@ -124,45 +124,45 @@ impl IncidentSimulator {
     /// Sends the notifications that are due, without considering any other monitors.
     pub(super) fn send_due_notifications(&mut self, now: Timestamp) {
         self.last_polled_at = now;
-        let has_pending = |incident: &SimulatedIncident| !incident.pending.is_empty();
+        let has_pending = |incident: &SimulatedIncident| !incident.pending_notifications.is_empty();
         if !self.incidents.iter().any(has_pending) {
             return;
         }
 
-        let pending = (0u128..).zip(&self.incidents).filter(|(_, incident)| has_pending(incident));
+        let incidents_to_notify = (0u128..).zip(&self.incidents).filter(|(_, incident)| has_pending(incident));
         let candidates =
-            pending.map(|(index, incident)| self.paging_candidate(index, incident)).collect();
+            incidents_to_notify.map(|(index, incident)| self.paging_candidate(index, incident)).collect();
         let plan = paging::plan(&paging::Input { candidates, ..paging::Input::default() }, now);
         let to_index = |id: IncidentId| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
 
-        for send in &plan.announcements {
-            let Some(incident) = self.incidents.get_mut(to_index(send.incident_id)) else {
+        for announcement in &plan.announcements {
+            let Some(incident) = self.incidents.get_mut(to_index(announcement.incident_id)) else {
                 continue;
             };
             incident.remove_pending(|event| {
-                event == send.event_number || send.merged_events.contains(&event)
+                event == announcement.event_number || announcement.merged_events.contains(&event)
             });
-            incident.record_notification(send, now);
+            incident.record_notification(announcement, now);
             incident.record_event(now);
         }
 
-        for suppressed in &plan.suppressions {
-            let Some(incident) = self.incidents.get_mut(to_index(suppressed.incident_id)) else {
+        for suppression in &plan.suppressions {
+            let Some(incident) = self.incidents.get_mut(to_index(suppression.incident_id)) else {
                 continue;
             };
             let notify_at = incident.state.started_at + self.notify_after;
-            if suppressed.reason == SuppressionReason::NotifyAfter {
-                incident.pending.iter_mut().for_each(|intent| intent.due_at = notify_at);
+            if suppression.reason == SuppressionReason::NotifyAfter {
+                incident.pending_notifications.iter_mut().for_each(|notification| notification.due_at = notify_at);
                 incident.is_suppressed = true;
                 incident.update_phase();
             }
         }
 
-        for fold in &plan.dismissals {
-            let Some(incident) = self.incidents.get_mut(to_index(fold.incident_id)) else {
+        for dismissal in &plan.dismissals {
+            let Some(incident) = self.incidents.get_mut(to_index(dismissal.incident_id)) else {
                 continue;
             };
-            incident.remove_pending(|event| fold.events.contains(&event));
+            incident.remove_pending(|event| dismissal.events.contains(&event));
             incident.record_event(now);
         }
     }
@@ -181,7 +181,7 @@ impl IncidentSimulator {
             is_undelivered: false,
             quorum_failed_at: None,
             group: None,
-            pending: incident.pending.clone(),
+            pending: incident.pending_notifications.clone(),
             attributes: GroupingAttributes::default(),
             parents: Vec::new(),
             interval: TimeDelta::ZERO,
@@ -205,14 +205,14 @@ impl IncidentSimulator {
         self.incidents.iter().rfind(|incident| incident.outage.resolved_at.is_none())
     }
 
-    fn apply(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
+    fn apply(&mut self, change: Change, first_down_at: Option<Timestamp>, now: Timestamp) {
         if change.kind() == EventKind::Opened {
             self.incidents.push(SimulatedIncident::new(&change, now));
         }
         if let Some(incident) =
             self.incidents.iter_mut().rfind(|incident| incident.outage.resolved_at.is_none())
         {
-            incident.apply_change(change, first_failing, now);
+            incident.apply_change(change, first_down_at, now);
         }
     }
 }
@@ -222,7 +222,7 @@ impl SimulatedIncident {
         Self {
             state: OpenIncident::new(change.verdict, change.scope, change.started_at, now),
             last_event_number: 0,
-            pending: Vec::new(),
+            pending_notifications: Vec::new(),
             is_suppressed: false,
             notified_as_global: false,
             outage: Outage {
@@ -241,14 +241,14 @@ impl SimulatedIncident {
     }
 
     /// Applies `change` in the same way as the database would.
-    fn apply_change(&mut self, change: Change, first_failing: Option<Timestamp>, now: Timestamp) {
+    fn apply_change(&mut self, change: Change, first_down_at: Option<Timestamp>, now: Timestamp) {
         self.state.is_flapping = change.is_flapping_after(self.state.is_flapping);
-        let relapses = self.state.details.relapses;
+        let previous_relapse_count = self.state.details.relapses;
         self.state.details = change.details().clone();
 
         let outage = &mut self.outage;
         outage.first_failed_at =
-            first_failing.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
+            first_down_at.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
         if change.kind() == EventKind::Resolved {
             outage.resolved_at = Some(now);
         }
@@ -258,9 +258,9 @@ impl SimulatedIncident {
             (outage.verdict, outage.scope) = (change.verdict, change.scope);
         }
         if change.kind() != EventKind::Resolved {
-            let failing: BTreeSet<String> =
+            let affected_regions: BTreeSet<String> =
                 outage.regions.drain(..).chain(failing_regions(&change.regions)).collect();
-            outage.regions = failing.into_iter().collect();
+            outage.regions = affected_regions.into_iter().collect();
         }
         outage.cause.clone_from(&change.cause);
         outage.summary = change.summary;
@@ -268,31 +268,31 @@ impl SimulatedIncident {
         (self.state.verdict, self.state.scope) = (change.verdict, change.scope);
         self.state.started_at = change.started_at;
         self.notified_as_global &=
-            change.verdict == Verdict::Down && self.state.details.relapses == relapses;
+            change.verdict == Verdict::Down && self.state.details.relapses == previous_relapse_count;
         self.state.cause = change.cause;
         self.state.regions = change.regions;
 
         self.record_event(now);
-        if let Some(intent) = change.intent {
-            self.pending.push(PendingIntent {
+        if let Some(notification) = change.intent {
+            self.pending_notifications.push(PendingNotification {
                 event_number: self.last_event_number,
-                kind: intent.kind,
-                due_at: intent.due_at,
-                is_low_priority: intent.is_low_priority,
+                kind: notification.kind,
+                due_at: notification.due_at,
+                is_low_priority: notification.is_low_priority,
             });
         }
         self.update_phase();
     }
 
-    fn record_notification(&mut self, send: &PlannedAnnouncement, now: Timestamp) {
+    fn record_notification(&mut self, announcement: &PlannedAnnouncement, now: Timestamp) {
         // Backtests only compare notifications about outages and failure rates.
-        let should_record = match send.kind {
-            NoticeKind::Resolved => send.opening_included || !self.outage.notifications.is_empty(),
-            _ if send.is_low_priority => self.state.is_failure_rate(),
+        let should_record = match announcement.kind {
+            NoticeKind::Resolved => announcement.opening_included || !self.outage.notifications.is_empty(),
+            _ if announcement.is_low_priority => self.state.is_failure_rate(),
             _ => !self.notified_as_global,
         };
 
-        if send.is_low_priority {
+        if announcement.is_low_priority {
             // Backtests ignore notification routes, so nobody is notified if fewer regions fail
             // than the quorum requires.
             self.state.stays_warning |= self.state.verdict == Verdict::Degraded;
@@ -306,8 +306,8 @@ impl SimulatedIncident {
 
         self.outage.notifications.push(NotificationRecord {
             at: now,
-            kind: send.kind,
-            opening_included: send.opening_included,
+            kind: announcement.kind,
+            opening_included: announcement.opening_included,
             scope: self.state.scope,
             regions: failing_regions(&self.state.regions).collect(),
         });
@@ -315,7 +315,7 @@ impl SimulatedIncident {
 
     /// Removes the pending notifications whose event number satisfies `is_handled`.
     fn remove_pending(&mut self, is_handled: impl Fn(i64) -> bool) {
-        self.pending.retain(|intent| !is_handled(intent.event_number));
+        self.pending_notifications.retain(|notification| !is_handled(notification.event_number));
         self.update_phase();
     }
 
@@ -330,7 +330,7 @@ impl SimulatedIncident {
 
     fn update_phase(&mut self) {
         let is_opening_pending = self
-            .pending
+            .pending_notifications
             .iter()
             .any(|pending| pending.kind == NoticeKind::Opened && !pending.is_low_priority);
         self.is_suppressed &= is_opening_pending;

@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn unclosed_quote_invalidates_element() {
+    fn unclosed_quote_invalidates_forwarded_header_element() {
         for proxy_element in
             ["for=192.0.2.1", "for=\"[2001:db8::1]\"", "for=\"192.0.2.1:1\";host=\"a:1\""]
         {

@@ -33,9 +33,9 @@ pub struct ProxyHeaders {
 
 /// Returns the original client's address for a request received from `peer`, the connection's
 /// remote address.
-pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted: &[Cidr]) -> IpAddr {
+pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted_proxies: &[Cidr]) -> IpAddr {
     let peer = peer.to_canonical();
-    let is_trusted = |address: IpAddr| trusted.iter().any(|network| network.contains(address));
+    let is_trusted = |address: IpAddr| trusted_proxies.iter().any(|network| network.contains(address));
     if !is_trusted(peer) {
         return peer;
     }
@@ -46,23 +46,23 @@ pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted: &[Cidr]) ->
     ];
     let mut clients =
         chains.iter().filter(|hops| !hops.is_empty()).map(|hops| find_client(hops, is_trusted));
-    let first = clients.next().flatten();
-    match first {
-        Some(client) if clients.all(|other| other == first) => client,
+    let first_client = clients.next().flatten();
+    match first_client {
+        Some(client) if clients.all(|other| other == first_client) => client,
         _ => peer,
     }
 }
 
 fn find_client(hops: &[Hop], is_trusted: impl Fn(IpAddr) -> bool) -> Option<IpAddr> {
-    let mut farthest = None;
+    let mut farthest_proxy = None;
     for hop in hops.iter().rev() {
         let address = (*hop)?;
         if !is_trusted(address) {
             return Some(address);
         }
-        farthest = Some(address);
+        farthest_proxy = Some(address);
     }
-    farthest
+    farthest_proxy
 }
 
 #[cfg(test)]
@@ -79,8 +79,8 @@ mod tests {
     fn resolve_client(peer: &str, forwarded: &[&str], x_forwarded_for: &[&str]) -> String {
         let headers =
             ProxyHeaders { forwarded: lines(forwarded), x_forwarded_for: lines(x_forwarded_for) };
-        let trusted = ["10.0.0.0/8", "FD00::/8"].map(|text| text.parse().expect("a network"));
-        client_address(peer.parse().expect("an address"), &headers, &trusted).to_string()
+        let trusted_proxies = ["10.0.0.0/8", "FD00::/8"].map(|text| text.parse().expect("a network"));
+        client_address(peer.parse().expect("an address"), &headers, &trusted_proxies).to_string()
     }
 
     #[test]

@@ -237,25 +237,25 @@ fn skip_reason(input: &ConfirmationInput, now: Timestamp) -> Option<SkipReason> 
     let region_count = evaluation.regions.len();
     // Keep requesting confirmation checks while failures are intermittent, because they may have
     // turned into a full outage.
-    let undecided = evaluation.regions_in(RegionState::Down).count() < region_count
+    let needs_confirmation = evaluation.regions_in(RegionState::Down).count() < region_count
         || evaluation.is_failure_rate();
     let is_down = evaluation.verdict == Verdict::Down && !evaluation.is_failure_rate();
     // Ignore request times in the future, which mean that the clock has moved backwards.
     let in_cooldown =
         |last: &LastConfirmation| (TimeDelta::ZERO..COOLDOWN).contains(&(now - last.requested_at));
-    let is_in_streak =
+    let covers_current_failure =
         |last: LastConfirmation| (input.streak_started_at..=now).contains(&last.requested_at);
 
-    let rules = [
+    let skip_conditions = [
         (!input.confirm, SkipReason::Disabled),
         (is_down, SkipReason::AlreadyDown),
-        (!undecided, SkipReason::NothingToConfirm),
+        (!needs_confirmation, SkipReason::NothingToConfirm),
         (input.distrusted, SkipReason::Distrusted),
-        (input.last.is_some_and(is_in_streak), SkipReason::AlreadyRequested),
+        (input.last.is_some_and(covers_current_failure), SkipReason::AlreadyRequested),
         (input.last.is_some_and(|last| last.active), SkipReason::Active),
         (input.last.as_ref().is_some_and(in_cooldown), SkipReason::Cooldown),
     ];
-    rules
+    skip_conditions
         .into_iter()
         .find_map(|(applies, reason)| applies.then_some(reason))
         .or(input.recent_counts.reached_limit())
@@ -263,24 +263,24 @@ fn skip_reason(input: &ConfirmationInput, now: Timestamp) -> Option<SkipReason> 
 
 /// Returns `true` if a recheck may start at `now`.
 pub fn may_recheck(
-    last: Option<LastConfirmation>,
-    recent: ConfirmationCounts,
+    last_confirmation: Option<LastConfirmation>,
+    recent_counts: ConfirmationCounts,
     now: Timestamp,
 ) -> bool {
-    let is_busy = |last: LastConfirmation| {
+    let blocks_recheck = |last: LastConfirmation| {
         last.active
             || (TimeDelta::ZERO..MIN_RECHECK_INTERVAL / 2).contains(&(now - last.requested_at))
     };
-    !last.is_some_and(is_busy) && recent.allows_recheck()
+    !last_confirmation.is_some_and(blocks_recheck) && recent_counts.allows_recheck()
 }
 
 /// Returns the maximum duration of a confirmation. This allows for its checks with a second between
 /// each, one check that is already running, and network delays.
 pub fn max_duration(failures: u32, timeout: TimeDelta) -> TimeDelta {
-    let checks = i64::from(failures).saturating_add(1);
+    let check_count = i64::from(failures).saturating_add(1);
     timeout
         .saturating_add(TimeDelta::from_secs(1))
-        .saturating_mul(checks)
+        .saturating_mul(check_count)
         .saturating_add(TimeDelta::from_secs(10))
 }
 
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn first_failure_requests_confirmation_with_expiry() {
+    fn first_failure_requests_confirmation_checks_with_deadline() {
         use RegionState::{Down, Up};
         let decision = decide(&input(&[Up, Up, Up]), ts(1_000));
         assert_eq!(decision, Decision::Request { max_failures: 2, expires_at: ts(44_000) });
@@ -341,9 +341,9 @@ mod tests {
     }
 
     #[test]
-    fn skipped_confirmation_reports_matching_reason() {
+    fn skipping_confirmation_checks_reports_correct_reason() {
         use RegionState::{Down, Up};
-        let reason_with = |modify: fn(&mut ConfirmationInput)| {
+        let skip_reason_for = |modify: fn(&mut ConfirmationInput)| {
             let mut input = input(&[Up, Up, Up]);
             modify(&mut input);
             match decide(&input, ts(100_000)) {
@@ -352,42 +352,42 @@ mod tests {
             }
         };
 
-        assert_eq!(reason_with(|input| input.confirm = false), Some(SkipReason::Disabled));
-        assert_eq!(reason_with(|input| input.distrusted = true), Some(SkipReason::Distrusted));
-        let last = |requested_at, active| Some(LastConfirmation { requested_at, active });
+        assert_eq!(skip_reason_for(|input| input.confirm = false), Some(SkipReason::Disabled));
+        assert_eq!(skip_reason_for(|input| input.distrusted = true), Some(SkipReason::Distrusted));
+        let last_confirmation = |requested_at, active| Some(LastConfirmation { requested_at, active });
         assert_eq!(
-            reason_with(
+            skip_reason_for(
                 |input| input.last = Some(LastConfirmation { requested_at: ts(1), active: true })
             ),
             Some(SkipReason::Active)
         );
         assert_eq!(
-            reason_with(|input| input.last =
+            skip_reason_for(|input| input.last =
                 Some(LastConfirmation { requested_at: ts(50_000), active: false })),
             Some(SkipReason::AlreadyRequested)
         );
 
-        let mut recent = input(&[Up, Up]);
-        recent.streak_started_at = ts(80_000);
-        recent.last = last(ts(70_001), false);
-        assert_eq!(decide(&recent, ts(100_000)), Decision::Skip(SkipReason::Cooldown));
+        let mut cooldown_input = input(&[Up, Up]);
+        cooldown_input.streak_started_at = ts(80_000);
+        cooldown_input.last = last_confirmation(ts(70_001), false);
+        assert_eq!(decide(&cooldown_input, ts(100_000)), Decision::Skip(SkipReason::Cooldown));
         for requested_at in [70_000, 100_001] {
-            recent.last = last(ts(requested_at), false);
-            assert!(matches!(decide(&recent, ts(100_000)), Decision::Request { .. }));
+            cooldown_input.last = last_confirmation(ts(requested_at), false);
+            assert!(matches!(decide(&cooldown_input, ts(100_000)), Decision::Request { .. }));
         }
-        recent.last = last(ts(70_000), false);
-        assert!(matches!(decide(&recent, ts(100_000)), Decision::Request { .. }));
+        cooldown_input.last = last_confirmation(ts(70_000), false);
+        assert!(matches!(decide(&cooldown_input, ts(100_000)), Decision::Request { .. }));
 
         assert_eq!(
-            reason_with(|input| input.recent_counts.agent_count = MAX_PER_AGENT),
+            skip_reason_for(|input| input.recent_counts.agent_count = MAX_PER_AGENT),
             Some(SkipReason::AgentLimit)
         );
         assert_eq!(
-            reason_with(|input| input.recent_counts.host_count = MAX_PER_HOST),
+            skip_reason_for(|input| input.recent_counts.host_count = MAX_PER_HOST),
             Some(SkipReason::HostLimit)
         );
         assert_eq!(
-            reason_with(|input| input.recent_counts.organisation_count = MAX_PER_ORGANISATION),
+            skip_reason_for(|input| input.recent_counts.organisation_count = MAX_PER_ORGANISATION),
             Some(SkipReason::OrganisationLimit)
         );
         assert_eq!(
@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn skipped_confirmation_is_retried_within_streak() {
+    fn confirmation_checks_are_retried_after_cooldown() {
         use RegionState::Up;
         // A brief failure triggered a confirmation just before the outage started.
         let mut outage = input(&[Up, Up, Up]);

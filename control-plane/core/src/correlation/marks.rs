@@ -59,8 +59,8 @@ impl ConfirmationDedup {
         check: Option<ConfirmationCheckId>,
     ) -> Option<Self> {
         let Some(check) = check else { return window };
-        let same_round = window.filter(|window| window.id == check.id);
-        Some(same_round.map_or_else(|| Self::new(check), |window| window.with_check(check)))
+        let matching_window = window.filter(|window| window.id == check.id);
+        Some(matching_window.map_or_else(|| Self::new(check), |window| window.with_check(check)))
     }
 
     /// Records a check that arrived out of order. Checks with a different confirmation ID are
@@ -87,12 +87,12 @@ mod tests {
         fn deduplicates_checks_in_any_order(indices in prop::collection::vec(1u32..60, 0..90)) {
             let id = ConfirmationId::from_u128(1);
             let mut window: Option<ConfirmationDedup> = None;
-            let mut counted = std::collections::BTreeSet::new();
+            let mut seen_indices = std::collections::BTreeSet::new();
             for index in indices {
                 let check = ConfirmationCheckId { id, index };
                 prop_assert_eq!(
                     window.is_some_and(|window| window.contains(check)),
-                    !counted.insert(index)
+                    !seen_indices.insert(index)
                 );
                 window = ConfirmationDedup::record_latest(window, Some(check));
             }

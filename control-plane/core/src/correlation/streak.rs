@@ -226,7 +226,7 @@ pub struct StreakCounter {
     revision: i64,
     thresholds: Thresholds,
     row: Option<StateRow>,
-    latest: Option<LatestCheck>,
+    latest_check: Option<LatestCheck>,
 }
 
 impl StreakCounter {
@@ -235,12 +235,12 @@ impl StreakCounter {
         revision: i64,
         thresholds: Thresholds,
         row: Option<StateRow>,
-        latest: Option<LatestCheck>,
+        latest_check: Option<LatestCheck>,
     ) -> Self {
         // Discard the counts from another revision of the monitor, because the check itself has
         // changed.
         let row = row.filter(|row| row.revision == revision);
-        Self { revision, thresholds, row, latest }
+        Self { revision, thresholds, row, latest_check }
     }
 
     /// Returns the state after the reports recorded so far.
@@ -275,7 +275,7 @@ impl StreakCounter {
                 }
                 let latest_check_at = match &self.row {
                     Some(row) => row.latest_check_at,
-                    None => self.latest.map(|latest| latest.started_at),
+                    None => self.latest_check.map(|latest| latest.started_at),
                 };
                 match latest_check_at.filter(|at| check.started_at <= *at) {
                     Some(latest_check_at) => return self.count_late_report(check, latest_check_at),
@@ -290,7 +290,7 @@ impl StreakCounter {
     /// results to be ignored until the clock caught up.
     fn discard_future_timestamps(&mut self, now: Timestamp) {
         let is_in_future = |at: Timestamp| at.saturating_since(now) > MAX_CLOCK_SKEW;
-        self.latest = self.latest.filter(|latest| !is_in_future(latest.started_at));
+        self.latest_check = self.latest_check.filter(|latest| !is_in_future(latest.started_at));
         if let Some(row) = self.row.take_if(|row| row.latest_check_at.is_some_and(is_in_future)) {
             let row = StateRow {
                 latest_check_at: None,
@@ -306,7 +306,7 @@ impl StreakCounter {
     pub fn latest_slot(&self) -> Option<i64> {
         match &self.row {
             Some(row) => Some(row.latest_slot),
-            None => self.latest.map(|latest| latest.slot),
+            None => self.latest_check.map(|latest| latest.slot),
         }
     }
 
@@ -397,7 +397,7 @@ impl StreakCounter {
                 row.streak_broken_at = Some(check.started_at);
             }
         }
-        self.latest = Some(LatestCheck { slot, started_at: check.started_at });
+        self.latest_check = Some(LatestCheck { slot, started_at: check.started_at });
     }
 
     /// Returns the value of `latest_slot` after applying `check`. Confirmation checks don't advance
@@ -415,8 +415,8 @@ impl StreakCounter {
         let is_recent = |latest: &LatestCheck| {
             started_at.is_none_or(|at| at - latest.started_at <= self.thresholds.stale_after)
         };
-        let streak_broken_at = self.latest.map(|latest| latest.started_at);
-        let latest = self.latest.filter(is_recent);
+        let streak_broken_at = self.latest_check.map(|latest| latest.started_at);
+        let latest = self.latest_check.filter(is_recent);
         StateRow {
             revision: self.revision,
             state: if latest.is_some() { RegionState::Up } else { RegionState::Unknown },

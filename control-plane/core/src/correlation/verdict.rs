@@ -94,9 +94,9 @@ impl Evaluation {
 
     /// Returns when the number of failing regions dropped too low to sustain `previous_verdict`, if
     /// known.
-    pub fn verdict_ended_at(&self, previous: Verdict) -> Option<Timestamp> {
+    pub fn verdict_ended_at(&self, previous_verdict: Verdict) -> Option<Timestamp> {
         use RegionState::{Degraded, Unknown, Up};
-        let states: &[RegionState] = match previous {
+        let states: &[RegionState] = match previous_verdict {
             Verdict::Down => &[Up, Degraded, Unknown],
             Verdict::Degraded => &[Up, Unknown],
             Verdict::Up | Verdict::Unknown => return None,
@@ -125,8 +125,8 @@ pub fn evaluate_votes(
     let (voters, non_voters): (Vec<_>, Vec<_>) = regions.partition(|(_, has_vote)| *has_vote);
     let mut evaluation = evaluate(voters.into_iter().map(|(view, _)| view).collect(), quorum);
     if evaluation.voting_regions < evaluation.quorum {
-        let without_data = |(view, _)| RegionView { state: RegionState::Unknown, ..view };
-        evaluation.regions.extend(non_voters.into_iter().map(without_data));
+        let mark_unknown = |(view, _)| RegionView { state: RegionState::Unknown, ..view };
+        evaluation.regions.extend(non_voters.into_iter().map(mark_unknown));
     }
     evaluation
 }
@@ -134,8 +134,8 @@ pub fn evaluate_votes(
 /// Counts the regions in each state and compares them with the quorum.
 pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     let count = |state| {
-        let votes = regions.iter().filter(|region| region.state == state).count();
-        u32::try_from(votes).unwrap_or(u32::MAX)
+        let region_count = regions.iter().filter(|region| region.state == state).count();
+        u32::try_from(region_count).unwrap_or(u32::MAX)
     };
     let voting_regions = u32::try_from(regions.len()).unwrap_or(u32::MAX);
     let required_votes = quorum.votes(voting_regions);
@@ -156,10 +156,10 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         Verdict::Unknown
     };
 
-    let failing = down + degraded;
-    let scope = match failing {
+    let failing_count = down + degraded;
+    let scope = match failing_count {
         0 => None,
-        _ if failing < required_votes => Some(Scope::Local),
+        _ if failing_count < required_votes => Some(Scope::Local),
         _ if up > 0 => Some(Scope::Regional),
         _ => Some(Scope::Global),
     };
@@ -233,15 +233,15 @@ fn most_common_cause(regions: &[RegionView], verdict: Verdict) -> Option<String>
         _ => [RegionState::Down, RegionState::Degraded],
     };
     for state in states {
-        let mut votes: BTreeMap<&str, u32> = BTreeMap::new();
-        let failing = regions.iter().filter(|region| region.state == state);
-        for reason in failing.filter_map(|region| region.reason.as_deref()) {
-            *votes.entry(reason).or_default() += 1;
+        let mut reason_counts: BTreeMap<&str, u32> = BTreeMap::new();
+        let failing_regions = regions.iter().filter(|region| region.state == state);
+        for reason in failing_regions.filter_map(|region| region.reason.as_deref()) {
+            *reason_counts.entry(reason).or_default() += 1;
         }
 
         // Break ties alphabetically, so that the result is stable.
         let most_common =
-            votes.iter().max_by_key(|(reason, votes)| (**votes, std::cmp::Reverse(**reason)));
+            reason_counts.iter().max_by_key(|(reason, count)| (**count, std::cmp::Reverse(**reason)));
         if let Some((reason, _)) = most_common {
             return Some((*reason).to_owned());
         }

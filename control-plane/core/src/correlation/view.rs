@@ -160,11 +160,11 @@ fn base_view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> 
         message: None,
         failure: None,
     };
-    let unknown = |reason, since| make_view(RegionState::Unknown, since, Some(reason));
+    let unknown_view = |reason, since| make_view(RegionState::Unknown, since, Some(reason));
 
-    let Some(assignment) = &region.assignment else { return unknown("unassigned", None) };
+    let Some(assignment) = &region.assignment else { return unknown_view("unassigned", None) };
     if assignment.distrusted {
-        return unknown(DISTRUSTED, None);
+        return unknown_view(DISTRUSTED, None);
     }
 
     let row = region.row.as_ref().filter(|row| row.revision == assignment.revision);
@@ -178,9 +178,9 @@ fn base_view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> 
     let complete_through = assignment.complete_through.filter(|time| *time >= first_due_at);
     match complete_through.or(assignment.predecessor_complete_through) {
         _ if is_failing => {}
-        None => return unknown("pending", None),
+        None => return unknown_view("pending", None),
         Some(reported_until) if !is_fresh(reported_until, stale_after, now) => {
-            return unknown(
+            return unknown_view(
                 AGENT_OFFLINE,
                 Some(reported_until.saturating_add(stale_after).min(now)),
             );
@@ -196,10 +196,10 @@ fn base_view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> 
         (RegionState::Unknown, _) | (_, None) => RegionView {
             message: row.message.clone(),
             failure: row.failure.clone(),
-            ..unknown(reason.unwrap_or("pending"), row.since)
+            ..unknown_view(reason.unwrap_or("pending"), row.since)
         },
         (_, Some(at)) if !is_fresh(at, stale_after, now) => {
-            unknown("missed", Some(at.saturating_add(stale_after).min(now)))
+            unknown_view("missed", Some(at.saturating_add(stale_after).min(now)))
         }
         (RegionState::Up, _) => make_view(RegionState::Up, row.since, None),
         // Omit the latest reason if it is inconclusive, because it doesn't explain this state.
@@ -258,12 +258,12 @@ pub fn last_observation(
         }
         let previous_due_at =
             latest_due_at.saturating_sub(assignment.slots.interval_ms).max(first_due_at);
-        let healthy = LastObservation {
+        let healthy_observation = LastObservation {
             failing_since: None,
             healthy_since: Some(previous_due_at),
             at: latest_due_at,
         };
-        return is_fresh(complete_through, stale_after, now).then_some(healthy);
+        return is_fresh(complete_through, stale_after, now).then_some(healthy_observation);
     };
 
     let at = row.observed_at.filter(|at| is_fresh(*at, stale_after, now))?;
@@ -327,51 +327,51 @@ mod tests {
     }
 
     #[test]
-    fn mismatch_only_degrades_healthy_region() {
+    fn differing_response_degrades_region_only_if_up() {
         let mismatch =
             RegionMismatch { since: ts(7), reason: "body_differs".into(), message: "a".into() };
         let mut region = test_region(None);
         region.assignment.as_mut().expect("set").distrusted = false;
         region.mismatch = Some(mismatch);
-        let degraded = view(&region, ms(5_000), NOW);
-        assert_eq!((degraded.state, degraded.since), (RegionState::Degraded, Some(ts(7))));
+        let degraded_view = view(&region, ms(5_000), NOW);
+        assert_eq!((degraded_view.state, degraded_view.since), (RegionState::Degraded, Some(ts(7))));
         assert_eq!(view(&region, ms(600), NOW).state, RegionState::Unknown, "it fell silent");
     }
 
     #[test]
-    fn last_observation_includes_distrusted_agents() {
-        let healthy = LastObservation {
+    fn last_observation_includes_results_from_unreliable_agents() {
+        let expected_healthy = LastObservation {
             failing_since: None,
             healthy_since: Some(ts(998_000)),
             at: ts(999_000),
         };
-        assert_eq!(last_observation(&test_region(None), ms(5_000), NOW), Some(healthy));
+        assert_eq!(last_observation(&test_region(None), ms(5_000), NOW), Some(expected_healthy));
 
         let failing_region = test_region(Some((1, "connect_refused", NOW - ms(10))));
         let at = NOW - ms(10);
         let since = Some(NOW - ms(10));
-        let failing = LastObservation { failing_since: since, healthy_since: None, at };
-        assert_eq!(last_observation(&failing_region, ms(5_000), NOW), Some(failing));
+        let expected_failing = LastObservation { failing_since: since, healthy_since: None, at };
+        assert_eq!(last_observation(&failing_region, ms(5_000), NOW), Some(expected_failing));
 
         // The healthy period starts at the first success after the outage.
-        let mut recovering = test_region(Some((0, "", at)));
-        let row = row_mut(&mut recovering);
+        let mut recovering_region = test_region(Some((0, "", at)));
+        let row = row_mut(&mut recovering_region);
         (row.state, row.successes, row.streak_started_at) = (RegionState::Down, 1, since);
-        let healthy = LastObservation { failing_since: None, healthy_since: since, at };
-        assert_eq!(last_observation(&recovering, ms(5_000), NOW), Some(healthy));
-        let row = row_mut(&mut recovering);
+        let expected_healthy = LastObservation { failing_since: None, healthy_since: since, at };
+        assert_eq!(last_observation(&recovering_region, ms(5_000), NOW), Some(expected_healthy));
+        let row = row_mut(&mut recovering_region);
         (row.state, row.since) = (RegionState::Up, Some(NOW - ms(700)));
-        let healthy = LastObservation { healthy_since: Some(NOW - ms(700)), ..healthy };
-        assert_eq!(last_observation(&recovering, ms(5_000), NOW), Some(healthy));
+        let expected_healthy = LastObservation { healthy_since: Some(NOW - ms(700)), ..expected_healthy };
+        assert_eq!(last_observation(&recovering_region, ms(5_000), NOW), Some(expected_healthy));
 
-        let inconclusive = test_region(Some((3, "policy_address", NOW - ms(10))));
+        let inconclusive_region = test_region(Some((3, "policy_address", NOW - ms(10))));
         assert_eq!(
-            last_observation(&inconclusive, ms(5_000), NOW),
+            last_observation(&inconclusive_region, ms(5_000), NOW),
             None,
             "it says nothing about the target"
         );
-        let stale = test_region(Some((3, "connect_refused", NOW - ms(5_001))));
-        assert_eq!(last_observation(&stale, ms(5_000), NOW), None);
+        let stale_region = test_region(Some((3, "connect_refused", NOW - ms(5_001))));
+        assert_eq!(last_observation(&stale_region, ms(5_000), NOW), None);
         assert_eq!(last_observation(&test_region(None), ms(600), NOW), None, "it fell silent");
         let later = NOW + MAX_REPORTING_LAG;
         assert_eq!(

@@ -47,10 +47,10 @@ pub struct VoteEligibility {
 
 /// Returns, for each region, why it is excluded from the quorum, or `None` if it is included.
 pub fn vote_exclusions(regions: &[VoteEligibility]) -> Vec<Option<VoteExclusion>> {
-    let first_check = regions.iter().filter_map(|region| region.able_at).min();
+    let first_check_at = regions.iter().filter_map(|region| region.able_at).min();
     let exclusion_for = |region: &VoteEligibility| {
         let is_initial_region =
-            region.assigned_at.is_some_and(|at| first_check.is_none_or(|first| at <= first));
+            region.assigned_at.is_some_and(|at| first_check_at.is_none_or(|first| at <= first));
         let has_vote = region.able_at.is_some() || (is_initial_region && !region.has_refused);
         if region.is_revoked {
             Some(VoteExclusion::Revoked)

@@ -92,8 +92,8 @@ impl ComparedMonitor {
             region.slowdown.is_some()
                 || (region.is_above_baseline == Some(true) && is_near_start(region.checked_at))
         };
-        let mut responding = self.regions.iter().filter(|region| region.is_responding());
-        responding.clone().count() > 1 && responding.all(is_slow)
+        let mut responding_regions = self.regions.iter().filter(|region| region.is_responding());
+        responding_regions.clone().count() > 1 && responding_regions.all(is_slow)
     }
 
     fn new_finding<'a>(
@@ -137,7 +137,7 @@ pub(super) fn collect_findings(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
 }
 
 pub(super) fn find_slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
-    let slow =
+    let slowdown_findings =
         monitor.regions.iter().filter(|region| region.is_responding()).filter_map(|region| {
             let slowdown = region.slowdown.as_ref()?;
             Some(Finding {
@@ -148,17 +148,17 @@ pub(super) fn find_slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
             })
         });
     if !monitor.is_slow_everywhere() {
-        return slow.collect();
+        return slowdown_findings.collect();
     }
 
-    let unresponsive = monitor.regions.iter().filter(|region| !region.is_responding());
-    let other_regions = unresponsive
+    let unresponsive_regions = monitor.regions.iter().filter(|region| !region.is_responding());
+    let other_regions = unresponsive_regions
         .map(OtherRegionsStatus::from_region)
         .max()
         .unwrap_or(OtherRegionsStatus::NoRegion);
     // A global slowdown starts when the last region becomes slow.
-    let last = slow.max_by_key(|finding| finding.since);
-    last.map(|last| Finding { region: None, other_regions, ..last }).into_iter().collect()
+    let latest_finding = slowdown_findings.max_by_key(|finding| finding.since);
+    latest_finding.map(|finding| Finding { region: None, other_regions, ..finding }).into_iter().collect()
 }
 
 /// Returns a finding if `region` has a failure or warning that another region doesn't share.
@@ -167,10 +167,10 @@ fn find_regional_failure<'a>(
     region: &'a ComparedRegion,
 ) -> Option<Finding<'a>> {
     let reason = region.reason.as_deref()?;
-    let responding =
+    let responding_regions =
         monitor.regions.iter().filter(|other| other.is_responding() && other.name != region.name);
     let kind = match region.state {
-        RegionState::Down if responding.clone().count() > 0 => DifferenceKind::Failing,
+        RegionState::Down if responding_regions.clone().count() > 0 => DifferenceKind::Failing,
         RegionState::Degraded if monitor.is_up_in_any_region() => match Reason::parse(reason) {
             Some(Reason::Latency) if region.slowdown.is_some() => return None,
             Some(Reason::Latency) => DifferenceKind::Slow,
@@ -184,7 +184,7 @@ fn find_regional_failure<'a>(
         region.message.as_deref(),
         region.failure.as_deref(),
     ));
-    let addresses: Vec<&String> = responding.filter_map(|other| other.address.as_ref()).collect();
+    let addresses: Vec<&String> = responding_regions.filter_map(|other| other.address.as_ref()).collect();
     if let (Some(address), Some(other_address)) = (&region.address, addresses.first())
         && !addresses.contains(&address)
     {
@@ -210,18 +210,18 @@ fn find_outdated_certificate<'a>(
         .iter()
         .filter(|other| other.is_responding())
         .filter_map(|other| other.certificate);
-    let newer = certificates.clone().filter(|other| {
+    let newer_certificates = certificates.clone().filter(|other| {
         other.expires_s.saturating_sub(certificate.expires_s) > MAX_CERTIFICATE_EXPIRY_GAP_S
     });
-    let is_widespread = 2 * newer.clone().count() >= certificates.count();
-    let first_newer = newer.min_by_key(|cert| cert.since).filter(|_| is_widespread)?;
+    let is_widespread = 2 * newer_certificates.clone().count() >= certificates.count();
+    let earliest_renewal = newer_certificates.min_by_key(|cert| cert.since).filter(|_| is_widespread)?;
 
     let format_date =
         |seconds: i64| date::utc(seconds.saturating_mul(1_000)).strftime("%Y-%m-%d").to_string();
     let expiry_date = format_date(certificate.expires_s);
-    let newer_expiry_date = format_date(first_newer.expires_s);
+    let newer_expiry_date = format_date(earliest_renewal.expires_s);
     Some(Finding {
-        since: certificate.since.max(first_newer.since),
+        since: certificate.since.max(earliest_renewal.since),
         detail: format!(
             "the certificate expires on {expiry_date}, elsewhere on {newer_expiry_date}"
         ),

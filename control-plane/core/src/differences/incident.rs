@@ -52,29 +52,29 @@ pub struct SubjectChange<'a> {
 
 /// Returns the changes that open, update and resolve latency incidents.
 pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
-    let (mut findings_by_subject, still_slow) = collect_slow_subjects(input);
+    let (mut findings_by_subject, slow_subject_ids) = collect_slow_subjects(input);
     let mut changes = Vec::new();
 
-    for (incident, end) in input.open_incidents {
+    for (incident, slowdown_end) in input.open_incidents {
         let id = incident.subject_id.clone();
         let condition = match findings_by_subject.remove(&id) {
             Some(findings) => build_failure(&findings).into(),
-            None if still_slow.contains(&id) => Condition::Unchanged,
-            None => resolution_condition(incident, *end, input.selectors, now),
+            None if slow_subject_ids.contains(&id) => Condition::Unchanged,
+            None => resolution_condition(incident, *slowdown_end, input.selectors, now),
         };
         let Incident { verdict, scope, started_at, opened_at, .. } = *incident;
         let cause = incident.cause.clone();
         let details = incident.details.clone();
-        let open = OpenIncident {
+        let open_incident = OpenIncident {
             cause,
             details,
             ..OpenIncident::new(verdict, scope, started_at, opened_at)
         };
         let name = &incident.subject_name;
-        let change = reconcile(Some(&open), condition, now);
+        let change = reconcile(Some(&open_incident), condition, now);
         let is_resolved =
             change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved);
-        let recovered_at = end.filter(|_| is_resolved).map(|(at, _)| at.max(started_at));
+        let recovered_at = slowdown_end.filter(|_| is_resolved).map(|(at, _)| at.max(started_at));
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at }));
     }
 
@@ -82,13 +82,13 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
         findings_by_subject.into_iter().filter(|(_, findings)| findings.iter().any(is_slow_now))
     {
         let name = findings[0].region.map_or("all regions", |region| &region.name);
-        let interval_ms = findings
+        let max_interval = findings
             .iter()
             .map(|finding| finding.monitor.interval)
             .max()
             .unwrap_or(TimeDelta::ZERO);
         let delay =
-            input.group_wait.max(interval_ms.min(MAX_GROUPING_DELAY) + TimeDelta::from_secs(5));
+            input.group_wait.max(max_interval.min(MAX_GROUPING_DELAY) + TimeDelta::from_secs(5));
         let failure =
             Failure { notify: NotifyPolicy::IfNewOrWorse { delay }, ..build_failure(&findings) };
         let change = reconcile(None, failure.into(), now);
@@ -103,7 +103,7 @@ fn collect_slow_subjects<'a>(
     input: &Input<'a>,
 ) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {
     let mut findings_by_subject = BTreeMap::<_, Vec<_>>::new();
-    let mut still_slow = BTreeSet::new();
+    let mut slow_subject_ids = BTreeSet::new();
     for monitor in input.monitors {
         let matches_monitor = |suppression: &Suppression| {
             suppression.matchers.matches_monitor(&monitor.name, &monitor.labels)
@@ -116,8 +116,8 @@ fn collect_slow_subjects<'a>(
                 LatencySubject { region_id: region.map(|region| region.id), labels: labels.clone() }
                     .id()
             };
-            let slow = monitor.regions.iter().filter(|region| region.slowdown.is_some());
-            still_slow.extend(slow.map(Some).map(subject_id));
+            let slow_regions = monitor.regions.iter().filter(|region| region.slowdown.is_some());
+            slow_subject_ids.extend(slow_regions.map(Some).map(subject_id));
 
             // Only a check within the baseline counts as a recovery. Failures and missing data
             // don't.
@@ -127,7 +127,7 @@ fn collect_slow_subjects<'a>(
             if monitor.is_slow_everywhere()
                 || (monitor.regions.len() > 1 && !monitor.regions.iter().any(is_within_baseline))
             {
-                still_slow.insert(subject_id(None));
+                slow_subject_ids.insert(subject_id(None));
             }
             if !is_suppressed {
                 for finding in find_slowdowns(monitor) {
@@ -139,7 +139,7 @@ fn collect_slow_subjects<'a>(
             }
         }
     }
-    (findings_by_subject, still_slow)
+    (findings_by_subject, slow_subject_ids)
 }
 
 /// Returns `true` if the latest checks confirm the slowdown.
@@ -156,18 +156,18 @@ fn is_slow_now(finding: &Finding<'_>) -> bool {
 
 fn list_monitor_names(findings: &[Finding<'_>]) -> String {
     let names: BTreeSet<&str> = findings.iter().map(|finding| &*finding.monitor.name).collect();
-    let listed = names.iter().copied().take(MAX_LISTED_MONITORS).collect::<Vec<_>>().join(", ");
+    let listed_names = names.iter().copied().take(MAX_LISTED_MONITORS).collect::<Vec<_>>().join(", ");
     match names.len().saturating_sub(MAX_LISTED_MONITORS) {
-        0 => format!("All slow monitors: {listed}"),
-        remaining => format!("All slow monitors: {listed} and {remaining} more"),
+        0 => format!("All slow monitors: {listed_names}"),
+        remaining => format!("All slow monitors: {listed_names} and {remaining} more"),
     }
 }
 
 fn build_failure(findings: &[Finding<'_>]) -> Failure {
-    let largest = group_findings(findings.iter().cloned()).remove(0);
-    let representative = &largest.representative;
+    let largest_group = group_findings(findings.iter().cloned()).remove(0);
+    let representative = &largest_group.representative;
     let names = list_monitor_names(findings);
-    let summary = format!("{} {names}", largest.summary());
+    let summary = format!("{} {names}", largest_group.summary());
 
     // Response times change with every check, so only update the incident when its region, its
     // monitors or the status of the other regions changes.
@@ -189,7 +189,7 @@ fn build_failure(findings: &[Finding<'_>]) -> Failure {
 /// and why the region's latest slowdown ended.
 fn resolution_condition(
     incident: &Incident,
-    end: Option<(Timestamp, SlowdownEndReason)>,
+    slowdown_end: Option<(Timestamp, SlowdownEndReason)>,
     selectors: &BTreeSet<Labels>,
     now: Timestamp,
 ) -> Condition {
@@ -199,27 +199,27 @@ fn resolution_condition(
     };
 
     let recovered_at =
-        end.filter(|(_, ending)| *ending == SlowdownEndReason::Recovered).map(|(at, _)| at);
+        slowdown_end.filter(|(_, end_reason)| *end_reason == SlowdownEndReason::Recovered).map(|(at, _)| at);
     match (
         Proof::from_observation(
             recovered_at.map(Observation::NormalLatency),
             incident.started_at,
             now,
         ),
-        end,
+        slowdown_end,
     ) {
         _ if !selectors.contains(&incident.match_attributes(None).labels) => {
             resolution("is not reported any more, because no route asks")
-                .resolve_without_recovery(recovery::ClosureReason::RuleDisabled)
+                .resolve_without_recovery(recovery::IncidentCloseReason::RuleDisabled)
         }
         (proof @ Some(_), _) => resolution("is over").resolve_if_recovered(proof),
         (_, Some((_, SlowdownEndReason::Adopted))) => {
             resolution("has lasted so long that it counts as usual")
-                .resolve_without_recovery(recovery::ClosureReason::NewBaseline)
+                .resolve_without_recovery(recovery::IncidentCloseReason::NewBaseline)
         }
         _ => resolution(
             "cannot be followed any more: the monitors fail, were changed, or have no data",
         )
-        .resolve_without_recovery(recovery::ClosureReason::Unobserved),
+        .resolve_without_recovery(recovery::IncidentCloseReason::Unobserved),
     }
 }

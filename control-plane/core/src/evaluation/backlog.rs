@@ -26,6 +26,6 @@ pub(super) fn is_catching_up(
     };
     (state.verdict, evaluation.verdict) == (Verdict::Unknown, Verdict::Up)
         && results_delayed_until.is_some_and(|at| now - at < BACKLOG_IDLE_TIMEOUT)
-        && incident.as_ref().is_none_or(|open| open.max_down_scope.is_none())
+        && incident.as_ref().is_none_or(|open_incident| open_incident.max_down_scope.is_none())
         && evaluation.regions_in(RegionState::Up).all(is_behind)
 }

@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Default)]
 pub struct ConfirmationBudget {
     /// Recent confirmations, as `(triggering agent ID, target host, count)`.
-    pub recent: Vec<(String, String, u32)>,
+    pub recent_requests: Vec<(String, String, u32)>,
     /// Each monitor's latest request for confirmation checks, with the monitor revision that it
     /// applied to.
     pub latest_by_monitor: BTreeMap<MonitorId, (i64, LastConfirmation)>,
@@ -81,20 +81,20 @@ pub struct Confirmations {
 
 /// Plans confirmations for a batch of evaluated monitors from one organisation.
 pub fn confirm<'a>(
-    evaluated: impl Iterator<Item = (&'a MonitorWithRegions, &'a MonitorChanges)>,
+    evaluated_monitors: impl Iterator<Item = (&'a MonitorWithRegions, &'a MonitorChanges)>,
     mut budget: ConfirmationBudget,
     new_id: &mut dyn FnMut() -> ConfirmationId,
     now: Timestamp,
 ) -> Confirmations {
     let mut confirmations = Confirmations::default();
-    for (monitor, changes) in evaluated {
+    for (monitor, changes) in evaluated_monitors {
         let Some(input) = &changes.input else { continue };
-        let mut skipped = None;
-        let requested = changes.streaks.iter().find_map(|streak| {
+        let mut first_skip = None;
+        let new_request = changes.failure_streaks.iter().find_map(|streak| {
             match budget.try_confirm(monitor, &input.evaluation, streak, new_id, now) {
-                Ok(round) => Some(round),
+                Ok(request) => Some(request),
                 Err(reason) => {
-                    skipped.get_or_insert((streak, reason));
+                    first_skip.get_or_insert((streak, reason));
                     None
                 }
             }
@@ -102,10 +102,10 @@ pub fn confirm<'a>(
 
         let recheck =
             || changes.is_recheck_due.then(|| budget.try_recheck(monitor, new_id, now))?;
-        if let Some((confirmation, regions)) = requested.or_else(recheck) {
-            budget.recent.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
+        if let Some((confirmation, regions)) = new_request.or_else(recheck) {
+            budget.recent_requests.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
             confirmations.requested.push((confirmation, regions));
-        } else if let Some((streak, reason)) = skipped {
+        } else if let Some((streak, reason)) = first_skip {
             confirmations.skipped.push(SkippedConfirmation {
                 monitor_id: monitor.monitor_id,
                 region_id: streak.region_id,
@@ -123,7 +123,7 @@ impl ConfirmationBudget {
     pub fn has_capacity(&self, monitor: &MonitorWithRegions, changes: &MonitorChanges) -> bool {
         let host = monitor.spec.connection_host();
         changes
-            .streaks
+            .failure_streaks
             .iter()
             .any(|streak| self.recent_counts(&streak.agent_id, &host).reached_limit().is_none())
             || (changes.is_recheck_due
@@ -152,10 +152,10 @@ impl ConfirmationBudget {
         let region =
             monitor.regions.iter().find(|region| region.region_id == Some(streak.region_id));
         let rule = FailureRateRule::from_regions(spec, &monitor.regions);
-        let outage_after = rule.and_then(|rule| monitor.recent_checks.outage_threshold(&rule));
+        let outage_threshold = rule.and_then(|rule| monitor.recent_checks.outage_threshold(&rule));
         let input = ConfirmationInput {
             confirm: spec.policy.confirm,
-            fail_after: outage_after.unwrap_or(spec.policy.fail_after.max(1)),
+            fail_after: outage_threshold.unwrap_or(spec.policy.fail_after.max(1)),
             timeout: timeout(monitor),
             evaluation: evaluation.clone(),
             distrusted: region
@@ -171,7 +171,7 @@ impl ConfirmationBudget {
             Decision::Request { max_failures, .. } => max_failures,
         };
         let origin = Some((streak.region_id, streak.agent_id.clone()));
-        self.build_round(monitor, origin, failures, new_id, now)
+        self.build_request(monitor, origin, failures, new_id, now)
             .ok_or(SkipReason::NoAgentAvailable)
     }
 
@@ -182,14 +182,14 @@ impl ConfirmationBudget {
         new_id: &mut dyn FnMut() -> ConfirmationId,
         now: Timestamp,
     ) -> Option<ConfirmationRound> {
-        let recent = self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host());
-        let is_allowed = may_recheck(self.last_confirmation(monitor), recent, now);
-        is_allowed.then(|| self.build_round(monitor, None, 1, new_id, now))?
+        let recent_counts = self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host());
+        let is_allowed = may_recheck(self.last_confirmation(monitor), recent_counts, now);
+        is_allowed.then(|| self.build_request(monitor, None, 1, new_id, now))?
     }
 
     /// Builds a request for confirmation checks, or returns `None` if no agent can run them.
     /// `origin` is the region and agent whose failure triggered the request.
-    fn build_round(
+    fn build_request(
         &self,
         monitor: &MonitorWithRegions,
         origin: Option<(RegionId, String)>, max_failures: u32,
@@ -225,8 +225,8 @@ impl ConfirmationBudget {
 
     fn recent_counts(&self, agent_id: &str, host: &str) -> ConfirmationCounts {
         let count = |predicate: &dyn Fn(&str, &str) -> bool| {
-            let matching = self.recent.iter().filter(|(agent, host, _)| predicate(agent, host));
-            matching.fold(0, |sum: u32, (_, _, count)| sum.saturating_add(*count))
+            let matching_requests = self.recent_requests.iter().filter(|(agent, host, _)| predicate(agent, host));
+            matching_requests.fold(0, |sum: u32, (_, _, count)| sum.saturating_add(*count))
         };
         ConfirmationCounts {
             agent_count: count(&|agent, _| agent == agent_id),
@@ -241,8 +241,8 @@ impl ConfirmationBudget {
             (target.monitor_id, target.revision) == (monitor.monitor_id, monitor.revision)
                 && target.capabilities.iter().any(|capability| capability == BURST_CAPABILITY)
         };
-        let capable = self.targets.iter().filter(is_capable);
-        capable.map(|target| (target.region_id, target.agent_id.clone())).collect()
+        let capable_targets = self.targets.iter().filter(is_capable);
+        capable_targets.map(|target| (target.region_id, target.agent_id.clone())).collect()
     }
 }
 

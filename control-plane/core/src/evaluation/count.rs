@@ -37,7 +37,7 @@ pub fn count_reports(
     let mut first_started_at = None;
     let mut counter = StreakCounter::new(revision, thresholds, row, previous_check);
     let mut needs_confirmation = false;
-    let mut recovered = None;
+    let mut recovered_row = None;
     let mut outdated_history = None;
     let state = |counter: &StreakCounter| counter.row().map_or(RegionState::Up, |row| row.state);
     let mut latest_check_at = counter
@@ -51,11 +51,11 @@ pub fn count_reports(
         let SlotReport::Check(check) = report else { continue };
         first_started_at.get_or_insert(check.started_at);
 
-        let changed = counter.row().filter(|row| row.state != previous_state);
-        if let Some(row) = changed {
+        let changed_row = counter.row().filter(|row| row.state != previous_state);
+        if let Some(row) = changed_row {
             let from = row.since.unwrap_or(check.started_at);
             outdated_history = OutdatedHistory { from, is_late: false }.merge(outdated_history);
-            recovered = (row.state == RegionState::Up).then(|| row.clone());
+            recovered_row = (row.state == RegionState::Up).then(|| row.clone());
         }
 
         // Scheduled checks normally arrive in consecutive slots. A gap means that new results were
@@ -77,16 +77,16 @@ pub fn count_reports(
 
     let row = counter.into_row();
     let streak_started_at = failing_since(row.as_ref()).filter(|_| needs_confirmation);
-    let recovered = recovered
+    let recovered_row = recovered_row
         .or_else(|| recovery_row_after_edit(row_before_edit?, revision, first_started_at?));
-    let recovered = recovered.filter(|_| row.is_none());
-    let recovery_row = recovered.map(|row| StateRow { observed_at: latest_check_at, ..row });
+    let recovered_row = recovered_row.filter(|_| row.is_none());
+    let recovery_row = recovered_row.map(|row| StateRow { observed_at: latest_check_at, ..row });
     RegionUpdate { row, streak_started_at, recovery_row, outdated_history }
 }
 
 /// Feeds `reports` into failure rate detection, and applies the result to `regions`.
 pub fn update_failure_rate<'a>(
-    recent: &mut RecentChecks,
+    recent_checks: &mut RecentChecks,
     spec: &MonitorSpec, regions: &mut [MonitorRegion],
     reports: impl Iterator<Item = (RegionId, &'a SlotReport)>,
     now: Timestamp,
@@ -103,11 +103,11 @@ pub fn update_failure_rate<'a>(
     checks.sort_by_key(|(_, check)| check.started_at);
 
     let rule = FailureRateRule::from_regions(spec, regions);
-    recent.expire(rule.as_ref(), now);
+    recent_checks.expire(rule.as_ref(), now);
     if let Some(rule) = &rule {
-        checks.into_iter().for_each(|(region_id, check)| recent.record(region_id, check, rule));
+        checks.into_iter().for_each(|(region_id, check)| recent_checks.record(region_id, check, rule));
     }
-    recent.apply_to(regions);
+    recent_checks.apply_to(regions);
 }
 
 /// Builds the `up` state row for a region whose first check after a monitor edit succeeded. Returns

@@ -35,7 +35,7 @@ pub fn evaluate(
 pub(super) fn evaluate_with_override(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
-    group_wait_ms: TimeDelta, settle_skipped_by: Option<String>,
+    group_wait: TimeDelta, settle_skipped_by: Option<String>,
     now: Timestamp,
 ) -> MonitorChanges {
     let mut changes = MonitorChanges::default();
@@ -49,26 +49,26 @@ pub(super) fn evaluate_with_override(
     changes.recent_checks = update_recent_checks(&mut snapshot.monitor, reports, now);
     let MonitorSnapshot { monitor, state, incident, results_delayed_until } = &*snapshot;
     let evaluation = monitor.compute_verdict(now, state.verdict);
-    let mut next = next_state(snapshot, &evaluation, now);
+    let mut new_state = next_state(snapshot, &evaluation, now);
 
     // Require the previous verdict to be unknown too, because a new verdict's start time may be
     // backdated.
     let is_still_unknown =
         (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
-    let missing_since = results_delayed_until.map_or(next.since, |until| until.max(next.since));
-    let revoked = monitor
+    let missing_since = results_delayed_until.map_or(new_state.since, |until| until.max(new_state.since));
+    let revoked_regions = monitor
         .regions
         .iter()
         .filter(|region| region.vote_exclusion == Some(VoteExclusion::Revoked));
     let input = Input {
         unknown_since: is_still_unknown.then(|| monitor.results_missing_since(missing_since)),
         open_incident: incident.clone(),
-        transitions: next.turns,
-        settle_until: next.settle_until,
+        transitions: new_state.turns,
+        settle_until: new_state.settle_until,
         settle_skipped_by,
-        recovered_at: next.recovered_at,
-        revoked_regions: revoked.map(|region| region.region.clone()).collect(),
-        ..Input::new(&monitor.spec, evaluation, group_wait_ms)
+        recovered_at: new_state.recovered_at,
+        revoked_regions: revoked_regions.map(|region| region.region.clone()).collect(),
+        ..Input::new(&monitor.spec, evaluation, group_wait)
     };
     if is_catching_up(snapshot, &input.evaluation, now) {
         // Return the input anyway, so that a new failure can still trigger a confirmation.
@@ -79,7 +79,7 @@ pub(super) fn evaluate_with_override(
         if is_awaiting_restarted_region(snapshot, &input.evaluation, now)
             || is_failure_spreading(snapshot, &input.evaluation, now)
         {
-            next.scope = Some(Scope::Local);
+            new_state.scope = Some(Scope::Local);
             Plan {
                 change: None,
                 settle_until: input.settle_until,
@@ -88,37 +88,37 @@ pub(super) fn evaluate_with_override(
         } else {
             plan(&input, now)
         };
-    (next.settle_until, next.turns) = (settle_until, transitions);
+    (new_state.settle_until, new_state.turns) = (settle_until, transitions);
 
     let lacks_recovery_proof =
-        |open: &OpenIncident| change.is_none() && open.recovery_proof(&input.evaluation).is_none();
-    if next.verdict == Verdict::Up && incident.as_ref().is_some_and(lacks_recovery_proof) {
+        |open_incident: &OpenIncident| change.is_none() && open_incident.recovery_proof(&input.evaluation).is_none();
+    if new_state.verdict == Verdict::Up && incident.as_ref().is_some_and(lacks_recovery_proof) {
         // Set a scope so that the monitor keeps being evaluated until the failed regions report
         // again or are removed.
-        next.scope.get_or_insert(Scope::Local);
+        new_state.scope.get_or_insert(Scope::Local);
     }
 
     if change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved) {
         changes.recovered_at = Some(recovered_at(&input, now));
-        let outage = incident.as_ref().filter(|open| open.max_down_scope.is_some());
+        let outage = incident.as_ref().filter(|open_incident| open_incident.max_down_scope.is_some());
         let all_regions_have_data = input.evaluation.no_data == 0;
         let is_time_unknown =
             changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
         // A region without data may have observed the recovery first, and report it later.
-        let is_uncertain = |open: &OpenIncident| {
-            is_time_unknown || !open.failed_regions_without_data(&input.evaluation).is_empty()
+        let is_uncertain = |open_incident: &OpenIncident| {
+            is_time_unknown || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
         };
         changes.is_recovery_uncertain =
             outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
-        changes.has_remaining_warning = incident.as_ref().is_some_and(|open| {
-            open.has_open_warning || (open.is_outage() && input.evaluation.scope.is_some())
+        changes.has_remaining_warning = incident.as_ref().is_some_and(|open_incident| {
+            open_incident.has_open_warning || (open_incident.is_outage() && input.evaluation.scope.is_some())
         });
     }
 
-    invalidate_history(snapshot, &next, &mut changes, now);
-    if next != *state {
-        next.generation = state.generation + 1;
-        changes.state = Some(next);
+    invalidate_history(snapshot, &new_state, &mut changes, now);
+    if new_state != *state {
+        new_state.generation = state.generation + 1;
+        changes.state = Some(new_state);
     }
     changes.input = Some(input);
     changes.change = change;
@@ -128,17 +128,17 @@ pub(super) fn evaluate_with_override(
 /// Records in `changes` which part of the verdict history must be recalculated.
 fn invalidate_history(
     snapshot: &MonitorSnapshot,
-    next: &MonitorState,
+    new_state: &MonitorState,
     changes: &mut MonitorChanges,
     now: Timestamp,
 ) {
     let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
-    let verdict_changed_at = (next.verdict != state.verdict).then_some(next.since);
+    let verdict_changed_at = (new_state.verdict != state.verdict).then_some(new_state.since);
     // Recalculate resolved incidents, because the history may reveal an earlier recovery or several
     // separate outages.
-    let resolved = incident.as_ref().zip(changes.recovered_at);
-    let resolved = resolved.map(|(open, at)| open.started_at.max(at - HISTORY_LOOKBACK));
-    for from in verdict_changed_at.into_iter().chain(resolved) {
+    let resolved_incident = incident.as_ref().zip(changes.recovered_at);
+    let recalculate_from = resolved_incident.map(|(open_incident, at)| open_incident.started_at.max(at - HISTORY_LOOKBACK));
+    for from in verdict_changed_at.into_iter().chain(recalculate_from) {
         changes.outdated_history =
             OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
     }
@@ -146,12 +146,12 @@ fn invalidate_history(
     // Results that were already stale on arrival don't set a recovery time, so it has to come from
     // the verdict history.
     let is_estimated = state.verdict == Verdict::Unknown
-        && [next.recovered_at, changes.recovered_at].contains(&Some(now))
+        && [new_state.recovered_at, changes.recovered_at].contains(&Some(now))
         && !was_recently_edited(monitor, now);
-    if let Some(open) =
-        incident.as_ref().filter(|open| is_estimated && open.max_down_scope.is_some())
+    if let Some(open_incident) =
+        incident.as_ref().filter(|open_incident| is_estimated && open_incident.max_down_scope.is_some())
     {
-        let from = open.started_at.max(now - HISTORY_LOOKBACK);
+        let from = open_incident.started_at.max(now - HISTORY_LOOKBACK);
         changes.outdated_history =
             OutdatedHistory { from, is_late: true }.merge(changes.outdated_history);
     }
@@ -167,12 +167,12 @@ fn is_failure_spreading(
     now: Timestamp,
 ) -> bool {
     let MonitorSnapshot { monitor, incident, state, .. } = snapshot;
-    let is_recent = |open: &OpenIncident| {
-        (TimeDelta::ZERO..SPREAD_GRACE_PERIOD).contains(&(now - open.opened_at))
+    let is_recent = |open_incident: &OpenIncident| {
+        (TimeDelta::ZERO..SPREAD_GRACE_PERIOD).contains(&(now - open_incident.opened_at))
     };
     let is_unannounced = incident
         .as_ref()
-        .is_some_and(|open| !open.is_announced() && !open.stays_warning && is_recent(open));
+        .is_some_and(|open_incident| !open_incident.is_announced() && !open_incident.stays_warning && is_recent(open_incident));
     is_unannounced
         && state.settle_until.is_none()
         && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
@@ -194,7 +194,7 @@ fn update_recent_checks(
     reports: &[RegionReports],
     now: Timestamp,
 ) -> Option<RecentChecks> {
-    let before = monitor.recent_checks.clone();
+    let previous_checks = monitor.recent_checks.clone();
     let all_reports = reports
         .iter()
         .flat_map(|region| region.reports.iter().map(|report| (region.region_id, report)));
@@ -204,7 +204,7 @@ fn update_recent_checks(
         all_reports,
         now,
     );
-    (monitor.recent_checks != before).then(|| monitor.recent_checks.clone())
+    (monitor.recent_checks != previous_checks).then(|| monitor.recent_checks.clone())
 }
 
 fn apply_region_reports(
@@ -218,9 +218,9 @@ fn apply_region_reports(
         monitor.regions.iter_mut().find(|region| region.region_id == Some(batch.region_id));
     let Some(region) = region.filter(|region| region.assignment.is_some()) else { return };
 
-    let rule = (monitor.revision, Thresholds::from_spec(&monitor.spec));
+    let revision_and_thresholds = (monitor.revision, Thresholds::from_spec(&monitor.spec));
     let reports = batch.reports.iter().collect();
-    let update = count_reports(rule, region.row.clone(), batch.previous_check, reports, now);
+    let update = count_reports(revision_and_thresholds, region.row.clone(), batch.previous_check, reports, now);
     changes.outdated_history = update
         .outdated_history
         .map_or(changes.outdated_history, |outdated| outdated.merge(changes.outdated_history));
@@ -234,7 +234,7 @@ fn apply_region_reports(
 
     if let (Some(started_at), Some(agent_id)) = (update.streak_started_at, &batch.failing_agent) {
         let agent_id = agent_id.clone();
-        changes.streaks.push(FailureStreak { region_id: batch.region_id, started_at, agent_id });
+        changes.failure_streaks.push(FailureStreak { region_id: batch.region_id, started_at, agent_id });
     }
     changes.rows.push((batch.region_id, update.row));
 }

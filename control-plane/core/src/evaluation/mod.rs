@@ -114,7 +114,7 @@ pub struct RegionReports {
 pub struct MonitorChanges {
     /// Updated state rows by region ID. `None` deletes the row, because the region is steadily up.
     pub rows: Vec<(RegionId, Option<StateRow>)>,
-    pub streaks: Vec<FailureStreak>,
+    pub failure_streaks: Vec<FailureStreak>,
     pub state: Option<MonitorState>,
     /// The incident planner's input, stored as evidence for `change`. This is `None` for a disabled
     /// monitor, which keeps its region states but gets no verdict.
@@ -137,7 +137,7 @@ pub struct MonitorChanges {
 impl MonitorChanges {
     /// Returns `true` if these changes could cause [`confirm()`] to request checks.
     pub fn may_need_confirmation(&self) -> bool {
-        self.is_recheck_due || !self.streaks.is_empty()
+        self.is_recheck_due || !self.failure_streaks.is_empty()
     }
 }
 

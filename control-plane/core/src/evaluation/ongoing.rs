@@ -45,7 +45,7 @@ impl OngoingOutage {
         let is_ongoing = (now..=now + MAX_EVALUATION_INTERVAL).contains(&self.until)
             && self.recent_checks.is_unaffected_by_repeat(region_id, row.is_some())
             && reports.iter().all(is_repeat);
-        let count = || {
+        let apply_reports = || {
             count_reports(
                 (revision, PLACEHOLDER_THRESHOLDS),
                 row.cloned(),
@@ -54,6 +54,6 @@ impl OngoingOutage {
                 now,
             )
         };
-        is_ongoing.then(count).filter(|update| update.outdated_history.is_none())
+        is_ongoing.then(apply_reports).filter(|update| update.outdated_history.is_none())
     }
 }

@@ -64,14 +64,14 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
         spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > MIN_RECHECK_INTERVAL;
     let schedule_in = |delay: TimeDelta| Recheck { at: now.saturating_add(delay), delay };
 
-    let previous = snapshot.state.recheck;
-    let next = choose_backoff(snapshot, &input.evaluation, interval).filter(|_| is_enabled).map(
+    let previous_recheck = snapshot.state.recheck;
+    let next_recheck = choose_backoff(snapshot, &input.evaluation, interval).filter(|_| is_enabled).map(
         |backoff| {
             let (initial_delay, max_delay) = match backoff {
                 RecheckBackoff::Exponential => (MIN_RECHECK_INTERVAL, interval),
-                RecheckBackoff::Fixed(delay_ms) => (delay_ms, delay_ms),
+                RecheckBackoff::Fixed(delay) => (delay, delay),
             };
-            match previous {
+            match previous_recheck {
                 None => schedule_in(initial_delay),
                 // Reschedule if the maximum delay has shrunk or the clock has moved backwards.
                 Some(timer) if timer.delay > max_delay || timer.at - now > max_delay => {
@@ -85,14 +85,14 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
             }
         },
     );
-    set_recheck(snapshot, changes, next);
+    set_recheck(snapshot, changes, next_recheck);
 }
 
-fn set_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, next: Option<Recheck>) {
-    if next != snapshot.state.recheck {
+fn set_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, next_recheck: Option<Recheck>) {
+    if next_recheck != snapshot.state.recheck {
         let generation = snapshot.state.generation + 1;
         let state = || MonitorState { generation, ..snapshot.state.clone() };
-        changes.state.get_or_insert_with(state).recheck = next;
+        changes.state.get_or_insert_with(state).recheck = next_recheck;
     }
 }
 
@@ -102,7 +102,7 @@ fn choose_backoff(
     interval: TimeDelta,
 ) -> Option<RecheckBackoff> {
     let monitor = &snapshot.monitor;
-    let is_outage = snapshot.incident.as_ref().is_some_and(|open| open.max_down_scope.is_some());
+    let is_outage = snapshot.incident.as_ref().is_some_and(|incident| incident.max_down_scope.is_some());
     if is_outage && evaluation.down > 0 && !evaluation.is_failure_rate() {
         let is_recovering = monitor.regions.iter().any(is_region_recovering);
         return Some(if is_recovering {

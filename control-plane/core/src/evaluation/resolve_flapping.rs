@@ -28,7 +28,7 @@ pub fn resolve_flapping(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<MonitorChanges, ResolveFlappingError> {
-    if !snapshot.incident.as_ref().is_some_and(|open| open.is_flapping) {
+    if !snapshot.incident.as_ref().is_some_and(|incident| incident.is_flapping) {
         return Err(ResolveFlappingError::NotFlapping);
     }
     if is_starting_to_fail(&snapshot.monitor) {
@@ -37,8 +37,8 @@ pub fn resolve_flapping(
 
     let changes =
         evaluate_with_override(snapshot, &[], group_wait, Some(resolved_by.to_owned()), now);
-    let end = changes.change.as_ref().map(Change::details).and_then(|details| details.end);
-    if end.is_some_and(|end| end.reason.is_none()) {
+    let resolution = changes.change.as_ref().map(Change::details).and_then(|details| details.end);
+    if resolution.is_some_and(|end| end.reason.is_none()) {
         return Ok(changes);
     }
 

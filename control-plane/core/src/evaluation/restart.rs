@@ -30,7 +30,7 @@ pub(super) fn is_awaiting_restarted_region(
     now: Timestamp,
 ) -> bool {
     let was_failing = |region: &RegionView| {
-        let mut incident_regions = snapshot.incident.iter().flat_map(|open| &open.regions);
+        let mut incident_regions = snapshot.incident.iter().flat_map(|incident| &incident.regions);
         incident_regions.any(|previous| {
             previous.region == region.region
                 && matches!(previous.state, RegionState::Down | RegionState::Degraded)

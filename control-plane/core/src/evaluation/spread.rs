@@ -25,14 +25,14 @@ pub fn wait_for_regions(
     now: Timestamp,
 ) -> Option<Timestamp> {
     let interval = TimeDelta::from_std(monitor.spec.interval.0);
-    let until = now + interval.min(MAX_REGION_WAIT);
+    let deadline = now + interval.min(MAX_REGION_WAIT);
     let is_spreading = is_starting_to_fail(monitor);
     if let Some(change) = &mut changes.change
         && is_spreading
         && (change.kind(), change.verdict) == (EventKind::Opened, Verdict::Up)
-        && let Some(intent) = &mut change.intent
+        && let Some(notification) = &mut change.intent
     {
-        intent.due_at = intent.due_at.max(until);
+        notification.due_at = notification.due_at.max(deadline);
     }
-    (is_spreading || monitor.regions.iter().any(is_region_recovering)).then_some(until)
+    (is_spreading || monitor.regions.iter().any(is_region_recovering)).then_some(deadline)
 }

@@ -21,15 +21,15 @@ pub(super) fn next_state(
     let verdict = evaluation.verdict;
     let scope = evaluation.scope;
     let since = verdict_since(state, evaluation, now);
-    let outage = incident.as_ref().filter(|open| open.max_down_scope.is_some());
-    let recovered_at = outage.filter(|_| verdict != Verdict::Down).and_then(|open| {
-        if evaluation.is_failure_rate() && !open.has_open_warning {
+    let outage = incident.as_ref().filter(|open_incident| open_incident.max_down_scope.is_some());
+    let recovered_at = outage.filter(|_| verdict != Verdict::Down).and_then(|open_incident| {
+        if evaluation.is_failure_rate() && !open_incident.has_open_warning {
             return None;
         }
-        if open.is_failure_rate() {
+        if open_incident.is_failure_rate() {
             return (verdict == Verdict::Up).then_some(since);
         }
-        let first_recovery = || first_recovery_time(open, evaluation, now);
+        let first_recovery = || first_recovery_time(open_incident, evaluation, now);
         match state.verdict {
             Verdict::Down => first_recovery().map(|_| since),
             _ => state.recovered_at.or_else(first_recovery),
@@ -55,24 +55,24 @@ fn verdict_since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) 
 /// Returns `None` if the outage may be ongoing, because regions that were down and now lack data
 /// could still complete a quorum.
 fn first_recovery_time(
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     evaluation: &Evaluation,
     now: Timestamp,
 ) -> Option<Timestamp> {
     let was_down = |region: &&RegionView| {
-        let mut incident_regions = open.regions.iter();
+        let mut incident_regions = open_incident.regions.iter();
         incident_regions
             .any(|previous| previous.region == region.region && previous.state == RegionState::Down)
     };
     let down_without_data = evaluation.regions_in(RegionState::Unknown).filter(was_down).count();
     let may_be_ongoing = evaluation.down as usize + down_without_data >= evaluation.quorum as usize;
 
-    let recovered =
+    let responding_regions =
         evaluation.regions_in(RegionState::Up).chain(evaluation.regions_in(RegionState::Degraded));
-    let first = recovered.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
+    let first_recovered_at = responding_regions.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
     match evaluation.verdict {
         Verdict::Unknown if may_be_ongoing => None,
-        Verdict::Unknown => first,
-        _ => first.or(Some(now)),
+        Verdict::Unknown => first_recovered_at,
+        _ => first_recovered_at.or(Some(now)),
     }
 }

@@ -42,17 +42,17 @@ pub fn unchanged_until(
         return None;
     }
 
-    let mut updated = MonitorSnapshot { state: state.clone(), ..snapshot.clone() };
+    let mut updated_snapshot = MonitorSnapshot { state: state.clone(), ..snapshot.clone() };
     if let Some(change) = &changes.change {
-        updated.incident = match (change.kind(), &snapshot.incident) {
+        updated_snapshot.incident = match (change.kind(), &snapshot.incident) {
             (EventKind::Resolved, _) => None,
             // The monitor now has two open incidents, but a snapshot can only represent one.
             (EventKind::Opened, Some(_)) => return None,
-            (_, before) => Some(OpenIncident::after_change(before.as_ref(), change, now)),
+            (_, previous_incident) => Some(OpenIncident::after_change(previous_incident.as_ref(), change, now)),
         };
     }
     for (region_id, row) in &changes.rows {
-        let regions = updated.monitor.regions.iter_mut();
+        let regions = updated_snapshot.monitor.regions.iter_mut();
         regions
             .filter(|region| region.region_id == Some(*region_id))
             .for_each(|region| region.row.clone_from(row));
@@ -62,11 +62,11 @@ pub fn unchanged_until(
         region.assignment.is_some() && (region.row.is_none() || is_still_failing(region))
     };
     let is_ongoing_outage =
-        state.verdict == Verdict::Down && updated.monitor.regions.iter().all(is_steady);
+        state.verdict == Verdict::Down && updated_snapshot.monitor.regions.iter().all(is_steady);
     let steps = &LOOKAHEAD_STEPS[..LOOKAHEAD_STEPS.len() - usize::from(!is_ongoing_outage)];
     let times = steps.iter().map(|step| now.saturating_add(*step));
     times
-        .take_while(|at| is_unchanged_at(updated.clone(), is_ongoing_outage, rechecks, *at))
+        .take_while(|at| is_unchanged_at(updated_snapshot.clone(), is_ongoing_outage, rechecks, *at))
         .last()
 }
 

@@ -11,8 +11,8 @@ use hyperverge_protocol::outcome::Reason;
 
 impl MonitorWithRegions {
     /// Evaluates the monitor's regions at `now`, taking `previous_verdict` into account.
-    pub fn compute_verdict(&self, now: Timestamp, previous: Verdict) -> Evaluation {
-        compute_verdict(&self.regions, &self.spec, previous, now)
+    pub fn compute_verdict(&self, now: Timestamp, previous_verdict: Verdict) -> Evaluation {
+        compute_verdict(&self.regions, &self.spec, previous_verdict, now)
     }
 
     /// Returns the verdict to use for notifications, which is `unknown` if the result depends on
@@ -43,10 +43,10 @@ impl MonitorWithRegions {
 
     /// Returns when any region last observed the target to be healthy.
     pub fn last_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
-        let stale_after_ms = Thresholds::from_spec(&self.spec).stale_after;
+        let stale_after = Thresholds::from_spec(&self.spec).stale_after;
         let regions = self.regions.iter();
         let observations =
-            regions.filter_map(|region| last_observation(region, stale_after_ms, now));
+            regions.filter_map(|region| last_observation(region, stale_after, now));
         observations
             .filter(|observation| observation.failing_since.is_none())
             .map(|observation| observation.at)
@@ -70,10 +70,10 @@ impl MonitorWithRegions {
 pub fn compute_verdict(
     regions: &[MonitorRegion],
     spec: &MonitorSpec,
-    previous: Verdict,
+    previous_verdict: Verdict,
     now: Timestamp,
 ) -> Evaluation {
-    let evaluation = tally_votes(regions, spec, previous, now);
+    let evaluation = tally_votes(regions, spec, previous_verdict, now);
     let is_down = |region: &&MonitorRegion| {
         evaluation.regions_in(RegionState::Down).any(|view| view.region == region.region)
     };
@@ -103,36 +103,36 @@ fn last_slow_at(
     evaluation: &Evaluation,
 ) -> Option<Timestamp> {
     let is_slow = |view: &&RegionView| view.reason == Some(Reason::Latency.as_str());
-    let slow = evaluation.regions_in(RegionState::Degraded).filter(is_slow);
-    let rows = slow.filter_map(|view| {
+    let slow_regions = evaluation.regions_in(RegionState::Degraded).filter(is_slow);
+    let rows = slow_regions.filter_map(|view| {
         regions.iter().find(|region| region.region == view.region)?.row.as_ref()
     });
-    let still_slow = rows.filter(|row| (row.successes, row.failures) == (0, 0));
+    let slow_rows = rows.filter(|row| (row.successes, row.failures) == (0, 0));
     // Ignore a single slow check after a gap in the data. It decides the region's state on its own,
     // but first checks are often slow.
-    let confirmed =
-        still_slow.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
-    confirmed.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
+    let confirmed_slow_rows =
+        slow_rows.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
+    confirmed_slow_rows.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
 }
 
 fn tally_votes(
     regions: &[MonitorRegion],
     spec: &MonitorSpec,
-    previous: Verdict,
+    previous_verdict: Verdict,
     now: Timestamp,
 ) -> Evaluation {
-    let stale_after_ms = Thresholds::from_spec(spec).stale_after;
+    let stale_after = Thresholds::from_spec(spec).stale_after;
     // A heartbeat monitor has a single region, which represents its job.
     let quorum = if spec.kind == Kind::Heartbeat { Quorum::Any } else { spec.policy.quorum };
-    let votes = || regions.iter().map(|region| region.vote_exclusion.is_none());
-    let views = regions.iter().map(|region| view(region, stale_after_ms, now));
-    let pessimistic = evaluate_votes(views.zip(votes()), quorum);
+    let voter_flags = || regions.iter().map(|region| region.vote_exclusion.is_none());
+    let views = regions.iter().map(|region| view(region, stale_after, now));
+    let worst_case = evaluate_votes(views.zip(voter_flags()), quorum);
     if !regions.iter().any(is_region_recovering) {
-        return pessimistic;
+        return worst_case;
     }
 
     let optimistic_views = regions.iter().map(|region| {
-        let view = view(region, stale_after_ms, now);
+        let view = view(region, stale_after, now);
         if !is_region_recovering(region)
             || !matches!(view.state, RegionState::Down | RegionState::Degraded)
         {
@@ -148,18 +148,18 @@ fn tally_votes(
             ..view
         }
     });
-    let optimistic = evaluate_votes(optimistic_views.zip(votes()), quorum);
+    let best_case = evaluate_votes(optimistic_views.zip(voter_flags()), quorum);
 
-    let would_escalate = pessimistic.verdict.severity_rank()
-        > previous.severity_rank().max(optimistic.verdict.severity_rank());
+    let would_escalate = worst_case.verdict.severity_rank()
+        > previous_verdict.severity_rank().max(best_case.verdict.severity_rank());
     let is_equally_severe =
-        optimistic.verdict.severity_rank() > 0 && optimistic.verdict == pessimistic.verdict;
+        best_case.verdict.severity_rank() > 0 && best_case.verdict == worst_case.verdict;
     if would_escalate || is_equally_severe {
-        optimistic
+        best_case
     } else {
         Evaluation {
-            is_recovering: pessimistic.verdict.severity_rank() > optimistic.verdict.severity_rank(),
-            ..pessimistic
+            is_recovering: worst_case.verdict.severity_rank() > best_case.verdict.severity_rank(),
+            ..worst_case
         }
     }
 }

@@ -58,15 +58,15 @@ pub fn stored_planner_input(evidence: &Value) -> Option<Input> {
 }
 
 /// Runs the current planner on the stored input, and compares the result with the stored decision.
-pub fn replay_decision(stored: &StoredDecision<'_>) -> DecisionReplay {
-    match stored.kind.parse() {
+pub fn replay_decision(stored_decision: &StoredDecision<'_>) -> DecisionReplay {
+    match stored_decision.kind.parse() {
         Ok(EventKind::Acknowledged | EventKind::Unacknowledged | EventKind::Comment) => {
             not_applicable("a person did it")
         }
         Ok(EventKind::Paged | EventKind::Delayed | EventKind::Grouped)
-            if stored.evidence.get("plan").is_some() =>
+            if stored_decision.evidence.get("plan").is_some() =>
         {
-            classify_output(stored, planners::replay_paging(stored.evidence, stored.at))
+            classify_output(stored_decision, planners::replay_paging(stored_decision.evidence, stored_decision.at))
         }
         Ok(EventKind::Paged | EventKind::Grouped) => {
             not_applicable("it follows from another decision")
@@ -74,57 +74,57 @@ pub fn replay_decision(stored: &StoredDecision<'_>) -> DecisionReplay {
         Ok(_)
             if ["channels", "acknowledgement"]
                 .iter()
-                .any(|key| stored.evidence.get(key).is_some()) =>
+                .any(|key| stored_decision.evidence.get(key).is_some()) =>
         {
             not_applicable("it follows from another decision")
         }
-        Ok(_) if stored.evidence.pointer("/input/recorded").is_some() => {
+        Ok(_) if stored_decision.evidence.pointer("/input/recorded").is_some() => {
             not_applicable("it follows from the history of the checks")
         }
         Ok(_) => {
-            let Some(input) = stored.evidence.get("input") else {
-                return unknown(UNKNOWN_EVIDENCE);
+            let Some(input) = stored_decision.evidence.get("input") else {
+                return unknown_outcome(UNKNOWN_EVIDENCE);
             };
-            classify_output(stored, planners::replay_change(input, stored))
+            classify_output(stored_decision, planners::replay_change(input, stored_decision))
         }
-        Err(_) => unknown("this version does not know such an event"),
+        Err(_) => unknown_outcome("this version does not know such an event"),
     }
 }
 
 const UNKNOWN_EVIDENCE: &str = "unknown evidence";
 
-fn classify_output(stored: &StoredDecision<'_>, output: PlannerOutput) -> DecisionReplay {
-    let different = |note: &str| DecisionReplay {
+fn classify_output(stored_decision: &StoredDecision<'_>, output: PlannerOutput) -> DecisionReplay {
+    let mismatch_with_note = |note: &str| DecisionReplay {
         result: ReplayOutcome::Different,
         notes: vec![note.to_owned()],
     };
     match output {
         PlannerOutput::Same => DecisionReplay { result: ReplayOutcome::Same, notes: Vec::new() },
-        PlannerOutput::Change(change) => compare(stored, &change),
-        PlannerOutput::Different(reason) => different(reason),
-        PlannerOutput::NoChange => different("this version would change nothing"),
+        PlannerOutput::Change(change) => compare(stored_decision, &change),
+        PlannerOutput::Different(reason) => mismatch_with_note(reason),
+        PlannerOutput::NoChange => mismatch_with_note("this version would change nothing"),
         PlannerOutput::Truncated(count) => {
-            unknown(&format!("{count} related incidents or agents are not stored"))
+            unknown_outcome(&format!("{count} related incidents or agents are not stored"))
         }
-        PlannerOutput::Unreadable => unknown(UNKNOWN_EVIDENCE),
+        PlannerOutput::Unreadable => unknown_outcome(UNKNOWN_EVIDENCE),
     }
 }
 
-fn compare(stored: &StoredDecision<'_>, change: &Change) -> DecisionReplay {
-    let reasons = stored.evidence.get("reasons").cloned();
+fn compare(stored_decision: &StoredDecision<'_>, change: &Change) -> DecisionReplay {
+    let reasons = stored_decision.evidence.get("reasons").cloned();
     let stored_reasons: Option<Vec<String>> =
         reasons.and_then(|reasons| serde_json::from_value(reasons).ok());
     let replayed_reasons = stored_reasons.as_ref().map(|_| change.reasons.join("; "));
 
     let decision_fields = [
-        ("kind", Some(stored.kind.to_owned()), Some(change.kind().to_string())),
-        ("verdict", Some(stored.verdict.to_string()), Some(change.verdict.to_string())),
-        ("scope", Some(stored.scope.to_string()), Some(change.scope.to_string())),
+        ("kind", Some(stored_decision.kind.to_owned()), Some(change.kind().to_string())),
+        ("verdict", Some(stored_decision.verdict.to_string()), Some(change.verdict.to_string())),
+        ("scope", Some(stored_decision.scope.to_string()), Some(change.scope.to_string())),
     ];
     // Differences in wording don't affect the result, because a later version may phrase the same
     // decision differently.
     let text_fields = [
-        ("summary", Some(stored.summary.to_owned()), Some(change.summary.clone())),
+        ("summary", Some(stored_decision.summary.to_owned()), Some(change.summary.clone())),
         ("reasons", stored_reasons.map(|reasons| reasons.join("; ")), replayed_reasons),
     ];
 
@@ -144,6 +144,6 @@ fn not_applicable(reason: &str) -> DecisionReplay {
     DecisionReplay { result: ReplayOutcome::NotApplicable, notes: vec![reason.to_owned()] }
 }
 
-fn unknown(reason: &str) -> DecisionReplay {
+fn unknown_outcome(reason: &str) -> DecisionReplay {
     DecisionReplay { result: ReplayOutcome::Unknown, notes: vec![reason.to_owned()] }
 }

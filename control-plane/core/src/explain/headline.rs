@@ -39,11 +39,11 @@ pub struct NoticeStatus<'a> {
 /// Describes what is failing, since when, how the verdict was reached and who was notified.
 pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
     let detection = match input.started_at - input.opened_at {
-        before if before > TimeDelta::ZERO => {
-            format!("had failed below its quorum for {}", format_elapsed(before))
+        time_below_quorum if time_below_quorum > TimeDelta::ZERO => {
+            format!("had failed below its quorum for {}", format_elapsed(time_below_quorum))
         }
-        after => {
-            format!("was detected {} later", format_elapsed(TimeDelta::ZERO.saturating_sub(after)))
+        start_offset => {
+            format!("was detected {} later", format_elapsed(TimeDelta::ZERO.saturating_sub(start_offset)))
         }
     };
 
@@ -73,23 +73,23 @@ fn describe_notifications(input: &HeadlineInput<'_>) -> String {
 
     let describe = |notice: &NoticeStatus<'_>| {
         let channel = notice.channel;
-        let with_lead = notice.group_lead.map(|lead| format!(" with {lead}")).unwrap_or_default();
+        let group_suffix = notice.group_lead.map(|primary_name| format!(" with {primary_name}")).unwrap_or_default();
         match notice.state {
             DeliveryState::Delivered => {
                 let delay = notice.settled_at.unwrap_or(notice.created_at) - input.started_at;
                 match notice.group_lead {
-                    Some(lead) if delay < TimeDelta::ZERO => {
-                        format!("{channel} was notified of {lead} before it began")
+                    Some(primary_name) if delay < TimeDelta::ZERO => {
+                        format!("{channel} was notified of {primary_name} before it began")
                     }
                     _ => format!(
-                        "{channel} was notified{with_lead} {} after it began",
+                        "{channel} was notified{group_suffix} {} after it began",
                         format_elapsed(delay)
                     ),
                 }
             }
             DeliveryState::Pending => match notice.last_error {
-                Some(error) => format!("{channel} has not been notified{with_lead} yet ({error})"),
-                None => format!("{channel} is being notified{with_lead}"),
+                Some(error) => format!("{channel} has not been notified{group_suffix} yet ({error})"),
+                None => format!("{channel} is being notified{group_suffix}"),
             },
             DeliveryState::Dead => {
                 let error = notice.last_error.unwrap_or("it accepted no notification");

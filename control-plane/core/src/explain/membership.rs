@@ -23,15 +23,15 @@ words!(
 
 /// Describes how users were notified of an incident with the given `role` in its group.
 /// `primary_name` is the name of the group's primary incident.
-pub fn membership_clause(role: Role, lead: &str, was_notified: bool) -> String {
+pub fn membership_clause(role: Role, primary_name: &str, was_notified: bool) -> String {
     match (role, was_notified) {
         (Role::Lead, true) => "its notifications include the whole group".to_owned(),
         (Role::Member, true) => {
-            format!("notified with {lead}; its end is reported when the whole group is over")
+            format!("notified with {primary_name}; its end is reported when the whole group is over")
         }
         (Role::Lead | Role::Member, false) => "nobody was notified of the group".to_owned(),
         (Role::Listed, _) => format!(
-            "listed with {lead}; its own notification waits, and is sent if it still fails when \
+            "listed with {primary_name}; its own notification waits, and is sent if it still fails when \
              the monitor that it depends on is up again"
         ),
     }

@@ -98,7 +98,7 @@ fn describe_observations(
     regions: &[MonitorRegion],
 ) -> String {
     let Evaluation { voting_regions: total, quorum, down, degraded, up, no_data, .. } = *evaluation;
-    let in_regions = |count: u32| {
+    let region_count_suffix = |count: u32| {
         // Heartbeat monitors have no regions to mention.
         if spec.kind == Kind::Heartbeat {
             String::new()
@@ -108,19 +108,19 @@ fn describe_observations(
     };
 
     let mut description = match evaluation.verdict {
-        Verdict::Down => format!("{name} was down{}", in_regions(down)),
-        Verdict::Degraded => format!("{name} was degraded{}", in_regions(down + degraded)),
+        Verdict::Down => format!("{name} was down{}", region_count_suffix(down)),
+        Verdict::Degraded => format!("{name} was degraded{}", region_count_suffix(down + degraded)),
         Verdict::Up | Verdict::Unknown if down > 0 => {
-            format!("{name} was down{}, and its quorum is {quorum}", in_regions(down))
+            format!("{name} was down{}, and its quorum is {quorum}", region_count_suffix(down))
         }
-        Verdict::Up => format!("{name} was up{}", in_regions(up)),
+        Verdict::Up => format!("{name} was up{}", region_count_suffix(up)),
         Verdict::Unknown if total == 0 => format!("no region checked {name}"),
-        Verdict::Unknown => format!("{name} had no data{}", in_regions(no_data)),
+        Verdict::Unknown => format!("{name} had no data{}", region_count_suffix(no_data)),
     };
 
     let clauses =
         describe_failure_rate(evaluation).into_iter().chain(describe_missing_data(evaluation));
-    for clause in clauses.chain(describe_streaks(spec, regions)) {
+    for clause in clauses.chain(describe_unconfirmed_failures(spec, regions)) {
         description.push_str("; ");
         description.push_str(&clause);
     }
@@ -145,7 +145,7 @@ fn describe_missing_data(evaluation: &Evaluation) -> impl Iterator<Item = String
 }
 
 /// Returns a clause for each region that is failing but not yet down.
-fn describe_streaks(spec: &MonitorSpec, regions: &[MonitorRegion]) -> impl Iterator<Item = String> {
+fn describe_unconfirmed_failures(spec: &MonitorSpec, regions: &[MonitorRegion]) -> impl Iterator<Item = String> {
     let fail_after = Thresholds::from_spec(spec).fail_after;
     regions.iter().filter_map(move |monitor_region| {
         let row = monitor_region.row.as_ref()?;

@@ -7,7 +7,7 @@
 use super::StoredDecision;
 use crate::ids::RegionId;
 use crate::incident::{
-    Change, ClosureReason, Input, OpenIncident, close_unrecovered, fleet, plan, reconcile,
+    Change, IncidentCloseReason, Input, OpenIncident, close_unrecovered, fleet, plan, reconcile,
 };
 use crate::liveness::{self, OfflineRegion};
 use crate::subject::SubjectKind;
@@ -67,20 +67,20 @@ pub(super) fn replay_paging(evidence: &Value, at: Timestamp) -> PlannerOutput {
 }
 
 /// Replays the decision behind an incident change.
-pub(super) fn replay_change(input: &Value, stored: &StoredDecision<'_>) -> PlannerOutput {
-    let StoredDecision { subject, at, .. } = *stored;
+pub(super) fn replay_change(input: &Value, stored_decision: &StoredDecision<'_>) -> PlannerOutput {
+    let StoredDecision { subject, at, .. } = *stored_decision;
     if let Some(input) = parse_evidence::<Input>(input) {
         return plan(&input, at).change.map_or(PlannerOutput::NoChange, change_output);
     }
-    if let Some(ClosureEvidence { name, labels, open, ending }) = parse_evidence(input) {
+    if let Some(IncidentCloseEvidence { name, labels, open_incident, close_reason }) = parse_evidence(input) {
         let name = name.as_deref().unwrap_or(subject);
-        return to_output(close_unrecovered(name, &labels, &open, ending, at), 0);
+        return to_output(close_unrecovered(name, &labels, &open_incident, close_reason, at), 0);
     }
     if let Some(evidence) = parse_evidence::<TrustEvidence>(input) {
-        return evidence.replay(stored);
+        return evidence.replay(stored_decision);
     }
     parse_evidence::<LivenessEvidence>(input)
-        .map_or(PlannerOutput::Unreadable, |evidence| evidence.replay(stored))
+        .map_or(PlannerOutput::Unreadable, |evidence| evidence.replay(stored_decision))
 }
 
 fn change_output(change: Change) -> PlannerOutput {
@@ -89,18 +89,21 @@ fn change_output(change: Change) -> PlannerOutput {
 
 /// The evidence stored when a monitor's incident is closed without a recovery.
 #[derive(Debug, Deserialize)]
-struct ClosureEvidence {
+struct IncidentCloseEvidence {
     name: Option<String>,
     #[serde(default)]
     labels: BTreeMap<String, String>,
-    ending: ClosureReason,
-    open: OpenIncident,
+    #[serde(rename = "ending")]
+close_reason: IncidentCloseReason,
+    #[serde(rename = "open")]
+open_incident: OpenIncident,
 }
 
 /// The evidence stored when an agent loses or regains trust.
 #[derive(Debug, Deserialize)]
 struct TrustEvidence {
-    vantage: vantage::TrustInput,
+    #[serde(rename = "vantage")]
+trust_input: vantage::TrustInput,
     #[serde(rename = "left_out")]
     omitted: usize,
     #[serde(flatten)]
@@ -115,34 +118,34 @@ enum TrustDecision {
 }
 
 impl TrustEvidence {
-    fn replay(self, stored: &StoredDecision<'_>) -> PlannerOutput {
-        let Self { vantage, omitted, decision } = self;
-        let replayed = vantage::plan_trust(&vantage, stored.at);
+    fn replay(self, stored_decision: &StoredDecision<'_>) -> PlannerOutput {
+        let Self { trust_input, omitted, decision } = self;
+        let replayed_plan = vantage::plan_trust(&trust_input, stored_decision.at);
         // Notifications aren't compared, so their settings can be placeholders.
         let change = match decision {
-            TrustDecision::Lost(original) => {
+            TrustDecision::Lost(stored_fault) => {
                 let is_same_subject = |fault: &&AgentFault| {
-                    (fault.subject, &fault.id) == (original.subject, &original.id)
+                    (fault.subject, &fault.id) == (stored_fault.subject, &stored_fault.id)
                 };
-                replayed.incidents_to_open.iter().find(is_same_subject).and_then(|current| {
+                replayed_plan.incidents_to_open.iter().find(is_same_subject).and_then(|replayed_fault| {
                     // Prefer the stored counts if the evidence was truncated, because they include
                     // the omitted entries.
-                    let fault = if omitted > 0 { &original } else { current };
+                    let fault = if omitted > 0 { &stored_fault } else { replayed_fault };
                     reconcile(
                         None,
-                        distrusted_condition(stored.subject, fault, TimeDelta::ZERO, stored.at),
-                        stored.at,
+                        distrusted_condition(stored_decision.subject, fault, TimeDelta::ZERO, stored_decision.at),
+                        stored_decision.at,
                     )
                 })
             }
             TrustDecision::Regained { subject, id } => {
-                let name = stored.subject;
-                let started_at = stored.started_at;
+                let name = stored_decision.subject;
+                let started_at = stored_decision.started_at;
                 let condition =
-                    trusted_condition(&vantage, (subject, &id), name, started_at, stored.at);
+                    trusted_condition(&trust_input, (subject, &id), name, started_at, stored_decision.at);
                 let resolution =
-                    reconcile(Some(&reconstruct_incident(stored)), condition, stored.at);
-                resolution.filter(|_| replayed.incidents_to_resolve.contains(&(subject, id)))
+                    reconcile(Some(&reconstruct_incident(stored_decision)), condition, stored_decision.at);
+                resolution.filter(|_| replayed_plan.incidents_to_resolve.contains(&(subject, id)))
             }
         };
         to_output(change, omitted)
@@ -170,34 +173,34 @@ enum LivenessDecision {
 }
 
 impl LivenessEvidence {
-    fn replay(self, stored: &StoredDecision<'_>) -> PlannerOutput {
+    fn replay(self, stored_decision: &StoredDecision<'_>) -> PlannerOutput {
         let Self { liveness, settings, omitted, decision } = self;
-        let replayed = liveness::plan(&liveness, settings, stored.at);
+        let replayed_plan = liveness::plan(&liveness, settings, stored_decision.at);
         let change = match decision {
-            LivenessDecision::Offline(original) => {
-                let offline = replayed
+            LivenessDecision::Offline(stored_region) => {
+                let offline_region = replayed_plan
                     .offline_regions
                     .iter()
-                    .find(|region| region.region_id == original.region_id);
-                offline.and_then(|current| {
-                    let region = if omitted > 0 { &original } else { current };
+                    .find(|region| region.region_id == stored_region.region_id);
+                offline_region.and_then(|replayed_region| {
+                    let region = if omitted > 0 { &stored_region } else { replayed_region };
                     reconcile(
                         None,
-                        fleet::region_offline(stored.subject, region, TimeDelta::ZERO, stored.at),
-                        stored.at,
+                        fleet::region_offline(stored_decision.subject, region, TimeDelta::ZERO, stored_decision.at),
+                        stored_decision.at,
                     )
                 })
             }
             LivenessDecision::Online(id) => {
-                let open = reconstruct_incident(stored);
+                let open_incident = reconstruct_incident(stored_decision);
                 let condition = fleet::resolve_offline_region(
                     &liveness,
-                    (id, stored.subject),
-                    &open,
-                    stored.at,
+                    (id, stored_decision.subject),
+                    &open_incident,
+                    stored_decision.at,
                 );
-                reconcile(Some(&open), condition, stored.at)
-                    .filter(|_| replayed.recovered_regions.contains(&id))
+                reconcile(Some(&open_incident), condition, stored_decision.at)
+                    .filter(|_| replayed_plan.recovered_regions.contains(&id))
             }
         };
         to_output(change, omitted)
@@ -205,8 +208,8 @@ impl LivenessEvidence {
 }
 
 /// Reconstructs as much of the open incident as possible from the event that resolved it.
-fn reconstruct_incident(stored: &StoredDecision<'_>) -> OpenIncident {
-    OpenIncident::new(stored.verdict, stored.scope, stored.started_at, stored.started_at)
+fn reconstruct_incident(stored_decision: &StoredDecision<'_>) -> OpenIncident {
+    OpenIncident::new(stored_decision.verdict, stored_decision.scope, stored_decision.started_at, stored_decision.started_at)
 }
 
 fn to_output(change: Option<Change>, omitted: usize) -> PlannerOutput {

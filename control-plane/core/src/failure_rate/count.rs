@@ -30,8 +30,8 @@ impl RecentChecks {
         };
 
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
-        let is_extra = check.confirmation.is_some() && !self.episodes.is_empty();
-        let is_relevant = is_failure || window.run.is_some() || is_extra || self.is_tracking();
+        let is_extra_check = check.confirmation.is_some() && !self.episodes.is_empty();
+        let is_relevant = is_failure || window.run.is_some() || is_extra_check || self.is_tracking();
         if !is_relevant || !rule.voters.contains(&region_id) {
             return;
         }
@@ -100,14 +100,14 @@ impl RecentChecks {
             return;
         }
 
-        let rounds = (at - self.inferred_until).max(TimeDelta::ZERO) / rule.interval;
-        self.inferred_until += rounds * rule.interval;
-        let rounds = u32::try_from(rounds).unwrap_or(WINDOW_SIZE).min(WINDOW_SIZE);
+        let elapsed_intervals = (at - self.inferred_until).max(TimeDelta::ZERO) / rule.interval;
+        self.inferred_until += elapsed_intervals * rule.interval;
+        let elapsed_intervals = u32::try_from(elapsed_intervals).unwrap_or(WINDOW_SIZE).min(WINDOW_SIZE);
         for region_id in &rule.voters {
             let window = self.regions.entry(*region_id).or_default();
             if window.run.is_none() {
-                window.add_successes(rounds);
-                self.consecutive_successes += rounds;
+                window.add_successes(elapsed_intervals);
+                self.consecutive_successes += elapsed_intervals;
             }
         }
 
@@ -201,9 +201,9 @@ impl RecentChecks {
 
     /// Returns `true` if the last `check_count` checks succeeded, and no region has ongoing
     /// failures that could still raise the failure rate.
-    pub(super) fn has_consecutive_successes(&self, checks: u32) -> bool {
+    pub(super) fn has_consecutive_successes(&self, check_count: u32) -> bool {
         let is_failing = |window: &Window| window.run.is_some_and(FailureRun::is_counting);
-        self.consecutive_successes >= checks && !self.regions.values().any(is_failing)
+        self.consecutive_successes >= check_count && !self.regions.values().any(is_failing)
     }
 
     /// Clears all state except each region's current run of consecutive failures.

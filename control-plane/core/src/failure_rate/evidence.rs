@@ -40,8 +40,8 @@ impl RecentChecks {
         let fails_repeatedly = |(id, window): &(&RegionId, &Window)| {
             window.run_count().max(self.episode_count(**id)) >= 2
         };
-        let repeating = self.regions.iter().filter(fails_repeatedly);
-        if self.episodes.len() < MIN_EPISODES || repeating.count() < rule.quorum {
+        let repeatedly_failing_regions = self.regions.iter().filter(fails_repeatedly);
+        if self.episodes.len() < MIN_EPISODES || repeatedly_failing_regions.count() < rule.quorum {
             return None;
         }
 
@@ -56,11 +56,11 @@ impl RecentChecks {
         };
 
         let checks = (1..=WINDOW_SIZE).max_by_key(|checks| weight(*checks))?;
-        let earliest = at - rule.interval.saturating_mul(i64::from(checks) + 1);
+        let window_start = at - rule.interval.saturating_mul(i64::from(checks) + 1);
         // Keep older episodes if the failures span most of the window, since they are part of the
         // same problem.
         let predates_rate = |episode: &FailureEpisode| {
-            episode.started_at < earliest && checks < WINDOW_SIZE * 3 / 4
+            episode.started_at < window_start && checks < WINDOW_SIZE * 3 / 4
         };
         let episodes = &self.episodes[self.episodes.partition_point(predates_rate)..];
         let percent =
@@ -90,13 +90,13 @@ impl RecentChecks {
 
     /// Recalculates the active failure rate, and ends it if the monitor has recovered.
     pub(super) fn update_rate(&mut self, at: Timestamp, rule: &FailureRateRule) {
-        let Some(previous) = self.rate.take() else { return };
-        let min_regions = previous.min_regions.unwrap_or(rule.quorum).min(rule.quorum);
+        let Some(previous_rate) = self.rate.take() else { return };
+        let min_regions = previous_rate.min_regions.unwrap_or(rule.quorum).min(rule.quorum);
         let (regions, windows) = self.failing_regions(min_regions);
         let failures: u32 =
             windows.iter().map(|window| window.failures_in_last(window.sample_size)).sum();
-        let checks = windows.iter().map(|window| window.sample_size).sum::<u32>().max(1);
-        let percent = (100 * failures + checks / 2) / checks;
+        let check_count = windows.iter().map(|window| window.sample_size).sum::<u32>().max(1);
+        let percent = (100 * failures + check_count / 2) / check_count;
 
         let required_successes =
             (1_000 / percent.max(1)).clamp(RECOVERY_SUCCESS_BOUNDS.0, RECOVERY_SUCCESS_BOUNDS.1);
@@ -106,9 +106,9 @@ impl RecentChecks {
             self.has_consecutive_successes(required_successes) && windows.iter().all(is_healthy);
         if has_recovered
             || regions.len() < min_regions
-            || 200 * failures < checks * rule.degraded_percent
+            || 200 * failures < check_count * rule.degraded_percent
         {
-            let ended_at = self.cause.ended_at.max(previous.since);
+            let ended_at = self.cause.ended_at.max(previous_rate.since);
             self.reset();
             self.ended_at = Some(ended_at);
             return;
@@ -116,17 +116,17 @@ impl RecentChecks {
 
         // Apply hysteresis, so that a rate near the threshold doesn't flap between degraded and
         // down.
-        let limit = if previous.is_down {
+        let limit = if previous_rate.is_down {
             rule.down_percent * 7 / 10
         } else {
-            down_threshold(rule, checks)
+            down_threshold(rule, check_count)
         };
         let is_down = percent >= limit
-            || (previous.is_down && self.consecutive_successes >= MIN_SUCCESSES_PER_REGION);
-        let state_since = if is_down == previous.is_down { previous.state_since } else { at };
+            || (previous_rate.is_down && self.consecutive_successes >= MIN_SUCCESSES_PER_REGION);
+        let state_since = if is_down == previous_rate.is_down { previous_rate.state_since } else { at };
         let min_regions = Some(regions.len().min(rule.quorum));
         self.rate =
-            Some(ActiveRate { percent, regions, is_down, state_since, min_regions, ..previous });
+            Some(ActiveRate { percent, regions, is_down, state_since, min_regions, ..previous_rate });
         self.sync_voters(rule);
     }
 }
@@ -135,8 +135,8 @@ impl RecentChecks {
 ///
 /// Small samples are imprecise, so they must clearly exceed the policy's threshold. Large samples
 /// use a slightly lower value, so as not to miss a rate that is exactly at the threshold.
-fn down_threshold(rule: &FailureRateRule, checks: u32) -> u32 {
-    let scale_percent = match checks {
+fn down_threshold(rule: &FailureRateRule, check_count: u32) -> u32 {
+    let scale_percent = match check_count {
         ..WINDOW_SIZE => 130,
         WINDOW_SIZE..128 => 108,
         _ => 93,

@@ -121,9 +121,9 @@ impl RecentChecks {
         match &self.rate {
             Some(rate) => self.consecutive_successes * rate.percent >= 300,
             None => {
-                let failing = self.regions.values().filter(|window| window.failure_count() > 0);
+                let failing_windows = self.regions.values().filter(|window| window.failure_count() > 0);
                 RECHECK_EPISODE_RANGE.contains(&self.episodes.len())
-                    && failing.count() >= rule.quorum.min(2)
+                    && failing_windows.count() >= rule.quorum.min(2)
             }
         }
     }
@@ -138,10 +138,10 @@ impl RecentChecks {
     /// it has the same outcome as the last.
     pub fn is_unaffected_by_repeat(&self, region_id: RegionId, is_failure: bool) -> bool {
         let run = self.regions.get(&region_id).and_then(|window| window.run);
-        let is_settled =
+        let is_repeat_ignored =
             if is_failure { run.is_some_and(|run| !run.is_counting()) } else { run.is_none() };
         // A failing monitor only has no windows if failure rate detection is disabled.
-        !self.is_tracking() && (is_settled || self.regions.is_empty())
+        !self.is_tracking() && (is_repeat_ignored || self.regions.is_empty())
     }
 
     /// Returns when the failure rate last returned to normal, unless a check has failed since.
@@ -158,7 +158,7 @@ impl RecentChecks {
     /// Returns the fraction of the region's recent checks that succeeded, or 0 if the region is
     /// down. `elapsed_intervals` is the number of check intervals for which the monitor has been
     /// running.
-    pub fn success_ratio(&self, region_id: RegionId, fail_after: u32, rounds: u32) -> f64 {
+    pub fn success_ratio(&self, region_id: RegionId, fail_after: u32, elapsed_intervals: u32) -> f64 {
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
         let ongoing_failures = window.run.map_or(0, |run| run.failures);
         if self.outage_since(region_id).is_some()
@@ -166,10 +166,10 @@ impl RecentChecks {
         {
             return 0.0;
         }
-        let elapsed_checks = if self.rate.is_some() { 0 } else { rounds.min(WINDOW_SIZE) };
-        let checks = window.sample_size.max(elapsed_checks).max(1);
-        1.0 - f64::from(window.failures_in_last(checks) + ongoing_failures)
-            / f64::from(checks + ongoing_failures)
+        let elapsed_checks = if self.rate.is_some() { 0 } else { elapsed_intervals.min(WINDOW_SIZE) };
+        let check_count = window.sample_size.max(elapsed_checks).max(1);
+        1.0 - f64::from(window.failures_in_last(check_count) + ongoing_failures)
+            / f64::from(check_count + ongoing_failures)
     }
 
     /// Returns the regions affected by the active failure rate, their state, and when they entered
@@ -206,15 +206,15 @@ impl RecentChecks {
 
     fn region_status(&self, region_id: RegionId) -> Option<RegionFailureRate> {
         let Some((regions, state, since)) = self.active_rate() else {
-            let ended = self.ended_at.map(|at| RegionFailureRate::Ended { at });
-            return ended.or(self.is_rate_suspected().then_some(RegionFailureRate::Suspected));
+            let ended_status = self.ended_at.map(|at| RegionFailureRate::Ended { at });
+            return ended_status.or(self.is_rate_suspected().then_some(RegionFailureRate::Suspected));
         };
         let rate = self.rate.as_ref()?;
         if rate.undecided_regions.contains(&region_id) {
             return Some(RegionFailureRate::Undecided);
         }
-        let applies = regions.contains(&region_id) && self.outage_since(region_id).is_none();
-        let message = self.message().filter(|_| applies)?;
+        let is_affected = regions.contains(&region_id) && self.outage_since(region_id).is_none();
+        let message = self.message().filter(|_| is_affected)?;
         Some(RegionFailureRate::Failing { state, since, message, percent: rate.percent })
     }
 }

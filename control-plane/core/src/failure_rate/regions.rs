@@ -57,12 +57,12 @@ impl RecentChecks {
             4 * window.failure_count() >= typical_failures.max(1)
                 || self.episode_count(**id) >= MIN_EPISODES_PER_REGION
         };
-        let failing = || self.regions.iter().filter(is_failing);
-        let typical = failing()
+        let affected_regions = || self.regions.iter().filter(is_failing);
+        let typical_windows = affected_regions()
             .map(|(_, window)| *window)
             .filter(|window| window.failure_count() <= 2 * typical_failures + 2);
-        let measured = self.rotating_failure_windows(quorum).unwrap_or_else(|| typical.collect());
-        (failing().map(|(region_id, _)| *region_id).collect(), measured)
+        let sample_windows = self.rotating_failure_windows(quorum).unwrap_or_else(|| typical_windows.collect());
+        (affected_regions().map(|(region_id, _)| *region_id).collect(), sample_windows)
     }
 
     /// Returns every region's recent results if regions take turns to fail for long stretches, and
@@ -75,9 +75,9 @@ impl RecentChecks {
             return None;
         }
 
-        let failing_at = |age| windows.iter().filter(|window| window.has_failed(age)).count();
-        let rounds_with_failures =
-            |min_regions| (0..WINDOW_SIZE).filter(|age| failing_at(*age) >= min_regions).count();
-        (4 * rounds_with_failures(quorum) < rounds_with_failures(1)).then_some(windows)
+        let failure_count_at = |age| windows.iter().filter(|window| window.has_failed(age)).count();
+        let intervals_with_failures =
+            |min_regions| (0..WINDOW_SIZE).filter(|age| failure_count_at(*age) >= min_regions).count();
+        (4 * intervals_with_failures(quorum) < intervals_with_failures(1)).then_some(windows)
     }
 }

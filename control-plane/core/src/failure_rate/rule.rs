@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// Failures count as separate episodes if they are one check interval apart, clamped to this
 /// minimum and maximum.
-const EPISODE_GAP_BOUNDS_MS: (TimeDelta, TimeDelta) =
+const EPISODE_GAP_BOUNDS: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(4), TimeDelta::from_secs(25));
 /// A longer run of failures is always an outage, however high the failure rate.
 pub(super) const MAX_RUN_LENGTH: u32 = 20;
@@ -35,13 +35,13 @@ impl FailureRateRule {
     /// voting region, containing its ID if it has one.
     pub fn new(spec: &MonitorSpec, voters: &[Option<RegionId>]) -> Option<Self> {
         let percentages = spec.policy.failure_rate.0.filter(|_| spec.kind != Kind::Heartbeat)?;
-        let to_millis = |span: Duration| TimeDelta::from_std(span).max(TimeDelta::MILLISECOND);
+        let to_positive_delta = |span: Duration| TimeDelta::from_std(span).max(TimeDelta::MILLISECOND);
         let quorum = spec.policy.quorum.votes(u32::try_from(voters.len()).unwrap_or(u32::MAX));
         Some(Self {
             degraded_percent: u32::from(percentages.degraded.0).max(1),
             down_percent: u32::from(percentages.down.0),
-            interval: to_millis(spec.interval.0),
-            timeout: to_millis(spec.timeout().0),
+            interval: to_positive_delta(spec.interval.0),
+            timeout: to_positive_delta(spec.timeout().0),
             thresholds: Thresholds::from_spec(spec),
             voters: voters.iter().flatten().copied().collect(),
             quorum: quorum as usize,
@@ -55,7 +55,7 @@ impl FailureRateRule {
     }
 
     pub(super) fn episode_gap(&self) -> TimeDelta {
-        self.interval.clamp(EPISODE_GAP_BOUNDS_MS.0, EPISODE_GAP_BOUNDS_MS.1)
+        self.interval.clamp(EPISODE_GAP_BOUNDS.0, EPISODE_GAP_BOUNDS.1)
     }
 
     /// Returns how many consecutive failures in a quorum of regions are too unlikely to result from
@@ -66,9 +66,9 @@ impl FailureRateRule {
         let quorum_probability =
             if self.quorum > 1 { probability * probability } else { probability };
         let chances = std::iter::successors(Some(1.0), |chance| Some(chance * quorum_probability));
-        let plausible = (0..MAX_RUN_LENGTH)
+        let plausible_run_lengths = (0..MAX_RUN_LENGTH)
             .zip(chances)
             .take_while(|(_, chance)| *chance > MIN_RUN_PROBABILITY);
-        plausible.last().map_or(0, |(failures, _)| failures + 1).max(self.thresholds.fail_after)
+        plausible_run_lengths.last().map_or(0, |(failures, _)| failures + 1).max(self.thresholds.fail_after)
     }
 }

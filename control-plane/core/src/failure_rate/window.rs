@@ -46,9 +46,9 @@ impl FailureRun {
 }
 
 impl Window {
-    pub(super) fn add_successes(&mut self, checks: u32) {
-        self.failure_bits = self.failure_bits.checked_shl(checks).unwrap_or(0);
-        self.sample_size = self.sample_size.saturating_add(checks).min(WINDOW_SIZE);
+    pub(super) fn add_successes(&mut self, count: u32) {
+        self.failure_bits = self.failure_bits.checked_shl(count).unwrap_or(0);
+        self.sample_size = self.sample_size.saturating_add(count).min(WINDOW_SIZE);
     }
 
     /// Clears the recorded checks, but keeps any ongoing failure run.
@@ -56,9 +56,9 @@ impl Window {
         (self.failure_bits, self.sample_size) = (0, 0);
     }
 
-    pub(super) fn add_failures(&mut self, checks: u32) {
-        self.add_successes(checks);
-        self.failure_bits |= recent_mask(checks);
+    pub(super) fn add_failures(&mut self, count: u32) {
+        self.add_successes(count);
+        self.failure_bits |= recent_mask(count);
     }
 
     /// Returns a copy that includes the ongoing failure run, so that it lines up in time with other
@@ -80,8 +80,8 @@ impl Window {
     }
 
     /// Returns the number of failures in the last `count` checks.
-    pub(super) fn failures_in_last(self, checks: u32) -> u32 {
-        (self.failure_bits & recent_mask(checks)).count_ones()
+    pub(super) fn failures_in_last(self, count: u32) -> u32 {
+        (self.failure_bits & recent_mask(count)).count_ones()
     }
 
     /// Returns the number of separate failure runs.
@@ -95,6 +95,6 @@ impl Window {
 }
 
 /// Returns a bit mask that selects the last `count` checks.
-fn recent_mask(checks: u32) -> u64 {
-    !u64::MAX.checked_shl(checks).unwrap_or(0)
+fn recent_mask(count: u32) -> u64 {
+    !u64::MAX.checked_shl(count).unwrap_or(0)
 }

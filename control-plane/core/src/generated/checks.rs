@@ -71,12 +71,12 @@ impl SeriesGenerator {
         let mut checks = Vec::new();
         for period in &self.periods {
             for slot in period.slots_within(range) {
-                let due = period.slots.due_at(slot);
-                let slow = slowdown.as_ref().filter(|(range, _)| range.contains(&due));
-                let phases = slow.map_or(baseline, |(_, phases)| *phases);
+                let due_at = period.slots.due_at(slot);
+                let active_slowdown = slowdown.as_ref().filter(|(range, _)| range.contains(&due_at));
+                let phases = active_slowdown.map_or(baseline, |(_, phases)| *phases);
                 let mut check =
-                    self.successful_check(period, slot, phases, latency_factor(due, rng));
-                if outage.as_ref().is_some_and(|range| range.contains(&due)) {
+                    self.successful_check(period, slot, phases, latency_factor(due_at, rng));
+                if outage.as_ref().is_some_and(|range| range.contains(&due_at)) {
                     check.row = into_failure(check.row);
                 }
                 checks.push(check);
@@ -93,17 +93,17 @@ impl SeriesGenerator {
         factor: f64,
     ) -> StoredCheck {
         let phases = phases.map(|ms| ms.map(|ms| Micros::from_micros((ms * factor * 1e3) as i64)));
-        let due = period.slots.due_at(slot).to_micros();
-        let ended = due + phases.into_iter().flatten().sum::<Micros>();
+        let due_at = period.slots.due_at(slot).to_micros();
+        let ended_at = due_at + phases.into_iter().flatten().sum::<Micros>();
         let [resolve, connect, tls, processing, transfer] = phases;
 
         let row = NewResult {
             monitor_id: self.monitor_id,
             revision: period.revision,
             slot,
-            due,
-            started: due,
-            ended,
+            due: due_at,
+            started: due_at,
+            ended: ended_at,
             outcome: Outcome::Ok as i64,
             resolve,
             connect,
@@ -116,8 +116,8 @@ impl SeriesGenerator {
             ..NewResult::default()
         };
 
-        let received_at = ended.to_millis() + DELIVERY_DELAY;
-        let complete_through = BatchWatermark::Reported(ended.to_millis());
+        let received_at = ended_at.to_millis() + DELIVERY_DELAY;
+        let complete_through = BatchWatermark::Reported(ended_at.to_millis());
         StoredCheck { agent_id: self.agent_id.clone(), received_at, complete_through, row }
     }
 }
@@ -139,8 +139,8 @@ fn into_failure(row: NewResult) -> NewResult {
 pub fn latency_factor(at: Timestamp, rng: &mut impl Rng) -> f64 {
     let wave = DAILY_AMPLITUDE
         * (TAU * at.rem_euclid(DAY).as_millis() as f64 / DAY.as_millis() as f64).sin();
-    let first: f64 = rng.random();
-    let second: f64 = rng.random();
-    let outlier = if first < OUTLIER_PROBABILITY { second } else { 0.0 };
-    1.0 + wave + NOISE_AMPLITUDE * (first + second - 1.0) + outlier
+    let first_sample: f64 = rng.random();
+    let second_sample: f64 = rng.random();
+    let outlier = if first_sample < OUTLIER_PROBABILITY { second_sample } else { 0.0 };
+    1.0 + wave + NOISE_AMPLITUDE * (first_sample + second_sample - 1.0) + outlier
 }

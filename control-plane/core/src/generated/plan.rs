@@ -87,22 +87,22 @@ impl HistoryPlan {
 
     /// Checks that the plan is consistent and within the limits.
     pub fn validate(&self) -> Result<(), InvalidPlan> {
-        let invalid = |message: String| Err(InvalidPlan(message));
+        let reject = |message: String| Err(InvalidPlan(message));
         if self.length.0 > MAX_HISTORY_LENGTH.0 {
-            return invalid(format!("`length` must be at most {MAX_HISTORY_LENGTH}"));
+            return reject(format!("`length` must be at most {MAX_HISTORY_LENGTH}"));
         }
         if self.recent.0.is_zero() || self.recent.0 >= self.length.0 {
-            return invalid("`recent` must be above 0 and shorter than `length`".to_owned());
+            return reject("`recent` must be above 0 and shorter than `length`".to_owned());
         }
         if self.recent.0 > MAX_RECENT_LENGTH.0 {
-            return invalid(format!("`recent` must be at most {MAX_RECENT_LENGTH}"));
+            return reject(format!("`recent` must be at most {MAX_RECENT_LENGTH}"));
         }
 
         let mut names = BTreeSet::new();
         for monitor in &self.monitors {
             let duplicate_error = (!names.insert(&monitor.name)).then_some("is listed twice");
             if let Some(message) = duplicate_error.or_else(|| self.find_violation(monitor)) {
-                return invalid(format!("monitor {}: {message}", monitor.name));
+                return reject(format!("monitor {}: {message}", monitor.name));
             }
         }
         Ok(())
@@ -113,20 +113,20 @@ impl HistoryPlan {
         let phases = monitor.regions.values().chain(slowdown.map(|slowdown| &slowdown.phases));
         let mut durations = phases.flatten().flatten();
         let mut episodes = monitor.outage.into_iter().chain(slowdown.map(|slowdown| slowdown.time));
-        let is_within = |episode: RelativeRange| {
+        let is_within_history = |episode: RelativeRange| {
             let range = episode.range(Timestamp::UNIX_EPOCH);
             self.start(Timestamp::UNIX_EPOCH) < range.start
                 && !range.is_empty()
                 && range.end <= self.recent_start(Timestamp::UNIX_EPOCH)
         };
         let revisions = std::iter::once(&self.length).chain(&monitor.edits);
-        let is_in_order = revisions.zip(&monitor.edits).all(|(before, edit)| before.0 > edit.0);
+        let is_in_order = revisions.zip(&monitor.edits).all(|(previous_edit, edit)| previous_edit.0 > edit.0);
 
         if !is_in_order || monitor.edits.iter().any(|edit| edit.0 < self.recent.0) {
             Some("`edits` must be in order, and lie within the past before its recent part")
         } else if !durations.all(|ms| (0.0..=MAX_PHASE_MS).contains(ms)) {
             Some("a phase must take from 0 ms to a minute")
-        } else if !episodes.all(is_within) {
+        } else if !episodes.all(is_within_history) {
             Some("an outage or slowdown must lie within the past, and end before its recent part")
         } else if slowdown.is_some_and(|slowdown| !monitor.regions.contains_key(&slowdown.region)) {
             Some("the region of `slowdown` must be one of `regions`")
@@ -158,7 +158,7 @@ mod tests {
                 .map_err(|error| error.0)
         };
         assert_eq!(validate(PLAN), Ok(()));
-        for (valid, invalid, rule) in [
+        for (valid, invalid, expected_message) in [
             ("7d", "91d", "`length` must be at most"),
             ("1h", "8d", "shorter than `length`"),
             ("1h", "8h", "`recent` must be at most"),
@@ -172,7 +172,7 @@ mod tests {
             ("}] }", r#"}, { "name": "shop", "regions": {} }] }"#, "shop: is listed twice"),
         ] {
             let message = validate(&PLAN.replace(valid, invalid)).expect_err(invalid);
-            assert!(message.contains(rule), "{invalid}: {message}");
+            assert!(message.contains(expected_message), "{invalid}: {message}");
         }
     }
 }

@@ -27,16 +27,16 @@ pub struct Carryover {
 
 impl PingHistory {
     /// Records that the monitor's spec changed from `old_spec` to `new_spec`.
-    pub fn apply_edit(&mut self, before: &MonitorSpec, after: &MonitorSpec, now: Timestamp) {
-        let restarted = Self { watched_since: now, ..Self::default() };
-        if !before.enabled || before.kind != after.kind {
+    pub fn apply_edit(&mut self, old_spec: &MonitorSpec, new_spec: &MonitorSpec, now: Timestamp) {
+        let fresh_history = Self { watched_since: now, ..Self::default() };
+        if !old_spec.enabled || old_spec.kind != new_spec.kind {
             // No pings were expected before the edit, so none can be overdue. A failed run still
             // carries over.
-            let failed = self
+            let failed_run = self
                 .last_run_fault()
                 .or(self.carried_failure())
-                .filter(|_| before.kind == after.kind);
-            let fault = failed.map(|fault| JobFault { since: now, ..fault }.into());
+                .filter(|_| old_spec.kind == new_spec.kind);
+            let fault = failed_run.map(|fault| JobFault { since: now, ..fault }.into());
             *self = Self {
                 carryover: Some(Carryover {
                     created_at: now,
@@ -44,16 +44,16 @@ impl PingHistory {
                     ping_lost_at: None,
                     due_at: None,
                 }),
-                ..restarted
+                ..fresh_history
             };
             return;
         }
 
-        let JobStatus { fault, due_at, no_data, .. } = immediate_status(before, self, now);
+        let JobStatus { fault, due_at, no_data, .. } = immediate_status(old_spec, self, now);
         let ping_lost_at = no_data.map(|no_data| no_data.since);
         // A failed run takes precedence over other faults, because it must also survive a pause.
         let fault = self.carried_failure().or(fault);
-        let due_at = Some(due_at.min(schedule::next_due_at(after, &restarted)));
+        let due_at = Some(due_at.min(schedule::next_due_at(new_spec, &fresh_history)));
         self.carryover =
             Some(Carryover { created_at: now, fault: fault.map(Into::into), ping_lost_at, due_at });
     }
@@ -85,15 +85,15 @@ impl PingHistory {
     pub(super) fn carryover(&self) -> Option<&Carryover> {
         self.carryover
             .as_ref()
-            .filter(|carryover| self.ended_at.is_none_or(|ended| ended <= carryover.created_at))
+            .filter(|carryover| self.ended_at.is_none_or(|ended_at| ended_at <= carryover.created_at))
     }
 }
 
 impl Carryover {
     pub(super) fn apply(&self, status: JobStatus) -> JobStatus {
-        let new =
+        let new_fault =
             status.fault.map(|fault| JobFault { since: fault.since.max(self.created_at), ..fault });
-        let fault = match (self.fault.clone().and_then(StoredFault::into_fault), new) {
+        let fault = match (self.fault.clone().and_then(StoredFault::into_fault), new_fault) {
             (Some(old), Some(new)) if old.state == new.state => {
                 Some(JobFault { since: old.since, ..new })
             }
@@ -145,20 +145,20 @@ mod tests {
     }
 
     #[test]
-    fn longer_interval_keeps_fault_until_success() {
+    fn overdue_job_stays_overdue_after_interval_increase() {
         for (minute, fault) in [(62, ("heartbeat_late", 61)), (70, ("heartbeat_missed", 65))] {
             let mut pings = history_with(PingKind::Success);
-            let daily = spec_with_interval(1_440);
-            pings.apply_edit(&spec_with_interval(60), &daily, ts(minute * MINUTE));
-            pings.apply_edit(&daily, &daily, ts(80 * MINUTE));
-            assert_eq!(state(&daily, &pings, 90), fault);
-            pings.record_ping(&daily, PingKind::Success, None, ts(91 * MINUTE));
-            assert_eq!(state(&daily, &pings, 91).0, "up");
+            let daily_spec = spec_with_interval(1_440);
+            pings.apply_edit(&spec_with_interval(60), &daily_spec, ts(minute * MINUTE));
+            pings.apply_edit(&daily_spec, &daily_spec, ts(80 * MINUTE));
+            assert_eq!(state(&daily_spec, &pings, 90), fault);
+            pings.record_ping(&daily_spec, PingKind::Success, None, ts(91 * MINUTE));
+            assert_eq!(state(&daily_spec, &pings, 91).0, "up");
         }
     }
 
     #[test]
-    fn shorter_interval_is_measured_from_edit() {
+    fn shortened_heartbeat_interval_counts_from_edit_time() {
         let mut pings = history_with(PingKind::Success);
         pings.apply_edit(&spec_with_interval(60), &spec_with_interval(10), ts(30 * MINUTE));
         assert_eq!(state(&spec_with_interval(10), &pings, 40).0, "up");
@@ -166,14 +166,14 @@ mod tests {
     }
 
     #[test]
-    fn unrelated_edit_keeps_deadline() {
+    fn unrelated_monitor_edit_keeps_ping_deadline() {
         let mut pings = history_with(PingKind::Success);
         pings.apply_edit(&spec_with_interval(60), &spec_with_interval(60), ts(30 * MINUTE));
         assert_eq!(state(&spec_with_interval(60), &pings, 66), ("heartbeat_missed", 65));
     }
 
     #[test]
-    fn edit_preserves_lost_ping_state() {
+    fn job_with_possibly_lost_ping_stays_unknown_after_edit() {
         let mut pings = history_with(PingKind::Success);
         pings.downtimes.push(ts(55 * MINUTE)..ts(62 * MINUTE));
         pings.apply_edit(&spec_with_interval(60), &spec_with_interval(1_440), ts(70 * MINUTE));
@@ -181,24 +181,24 @@ mod tests {
     }
 
     #[test]
-    fn start_ping_does_not_clear_fault() {
+    fn start_ping_does_not_mark_job_healthy() {
         let spec = spec_with_interval(60);
-        let mut late = history_with(PingKind::Success);
-        late.record_ping(&spec, PingKind::Start, None, ts(62 * MINUTE));
-        assert_eq!(state(&spec, &late, 63), ("heartbeat_late", 61));
+        let mut late_pings = history_with(PingKind::Success);
+        late_pings.record_ping(&spec, PingKind::Start, None, ts(62 * MINUTE));
+        assert_eq!(state(&spec, &late_pings, 63), ("heartbeat_late", 61));
         assert_eq!(state(&spec, &history_with(PingKind::Start), 1).0, "pending");
     }
 
     #[test]
-    fn pause_keeps_failure_but_resets_deadline() {
-        let paused = MonitorSpec { enabled: false, ..spec_with_interval(60) };
+    fn pausing_heartbeat_monitor_keeps_failure_but_resets_deadline() {
+        let paused_spec = MonitorSpec { enabled: false, ..spec_with_interval(60) };
         for (kind, reason) in
             [(PingKind::Failure, "heartbeat_failed"), (PingKind::Success, "pending")]
         {
             let mut pings = history_with(kind);
             for minute in [10, 200] {
-                pings.apply_edit(&spec_with_interval(60), &paused, ts(minute * MINUTE));
-                pings.apply_edit(&paused, &spec_with_interval(60), ts((minute + 100) * MINUTE));
+                pings.apply_edit(&spec_with_interval(60), &paused_spec, ts(minute * MINUTE));
+                pings.apply_edit(&paused_spec, &spec_with_interval(60), ts((minute + 100) * MINUTE));
             }
             assert_eq!(state(&spec_with_interval(60), &pings, 301), (reason, 300));
         }

@@ -50,9 +50,9 @@ pub struct Crontab {
 
 impl Crontab {
     /// Parses a five-field cron expression, or an alias such as `@daily`.
-    pub fn parse(line: &str, zone: TimeZone) -> Option<Self> {
-        let alias = ALIASES.iter().find(|(name, _)| line.trim().eq_ignore_ascii_case(name));
-        let fields: Vec<&str> = alias.map_or(line, |(_, line)| line).split_whitespace().collect();
+    pub fn parse(expression: &str, zone: TimeZone) -> Option<Self> {
+        let alias = ALIASES.iter().find(|(name, _)| expression.trim().eq_ignore_ascii_case(name));
+        let fields: Vec<&str> = alias.map_or(expression, |(_, line)| line).split_whitespace().collect();
         let [minute, hour, day, _, weekday] = fields[..] else { return None };
 
         let parser = CronParser::builder()
@@ -75,23 +75,23 @@ impl Crontab {
     /// Returns the first run after the given time, or `None` if the expression never matches (such
     /// as 30 February).
     pub fn next_after(&self, after: Timestamp) -> Option<Timestamp> {
-        let mut from =
+        let mut search_start =
             jiff::Timestamp::from_second(after.div_euclid(TimeDelta::from_secs(1)).checked_add(1)?)
                 .ok()?;
         loop {
-            let offset = self.zone.to_offset(from);
-            let local_time = self.next_local_match(offset.to_datetime(from))?;
+            let offset = self.zone.to_offset(search_start);
+            let local_time = self.next_local_match(offset.to_datetime(search_start))?;
             let at = offset.to_timestamp(local_time).ok()?;
-            match self.zone.following(from).next().filter(|transition| transition.timestamp() <= at)
+            match self.zone.following(search_start).next().filter(|transition| transition.timestamp() <= at)
             {
                 Some(transition) => {
-                    from = transition.timestamp();
-                    if self.is_fixed_time && local_time < transition.offset().to_datetime(from) {
-                        return Some(Timestamp::from_millis(from.as_millisecond()));
+                    search_start = transition.timestamp();
+                    if self.is_fixed_time && local_time < transition.offset().to_datetime(search_start) {
+                        return Some(Timestamp::from_millis(search_start.as_millisecond()));
                     }
                 }
                 None if self.is_fixed_time && self.zone.to_timestamp(local_time).ok()? < at => {
-                    from = at.checked_add(SECOND).ok()?;
+                    search_start = at.checked_add(SECOND).ok()?;
                 }
                 None => return Some(Timestamp::from_millis(at.as_millisecond())),
             }

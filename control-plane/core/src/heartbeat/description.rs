@@ -17,16 +17,16 @@ impl Description {
     }
 
     /// Describes a run that was stored with [`encode_failed_run`].
-    pub(super) fn failed_run(stored: &str) -> Self {
-        let exit_code = stored
+    pub(super) fn failed_run(stored_failure: &str) -> Self {
+        let exit_code = stored_failure
             .strip_prefix(STORED_EXIT_PREFIX)
             .and_then(|rest| rest.strip_suffix(STORED_EXIT_SUFFIX));
         match exit_code {
             Some(code) => Self::new(format!("ended with exit code {code}"), "0"),
-            None if stored == STORED_FAILURE => {
+            None if stored_failure == STORED_FAILURE => {
                 Self::new("reported a failure".to_owned(), "success")
             }
-            None => Self { message: stored.to_owned(), summary: None },
+            None => Self { message: stored_failure.to_owned(), summary: None },
         }
     }
 }
@@ -43,13 +43,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failed_runs_keep_released_encoding() {
-        for (exit_code, stored) in [
+    fn stored_job_failure_format_is_backward_compatible() {
+        for (exit_code, expected_encoding) in [
             (Some(3), "ended with exit code 3, expected 0"),
             (None, "reported a failure, expected success"),
         ] {
-            assert_eq!(encode_failed_run(exit_code), stored);
-            assert!(Description::failed_run(stored).summary.is_some());
+            assert_eq!(encode_failed_run(exit_code), expected_encoding);
+            assert!(Description::failed_run(expected_encoding).summary.is_some());
         }
     }
 }

@@ -17,26 +17,26 @@ pub(super) fn assume_lost_pings(
     spec: &MonitorSpec,
     pings: &PingHistory,
 ) -> Option<(PingHistory, NoData)> {
-    let mut assumed = PingHistory { downtimes: Vec::new(), ..pings.clone() };
+    let mut assumed_pings = PingHistory { downtimes: Vec::new(), ..pings.clone() };
     let mut no_data: Option<NoData> = None;
-    let grace = schedule::span_to(spec.heartbeat.grace);
+    let grace = schedule::to_time_delta(spec.heartbeat.grace);
 
     for downtime in pings.downtimes.iter().filter(|_| pings.failure.is_none()) {
-        let expected = schedule::expected_ping_window(spec, &assumed);
-        if downtime.end <= expected.start || expected.end <= downtime.start {
+        let ping_window = schedule::expected_ping_window(spec, &assumed_pings);
+        if downtime.end <= ping_window.start || ping_window.end <= downtime.start {
             continue;
         }
 
-        let since = status_from_pings(spec, &assumed, Timestamp::MIN).next_change_at;
+        let since = status_from_pings(spec, &assumed_pings, Timestamp::MIN).next_change_at;
         let missing_since = since.max(downtime.end.saturating_add(grace));
         no_data.get_or_insert(NoData { since, missing_since, reason: REPORT_LOST });
         let reported_at = match spec.heartbeat.cron {
-            Some(_) if assumed.running_since().is_none() => downtime.end.max(expected.start),
+            Some(_) if assumed_pings.running_since().is_none() => downtime.end.max(ping_window.start),
             _ => downtime.end,
         };
-        (assumed.started_at, assumed.ended_at) = (None, Some(reported_at));
+        (assumed_pings.started_at, assumed_pings.ended_at) = (None, Some(reported_at));
     }
-    no_data.map(|no_data| (assumed, no_data))
+    no_data.map(|no_data| (assumed_pings, no_data))
 }
 
 #[cfg(test)]
@@ -68,11 +68,11 @@ mod tests {
     }
 
     #[test]
-    fn ping_due_during_downtime_leaves_job_unknown() {
-        let hourly = spec(r#""interval": "1h""#);
+    fn job_is_unknown_if_ping_was_due_during_server_downtime() {
+        let hourly_spec = spec(r#""interval": "1h""#);
         let missed = "heartbeat_missed";
         assert_eq!(
-            states(&hourly, 55..62, [64, 65, 126, 127]),
+            states(&hourly_spec, 55..62, [64, 65, 126, 127]),
             ["up", REPORT_LOST, REPORT_LOST, missed]
         );
         let cron = spec(r#""heartbeat": {"cron": "0 * * * *"}"#);
@@ -83,31 +83,31 @@ mod tests {
     }
 
     #[test]
-    fn unrelated_downtime_does_not_extend_deadline() {
-        let hourly = spec(r#""interval": "1h""#);
+    fn server_downtime_outside_ping_window_keeps_deadline() {
+        let hourly_spec = spec(r#""interval": "1h""#);
         let missed = "heartbeat_missed";
         for downtime in [5..10, 66..70] {
-            assert_eq!(states(&hourly, downtime, [64, 65, 70, 71]), ["up", missed, missed, missed]);
+            assert_eq!(states(&hourly_spec, downtime, [64, 65, 70, 71]), ["up", missed, missed, missed]);
         }
     }
 
     #[test]
     fn new_job_is_unknown_until_first_deadline() {
-        let hourly = spec(r#""interval": "1h""#);
+        let hourly_spec = spec(r#""interval": "1h""#);
         let pings = PingHistory::default();
-        assert_eq!(job_status(&hourly, &pings, ts(HOUR)).no_data.unwrap().reason, "pending");
-        assert!(job_status(&hourly, &pings, ts(2 * HOUR)).fault.is_some());
+        assert_eq!(job_status(&hourly_spec, &pings, ts(HOUR)).no_data.unwrap().reason, "pending");
+        assert!(job_status(&hourly_spec, &pings, ts(2 * HOUR)).fault.is_some());
     }
 
     #[test]
-    fn previous_run_start_does_not_affect_deadline() {
-        let hourly = spec(r#""interval": "1h""#);
+    fn start_ping_of_earlier_run_does_not_affect_deadline() {
+        let hourly_spec = spec(r#""interval": "1h""#);
         let mut pings = PingHistory::default();
         for (kind, at) in
             [(PingKind::Start, 0), (PingKind::Success, MINUTE), (PingKind::Success, HOUR)]
         {
-            pings.record_ping(&hourly, kind, None, ts(at));
+            pings.record_ping(&hourly_spec, kind, None, ts(at));
         }
-        assert_eq!(job_status(&hourly, &pings, ts(HOUR)).due_at, ts(2 * HOUR));
+        assert_eq!(job_status(&hourly_spec, &pings, ts(HOUR)).due_at, ts(2 * HOUR));
     }
 }

@@ -43,11 +43,11 @@ impl RecoveryLimiter {
     /// Records that a ping changed the job's fault from `old_fault` to `new_fault`.
     pub(super) fn record_change(
         &mut self,
-        before: Option<JobFault>,
-        after: Option<&JobFault>,
+        old_fault: Option<JobFault>,
+        new_fault: Option<&JobFault>,
         now: Timestamp,
     ) {
-        let Some(before) = before.filter(|before| fault_rank(Some(before)) > fault_rank(after))
+        let Some(before) = old_fault.filter(|before| fault_rank(Some(before)) > fault_rank(new_fault))
         else {
             return;
         };
@@ -55,14 +55,14 @@ impl RecoveryLimiter {
         // Cap the refill time, in case the clock has moved backwards.
         let refilled_at = self.refilled_at.clamp(now, now + MAX_RECOVERY_BURST * REFILL_INTERVAL)
             + REFILL_INTERVAL;
-        let settling = self.delayed_fault(now).map(|(fault, _)| fault);
-        if settling.is_none() && refilled_at - now <= MAX_RECOVERY_BURST * REFILL_INTERVAL {
+        let lingering_fault = self.delayed_fault(now).map(|(fault, _)| fault);
+        if lingering_fault.is_none() && refilled_at - now <= MAX_RECOVERY_BURST * REFILL_INTERVAL {
             *self = Self { refilled_at, settles_at: None, fault: None };
             return;
         }
 
-        let worse = settling.filter(|fault| fault_rank(Some(fault)) > fault_rank(Some(&before)));
-        self.fault = Some(worse.unwrap_or(before).into());
+        let worse_fault = lingering_fault.filter(|fault| fault_rank(Some(fault)) > fault_rank(Some(&before)));
+        self.fault = Some(worse_fault.unwrap_or(before).into());
         self.settles_at = Some(now + RECOVERY_DELAY);
     }
 
@@ -120,7 +120,7 @@ mod tests {
         [PingKind::Start, PingKind::Success, PingKind::Failure, PingKind::Log];
 
     #[test]
-    fn infrequent_recoveries_apply_immediately() {
+    fn infrequent_job_recoveries_are_not_rate_limited() {
         let spec = heartbeat_spec("");
         let mut pings = PingHistory::default();
         for minute in 0..100 {
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn start_in_same_millisecond_as_end_is_recorded() {
+    fn start_ping_in_same_millisecond_as_success_begins_new_run() {
         let spec = heartbeat_spec(r#""max_run": "1m""#);
         let mut pings = PingHistory::default();
         pings.record_ping(&spec, PingKind::Success, None, ts(5));
@@ -153,10 +153,10 @@ mod tests {
             let flood = rounds.iter().flat_map(|(first, second, pause)| {
                 [PingKind::Failure, PING_KINDS[*first], PING_KINDS[*second]].map(|report| (report, *pause))
             });
-            let last = if ends_with_failure { PingKind::Failure } else { PingKind::Success };
+            let last_ping = if ends_with_failure { PingKind::Failure } else { PingKind::Success };
 
             let (mut now, mut was_down, mut changes) = (0, false, 0);
-            for (report, pause) in flood.chain([(last, 0)]) {
+            for (report, pause) in flood.chain([(last_ping, 0)]) {
                 now += pause;
                 pings.record_ping(&spec, report, None, ts(now));
                 let is_down = job_status(&spec, &pings, ts(now)).fault.is_some();

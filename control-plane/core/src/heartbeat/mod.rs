@@ -23,7 +23,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::ReasonInfo;
 use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, MISSED, RAN_TOO_LONG};
 use hyperverge_protocol::redaction::Redactor;
-use schedule::span_to;
+use schedule::to_time_delta;
 use std::ops::Range;
 
 pub use carryover::Carryover;
@@ -56,11 +56,11 @@ pub fn log_tail(log: &str) -> String {
 /// Removes ANSI colour escape sequences.
 fn strip_ansi_colours(log: &str) -> String {
     let mut parts = log.split("\u{1b}[");
-    let first = parts.next().unwrap_or_default();
+    let leading_text = parts.next().unwrap_or_default();
     let is_code = |c: char| c.is_ascii_digit() || c == ';';
     let texts =
         parts.map(|part| part.trim_start_matches(is_code).strip_prefix('m').unwrap_or(part));
-    std::iter::once(first).chain(texts).collect()
+    std::iter::once(leading_text).chain(texts).collect()
 }
 
 /// The kind of ping sent by a job.
@@ -139,13 +139,13 @@ impl PingHistory {
         exit_code: Option<i64>,
         now: Timestamp,
     ) {
-        let before = immediate_status(spec, self, now).fault;
-        if let Some(fault) = before.clone().filter(|_| kind == PingKind::Start) {
+        let previous_fault = immediate_status(spec, self, now).fault;
+        if let Some(fault) = previous_fault.clone().filter(|_| kind == PingKind::Start) {
             self.carry_over_fault(fault, now);
         }
         self.update_run(kind, exit_code, now);
-        let after = immediate_status(spec, self, now).fault;
-        self.recoveries.record_change(before, after.as_ref(), now);
+        let new_fault = immediate_status(spec, self, now).fault;
+        self.recoveries.record_change(previous_fault, new_fault.as_ref(), now);
     }
 
     /// Updates the run's start and end times, preserving the order of pings that arrive in the same
@@ -154,7 +154,7 @@ impl PingHistory {
         let failure = match (kind, exit_code) {
             (PingKind::Start, _) => {
                 self.started_at =
-                    Some(now).max(self.ended_at.map(|ended| ended + TimeDelta::MILLISECOND));
+                    Some(now).max(self.ended_at.map(|ended_at| ended_at + TimeDelta::MILLISECOND));
                 return;
             }
             (PingKind::Log, _) => return,
@@ -173,14 +173,14 @@ impl PingHistory {
 
     /// Returns the fault from the last run, if that run failed.
     fn last_run_fault(&self) -> Option<JobFault> {
-        let (stored, since) = self.failure.as_deref().zip(self.ended_at)?;
-        let Description { message, summary } = Description::failed_run(stored);
+        let (stored_failure, since) = self.failure.as_deref().zip(self.ended_at)?;
+        let Description { message, summary } = Description::failed_run(stored_failure);
         Some(JobFault { state: RegionState::Down, since, reason: &FAILED, message, summary })
     }
 
     /// Returns when the current run started, or `None` if the job isn't running.
     fn running_since(&self) -> Option<Timestamp> {
-        self.started_at.filter(|started| self.ended_at.is_none_or(|ended| ended < *started))
+        self.started_at.filter(|started_at| self.ended_at.is_none_or(|ended_at| ended_at < *started_at))
     }
 }
 
@@ -211,20 +211,20 @@ fn immediate_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> 
 }
 
 fn overdue_message(pings: &PingHistory, due_at: Timestamp) -> Description {
-    let last = pings.ended_at.map(|ended| format!("no report since {}", format_utc(ended)));
-    let last = last.unwrap_or_else(|| "no report yet".to_owned());
-    Description::new(last, &format!("by {}", format_utc(due_at)))
+    let summary = pings.ended_at.map(|ended_at| format!("no report since {}", format_utc(ended_at)));
+    let summary = summary.unwrap_or_else(|| "no report yet".to_owned());
+    Description::new(summary, &format!("by {}", format_utc(due_at)))
 }
 
 /// Returns the job's status based only on its latest pings.
 fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> JobStatus {
     let options = &spec.heartbeat;
     let due_at = schedule::next_due_at(spec, pings);
-    let missed_at = due_at.saturating_add(span_to(options.grace));
-    let late_at = options.warn_after.map(|warn_after| due_at.saturating_add(span_to(warn_after)));
+    let missed_at = due_at.saturating_add(to_time_delta(options.grace));
+    let late_at = options.warn_after.map(|warn_after| due_at.saturating_add(to_time_delta(warn_after)));
     let running_since = pings.running_since();
     let run_deadline =
-        running_since.map(|started_at| started_at.saturating_add(span_to(options.max_run)));
+        running_since.map(|started_at| started_at.saturating_add(to_time_delta(options.max_run)));
     let with_fault = |state, since, reason, Description { message, summary }| {
         let fault = JobFault { state, since, reason, message, summary };
         JobStatus { due_at, next_change_at: Timestamp::MAX, fault: Some(fault), no_data: None }
@@ -352,13 +352,13 @@ mod tests {
         pings.record_ping(&spec, PingKind::Success, None, ts(80 * MINUTE));
         assert_eq!(fault_summary(&spec, &pings, 81), "");
         // The next run is due an hour after the last run started.
-        let missed = "heartbeat_missed: no report since 1970-01-01 01:20:00 UTC";
-        assert_eq!(fault_summary(&spec, &pings, 141), missed);
+        let missed_summary = "heartbeat_missed: no report since 1970-01-01 01:20:00 UTC";
+        assert_eq!(fault_summary(&spec, &pings, 141), missed_summary);
 
         pings.record_ping(&spec, PingKind::Start, None, ts(131 * MINUTE));
         assert_eq!(fault_summary(&spec, &pings, 160), "");
-        let overrunning = "heartbeat_long: running since 1970-01-01 02:11:00 UTC";
-        assert_eq!(fault_summary(&spec, &pings, 161), overrunning);
+        let overrun_summary = "heartbeat_long: running since 1970-01-01 02:11:00 UTC";
+        assert_eq!(fault_summary(&spec, &pings, 161), overrun_summary);
 
         pings.record_ping(&spec, PingKind::Failure, Some(3), ts(170 * MINUTE));
         assert_eq!(fault_summary(&spec, &pings, 171), "heartbeat_failed: ended with exit code 3");
@@ -380,14 +380,14 @@ mod tests {
         let spec = heartbeat_spec(r#""cron": "0 3 * * *", "time_zone": "Europe/Berlin""#);
         // 2026-03-28 03:00:10 in Berlin. Daylight saving time starts the next day, so the next run
         // is an hour earlier in UTC.
-        let ended = 1_774_663_210_000;
-        let pings = PingHistory { ended_at: Some(ts(ended)), ..PingHistory::default() };
-        let due = job_status(&spec, &pings, ts(ended)).due_at;
-        assert_eq!(format_utc(due), "2026-03-29 01:00:00 UTC");
+        let ended_at_ms = 1_774_663_210_000;
+        let pings = PingHistory { ended_at: Some(ts(ended_at_ms)), ..PingHistory::default() };
+        let due_at = job_status(&spec, &pings, ts(ended_at_ms)).due_at;
+        assert_eq!(format_utc(due_at), "2026-03-29 01:00:00 UTC");
 
         // A ping that is a few seconds early because of clock skew still counts for its run.
-        let early = PingHistory { ended_at: Some(ts(ended - 12_000)), ..PingHistory::default() };
-        assert_eq!(job_status(&spec, &early, ts(ended)).due_at, due);
+        let early_pings = PingHistory { ended_at: Some(ts(ended_at_ms - 12_000)), ..PingHistory::default() };
+        assert_eq!(job_status(&spec, &early_pings, ts(ended_at_ms)).due_at, due_at);
 
         assert!(validate_schedule(&heartbeat_spec(r#""cron": "@daily""#)).is_empty());
         for (options, field) in [
@@ -403,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn alert_summary_does_not_depend_on_message() {
+    fn rewording_heartbeat_error_does_not_change_alert_summary() {
         let spec = heartbeat_spec("");
         let now = Timestamp::from_millis(6_000 * MINUTE);
         for (reports, expected) in [
@@ -411,16 +411,16 @@ mod tests {
             (&[PingKind::Start], "running since 1970-01-01 00:00:00 UTC"),
             (&[PingKind::Failure], "ended with exit code 3"),
         ] {
-            let mut reported = PingHistory::default();
-            for report in reports {
-                reported.record_ping(&spec, *report, Some(3), Timestamp::UNIX_EPOCH);
+            let mut pings = PingHistory::default();
+            for ping_kind in reports {
+                pings.record_ping(&spec, *ping_kind, Some(3), Timestamp::UNIX_EPOCH);
             }
 
-            let standing = job_status(&spec, &reported, now);
-            let fault = standing.fault.clone().unwrap();
+            let status = job_status(&spec, &pings, now);
+            let fault = status.fault.clone().unwrap();
             assert_eq!(StoredFault::from(fault.clone()).into_fault().as_ref(), Some(&fault));
 
-            let failure = job_region(1, standing, now).row.unwrap().failure;
+            let failure = job_region(1, status, now).row.unwrap().failure;
             let summary = crate::notification::summarise_failure(
                 fault.reason.word,
                 Some("reworded"),

@@ -21,16 +21,16 @@ pub fn validate_schedule(spec: &MonitorSpec) -> Vec<FieldProblem> {
 
 /// Returns when the next ping is due.
 pub(super) fn next_due_at(spec: &MonitorSpec, pings: &PingHistory) -> Timestamp {
-    let last = pings.ended_at.unwrap_or(pings.watched_since);
+    let last_ended_at = pings.ended_at.unwrap_or(pings.watched_since);
     let started_at = pings.started_at.filter(|started_at| Some(*started_at) <= pings.ended_at);
     let due_at = match parse_crontab(&spec.heartbeat) {
         Ok(Some(cron)) => {
-            next_run(&cron, started_at.unwrap_or(last), last).unwrap_or(Timestamp::MAX)
+            next_run(&cron, started_at.unwrap_or(last_ended_at), last_ended_at).unwrap_or(Timestamp::MAX)
         }
         // Invalid cron expressions are rejected when the monitor is saved, so the error case is
         // only a fallback.
         Ok(None) | Err(_) => {
-            started_at.unwrap_or(last).saturating_add(span_to(spec.interval)).max(last)
+            started_at.unwrap_or(last_ended_at).saturating_add(to_time_delta(spec.interval)).max(last_ended_at)
         }
     };
     pings
@@ -42,33 +42,33 @@ pub(super) fn next_due_at(spec: &MonitorSpec, pings: &PingHistory) -> Timestamp 
 /// Returns the scheduled run that follows the run from `started_at` to `ended_at`. A run that
 /// started just before a scheduled time counts as that scheduled run.
 fn next_run(cron: &Crontab, started_at: Timestamp, ended_at: Timestamp) -> Option<Timestamp> {
-    let next = cron.next_after(ended_at)?;
-    let Some(following) =
-        cron.next_after(next).filter(|_| next - started_at <= EARLY_PING_TOLERANCE)
+    let next_run_at = cron.next_after(ended_at)?;
+    let Some(subsequent_run_at) =
+        cron.next_after(next_run_at).filter(|_| next_run_at - started_at <= EARLY_PING_TOLERANCE)
     else {
-        return Some(next);
+        return Some(next_run_at);
     };
     // Scale the tolerance to the schedule: a job that runs every minute is more likely to be slow
     // than 30 seconds early.
-    Some(if next - started_at <= (following - next) / 6 { following } else { next })
+    Some(if next_run_at - started_at <= (subsequent_run_at - next_run_at) / 6 { subsequent_run_at } else { next_run_at })
 }
 
 /// Returns the time range in which a healthy job's next ping should arrive.
 pub(super) fn expected_ping_window(spec: &MonitorSpec, pings: &PingHistory) -> Range<Timestamp> {
     if let Some(started_at) = pings.running_since() {
-        return started_at..started_at.saturating_add(span_to(spec.heartbeat.max_run));
+        return started_at..started_at.saturating_add(to_time_delta(spec.heartbeat.max_run));
     }
     // Users usually pad the interval, so a ping may arrive well before it is due.
     let tolerance = if spec.heartbeat.cron.is_some() {
         EARLY_PING_TOLERANCE
     } else {
-        span_to(spec.interval) / 2
+        to_time_delta(spec.interval) / 2
     };
-    let due = next_due_at(spec, pings);
-    due.saturating_sub(tolerance)..due.saturating_add(span_to(spec.heartbeat.grace))
+    let due_at = next_due_at(spec, pings);
+    due_at.saturating_sub(tolerance)..due_at.saturating_add(to_time_delta(spec.heartbeat.grace))
 }
 
-pub(super) fn span_to(span: Span) -> TimeDelta {
+pub(super) fn to_time_delta(span: Span) -> TimeDelta {
     TimeDelta::from_std(span.0)
 }
 
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn slow_run_is_not_mistaken_for_next_run() {
-        for (line, started, ended, due) in [
+        for (line, started_secs, ended_secs, due_secs) in [
             ("* * * * *", 1, 36, 60),
             ("* * * * *", 1, 58, 60),
             ("* * * * *", 36, 36, 60),
@@ -103,9 +103,9 @@ mod tests {
         ] {
             let cron = Crontab::parse(line, TimeZone::UTC).expect("a line");
             assert_eq!(
-                next_run(&cron, ts(started * 1_000), ts(ended * 1_000)),
-                Some(ts(due * 1_000)),
-                "{line} {started}"
+                next_run(&cron, ts(started_secs * 1_000), ts(ended_secs * 1_000)),
+                Some(ts(due_secs * 1_000)),
+                "{line} {started_secs}"
             );
         }
     }

@@ -177,8 +177,8 @@ impl History {
     /// Returns the revision in effect at `now`, or `None` if the monitor was deleted or didn't
     /// exist yet.
     pub fn revision_at(&self, now: Timestamp) -> Option<&Revision> {
-        let latest = self.revisions.iter().rfind(|revision| revision.created_at <= now);
-        latest.filter(|revision| !revision.deleted)
+        let latest_revision = self.revisions.iter().rfind(|revision| revision.created_at <= now);
+        latest_revision.filter(|revision| !revision.deleted)
     }
 
     /// Looks up a revision by number.
@@ -190,8 +190,8 @@ impl History {
     /// Returns when the monitor was first paused or deleted after revision `number`.
     pub fn paused_after(&self, number: i64) -> Option<Timestamp> {
         let start = self.revisions.partition_point(|revision| revision.number <= number);
-        let mut later = self.revisions[start..].iter();
-        later
+        let mut later_revisions = self.revisions[start..].iter();
+        later_revisions
             .find(|revision| revision.deleted || !revision.spec.enabled)
             .map(|revision| revision.created_at)
     }
@@ -207,11 +207,11 @@ impl History {
 
     /// Returns the names of the regions that the `*` wildcard matched at `now`.
     fn public_regions_at(&self, now: Timestamp) -> impl Iterator<Item = &str> {
-        let public = self
+        let public_regions = self
             .regions
             .iter()
             .filter(move |region| region.is_active_at(now) && !region.is_private(now));
-        public.map(|region| region.name.as_str())
+        public_regions.map(|region| region.name.as_str())
     }
 
     /// Returns the assignment that was active in the given region at `now`.

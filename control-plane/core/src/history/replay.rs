@@ -8,7 +8,7 @@ use crate::correlation::{
 use crate::evaluation::{compute_verdict, count_reports, update_failure_rate};
 use crate::failure_rate::RecentChecks;
 use crate::ids::RegionId;
-use crate::incident::ClosureReason;
+use crate::incident::IncidentCloseReason;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
@@ -42,7 +42,7 @@ pub struct Replay<'a> {
     agent_ids: Vec<Option<&'a str>>,
     /// When the next result becomes stale, which may change the verdict.
     next_stale_at: Option<Timestamp>,
-    ending: Option<ClosureReason>,
+    close_reason: Option<IncidentCloseReason>,
     /// Whether anything that could change the verdict has happened since the last evaluation.
     is_dirty: bool,
     /// Whether the latest verdict was up with no failing regions.
@@ -69,7 +69,7 @@ impl<'a> Replay<'a> {
             regions: Vec::new(),
             agent_ids: Vec::new(),
             next_stale_at: None,
-            ending: None,
+            close_reason: None,
             is_dirty: true,
             is_steady: false,
             verdict: Verdict::Unknown,
@@ -87,7 +87,7 @@ impl<'a> Replay<'a> {
         let previous_revision = self.current_revision();
         let previous_time = self.now;
         self.now = now;
-        self.ending = None;
+        self.close_reason = None;
 
         // Drop the temporary state rows of recovered regions when time advances. They aren't
         // stored, so they only apply at the time of the recovery.
@@ -100,8 +100,8 @@ impl<'a> Replay<'a> {
             config_changed = true;
         }
         if config_changed {
-            self.ending = self.ending_since(previous_revision);
-            if self.ending.is_some() {
+            self.close_reason = self.close_reason_since(previous_revision);
+            if self.close_reason.is_some() {
                 self.rows.clear();
                 self.recent_checks = RecentChecks::default();
             }
@@ -126,8 +126,8 @@ impl<'a> Replay<'a> {
 
     /// Returns the reason, if any, to close the monitor's incident without a recovery at the
     /// current time.
-    pub fn ending(&self) -> Option<ClosureReason> {
-        self.ending
+    pub fn close_reason(&self) -> Option<IncidentCloseReason> {
+        self.close_reason
     }
 
     /// Returns the spec that applies at the current time, or `None` if the monitor is disabled,
@@ -172,10 +172,10 @@ impl<'a> Replay<'a> {
         self.history.revision_at(self.now)
     }
 
-    fn ending_since(&self, before: Option<&Revision>) -> Option<ClosureReason> {
-        let before = &before.filter(|revision| revision.spec.enabled)?.spec;
-        self.current_revision().map_or(Some(ClosureReason::Deleted), |current| {
-            ClosureReason::from_spec_change(before, &current.spec)
+    fn close_reason_since(&self, previous_revision: Option<&Revision>) -> Option<IncidentCloseReason> {
+        let previous_spec = &previous_revision.filter(|revision| revision.spec.enabled)?.spec;
+        self.current_revision().map_or(Some(IncidentCloseReason::Deleted), |current| {
+            IncidentCloseReason::from_spec_change(previous_spec, &current.spec)
         })
     }
 
@@ -233,26 +233,26 @@ impl<'a> Replay<'a> {
     /// Processes the watermarks and reports received up to the current time.
     fn process_arrivals(&mut self) {
         let now = self.now;
-        let watermark_count = self.watermarks.partition_point(|mark| mark.received_at <= now);
-        let (received, remaining) = self.watermarks.split_at(watermark_count);
+        let watermark_count = self.watermarks.partition_point(|watermark| watermark.received_at <= now);
+        let (new_watermarks, remaining) = self.watermarks.split_at(watermark_count);
         self.watermarks = remaining;
-        for mark in received {
-            advance_watermark(&mut self.complete_through, &mark.agent_id, mark.complete_through);
+        for watermark in new_watermarks {
+            advance_watermark(&mut self.complete_through, &watermark.agent_id, watermark.complete_through);
         }
 
         let count = self.arrivals.partition_point(|arrival| arrival.received_at <= now);
-        let (arrived, arrivals) = self.arrivals.split_at(count);
-        self.arrivals = arrivals;
-        for arrival in arrived {
+        let (new_reports, remaining_reports) = self.arrivals.split_at(count);
+        self.arrivals = remaining_reports;
+        for arrival in new_reports {
             self.is_dirty |= !arrival.report.is_routine();
             self.apply_batch_watermark(arrival);
         }
 
-        if !received.is_empty() || !arrived.is_empty() {
-            self.apply_reports(arrived);
-            self.update_failure_rate(arrived);
+        if !new_watermarks.is_empty() || !new_reports.is_empty() {
+            self.apply_reports(new_reports);
+            self.update_failure_rate(new_reports);
         }
-        for arrival in arrived {
+        for arrival in new_reports {
             self.update_latest_check(arrival);
         }
     }
@@ -281,7 +281,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Updates each region's state row from a batch of reports that arrived together.
-    fn apply_reports(&mut self, arrived: &[ReceivedReport]) {
+    fn apply_reports(&mut self, new_reports: &[ReceivedReport]) {
         let Some(spec) = self.spec() else { return };
         for (region, agent_id) in self.regions.iter_mut().zip(&self.agent_ids) {
             let (Some(region_id), Some(assignment)) = (region.region_id, &mut region.assignment)
@@ -294,15 +294,15 @@ impl<'a> Replay<'a> {
                 arrival.region_id == region_id && arrival.revision == assignment.revision
             };
             let reports: Vec<&SlotReport> =
-                arrived.iter().filter(matches_assignment).map(|arrival| &arrival.report).collect();
+                new_reports.iter().filter(matches_assignment).map(|arrival| &arrival.report).collect();
             if reports.is_empty() {
                 continue;
             }
 
             let previous_check = self.latest_checks.get(&(region_id, assignment.revision)).copied();
-            let rule = (assignment.revision, Thresholds::from_spec(spec));
+            let revision_and_thresholds = (assignment.revision, Thresholds::from_spec(spec));
             let row = self.rows.get(&region_id).cloned();
-            let update = count_reports(rule, row, previous_check, reports, self.now);
+            let update = count_reports(revision_and_thresholds, row, previous_check, reports, self.now);
             match &update.row {
                 Some(row) => drop(self.rows.insert(region_id, row.clone())),
                 None => drop(self.rows.remove(&region_id)),
@@ -311,11 +311,11 @@ impl<'a> Replay<'a> {
         }
     }
 
-    fn update_failure_rate(&mut self, arrived: &[ReceivedReport]) {
+    fn update_failure_rate(&mut self, new_reports: &[ReceivedReport]) {
         let Some((spec, revision)) = self.spec().zip(self.current_revision()) else { return };
         self.is_dirty |= self.recent_checks.is_tracking();
-        let current = arrived.iter().filter(|arrival| arrival.revision == revision.number);
-        let reports = current.map(|arrival| (arrival.region_id, &arrival.report));
+        let current_revision_reports = new_reports.iter().filter(|arrival| arrival.revision == revision.number);
+        let reports = current_revision_reports.map(|arrival| (arrival.region_id, &arrival.report));
         update_failure_rate(&mut self.recent_checks, spec, &mut self.regions, reports, self.now);
     }
 
@@ -324,30 +324,30 @@ impl<'a> Replay<'a> {
         // Only scheduled checks advance the latest slot, because a slot's scheduled check may
         // arrive after a confirmation check.
         let scheduled_slot = check.confirmation.is_none().then_some(check.slot);
-        let current = LatestCheck {
+        let new_check = LatestCheck {
             slot: scheduled_slot.unwrap_or(check.slot - 1),
             started_at: check.started_at,
         };
-        let latest =
-            self.latest_checks.entry((arrival.region_id, arrival.revision)).or_insert(current);
-        latest.slot = latest.slot.max(scheduled_slot.unwrap_or(latest.slot));
-        latest.started_at = latest.started_at.max(current.started_at);
+        let latest_check =
+            self.latest_checks.entry((arrival.region_id, arrival.revision)).or_insert(new_check);
+        latest_check.slot = latest_check.slot.max(scheduled_slot.unwrap_or(latest_check.slot));
+        latest_check.started_at = latest_check.started_at.max(new_check.started_at);
     }
 
     /// Returns the next time at which a result becomes stale.
     fn next_stale_time(&self) -> Option<Timestamp> {
-        let stale_after_ms = Thresholds::from_spec(self.spec()?).stale_after;
+        let stale_after = Thresholds::from_spec(self.spec()?).stale_after;
         let timestamps = self.regions.iter().flat_map(|region| {
             let assignment = region.assignment.as_ref();
             let complete_through = assignment.and_then(|assignment| assignment.complete_through);
             let predecessor_complete_through =
                 assignment.and_then(|assignment| assignment.predecessor_complete_through);
-            let observed = region.row.as_ref().and_then(|row| row.observed_at);
-            [complete_through, predecessor_complete_through, observed]
+            let observed_at = region.row.as_ref().and_then(|row| row.observed_at);
+            [complete_through, predecessor_complete_through, observed_at]
         });
         let expiry_times = timestamps
             .flatten()
-            .map(|at| at.saturating_add(stale_after_ms).saturating_add(TimeDelta::MILLISECOND));
+            .map(|at| at.saturating_add(stale_after).saturating_add(TimeDelta::MILLISECOND));
         expiry_times.filter(|at| *at > self.now).min()
     }
 }

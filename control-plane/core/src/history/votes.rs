@@ -40,9 +40,9 @@ impl History {
     /// Returns the regions that `spec` selected at `now`, sorted by name.
     pub fn regions_at(&self, spec: &MonitorSpec, now: Timestamp) -> Vec<PastRegion<'_>> {
         let revisions = self.revisions_with_same_target(now);
-        let configured = spec.regions.iter().map(String::as_str);
+        let configured_regions = spec.regions.iter().map(String::as_str);
         let regions =
-            voting_region_names(configured, self.public_regions_at(now)).into_iter().map(|name| {
+            voting_region_names(configured_regions, self.public_regions_at(now)).into_iter().map(|name| {
                 let region = self.regions.iter().find(|region| region.name == name);
                 let id = region.filter(|region| region.is_active_at(now)).map(|region| region.id);
                 PastRegion {
@@ -55,16 +55,16 @@ impl History {
         let mut regions: Vec<PastRegion<'_>> = regions.collect();
 
         let eligibility = |region: &PastRegion<'_>| {
-            let matching = self.abilities.iter().filter(|ability| {
+            let region_abilities = self.abilities.iter().filter(|ability| {
                 Some(ability.region_id) == region.id && revisions.contains(&ability.revision)
             });
             VoteEligibility {
-                able_at: matching
+                able_at: region_abilities
                     .clone()
                     .filter_map(|ability| ability.able_at)
                     .min()
                     .filter(|at| *at <= now),
-                has_refused: matching.clone().any(|ability| ability.has_refused),
+                has_refused: region_abilities.clone().any(|ability| ability.has_refused),
                 assigned_at: region.assignment.map(|assignment| assignment.assigned_at),
                 is_revoked: self.revocations.iter().any(|revocation| {
                     Some(revocation.region_id) == region.id
@@ -86,8 +86,8 @@ impl History {
         let revisions =
             || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
         let Some(latest) = revisions().next() else { return 0..=0 };
-        let last_different =
+        let last_revision_with_old_target =
             revisions().find(|revision: &&Revision| !revision.spec.has_same_target(&latest.spec));
-        last_different.map_or(0, |revision| revision.number + 1)..=latest.number
+        last_revision_with_old_target.map_or(0, |revision| revision.number + 1)..=latest.number
     }
 }

@@ -16,9 +16,9 @@ pub struct Announcement {
 impl Announcement {
     /// Creates an announcement for an incident whose problem is `current_finding`. It is recorded
     /// as an outage unless it is low priority.
-    pub fn new(is_low_priority: bool, current: Finding, at: Timestamp) -> Self {
+    pub fn new(is_low_priority: bool, current_finding: Finding, at: Timestamp) -> Self {
         let finding =
-            if is_low_priority { current.min(Finding::Unconfirmed) } else { Finding::Down };
+            if is_low_priority { current_finding.min(Finding::Unconfirmed) } else { Finding::Down };
         Self { at, finding }
     }
 }

@@ -9,7 +9,7 @@ use super::{
     severity,
 };
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
-use crate::recovery::{ClosureReason, FailedRegion, Proof};
+use crate::recovery::{IncidentCloseReason, FailedRegion, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::failure::Observed;
@@ -68,7 +68,7 @@ pub struct Plan {
 impl Certificate {
     /// Returns how many warnings should have been raised by `now`.
     fn warnings_due(self, now: Timestamp) -> i64 {
-        let first_threshold = self.lifetime.map_or(FIRST_WARNING, |ms| FIRST_WARNING.min(ms / 10));
+        let first_threshold = self.lifetime.map_or(FIRST_WARNING, |lifetime| FIRST_WARNING.min(lifetime / 10));
         let remaining = self.expires_at - now;
         i64::from(remaining <= first_threshold) + i64::from(remaining <= first_threshold / 4)
     }
@@ -101,7 +101,7 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     if !input.is_enabled || !is_applicable(spec) {
         let resolution = resolution_for("the automatic warning of its certificate is switched off");
         return (
-            resolution.resolve_without_recovery(ClosureReason::RuleDisabled),
+            resolution.resolve_without_recovery(IncidentCloseReason::RuleDisabled),
             spec.enabled.then(WarningState::default),
         );
     }
@@ -111,36 +111,36 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     let Some(&earliest) = input.certificates.values().flatten().min() else {
         return (
             resolution_for("its checks no longer use a certificate")
-                .resolve_without_recovery(ClosureReason::SubjectChanged),
+                .resolve_without_recovery(IncidentCloseReason::SubjectChanged),
             None,
         );
     };
 
-    let due = WarningState { expires_at: earliest.expires_at, count: earliest.warnings_due(now) };
-    if due.count > 0 && (open_incident.is_none() || due.expires_at <= warning_state.expires_at) {
-        let should_warn = open_incident.map_or(!input.is_down, |_| due.count > warning_state.count);
+    let due_warnings = WarningState { expires_at: earliest.expires_at, count: earliest.warnings_due(now) };
+    if due_warnings.count > 0 && (open_incident.is_none() || due_warnings.expires_at <= warning_state.expires_at) {
+        let should_warn = open_incident.map_or(!input.is_down, |_| due_warnings.count > warning_state.count);
         return if should_warn {
-            (expiry_warning(input, earliest, now).into(), Some(due))
+            (expiry_warning(input, earliest, now).into(), Some(due_warnings))
         } else {
             unchanged
         };
     }
 
-    let next = (due.expires_at - now <= TRACKING_WINDOW).then(WarningState::default);
-    let Some(open) = open_incident else { return (Condition::Unchanged, next) };
+    let next_state = (due_warnings.expires_at - now <= TRACKING_WINDOW).then(WarningState::default);
+    let Some(incident) = open_incident else { return (Condition::Unchanged, next_state) };
     // At this point, every region with a result sees a renewed certificate.
-    let renewed = region_views(input, |_| false, "", now);
-    let failed = FailedRegion::filter_by_state(&open.regions, &[RegionState::Degraded]);
-    match Proof::from_regions(&failed, &renewed) {
-        None if failed.iter().any(|failure| input.voters.contains(&failure.region)) => unchanged,
+    let renewed_regions = region_views(input, |_| false, "", now);
+    let failed_regions = FailedRegion::filter_by_state(&incident.regions, &[RegionState::Degraded]);
+    match Proof::from_regions(&failed_regions, &renewed_regions) {
+        None if failed_regions.iter().any(|failure| input.voters.contains(&failure.region)) => unchanged,
         None => {
             let reason = "the regions that saw its certificate expire no longer check it";
-            (resolution_for(reason).resolve_without_recovery(ClosureReason::RegionsRemoved), next)
+            (resolution_for(reason).resolve_without_recovery(IncidentCloseReason::RegionsRemoved), next_state)
         }
         proof => {
-            let until = format_utc(due.expires_at);
-            let reason = format!("its certificate was renewed, and is valid until {until}");
-            (resolution_for(&reason).resolve_if_recovered(proof), next)
+            let expiry_date = format_utc(due_warnings.expires_at);
+            let reason = format!("its certificate was renewed, and is valid until {expiry_date}");
+            (resolution_for(&reason).resolve_if_recovered(proof), next_state)
         }
     }
 }
@@ -158,7 +158,7 @@ fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -
     // Never narrow the scope, so that the second warning counts as worse than the first even if
     // fewer regions see it.
     let scope = if is_global { Scope::Global } else { Scope::Regional };
-    let scope = input.open_incident.map_or(scope, |open| open.scope.max(scope));
+    let scope = input.open_incident.map_or(scope, |incident| incident.scope.max(scope));
 
     let summary =
         format!("{}: its {expiry} ({})", input.spec.name, format_utc(certificate.expires_at));
@@ -182,17 +182,17 @@ fn region_views(
     expiry: &str,
     now: Timestamp,
 ) -> Vec<RegionView> {
-    let since = input.open_incident.map_or(now, |open| open.started_at);
+    let since = input.open_incident.map_or(now, |incident| incident.started_at);
     let view = |(region, certificate): (&String, &Option<Certificate>)| {
-        let expires = certificate.is_some_and(&is_expiring);
+        let expires_soon = certificate.is_some_and(&is_expiring);
         RegionView {
             region: region.clone(),
             region_id: None,
-            state: if expires { RegionState::Degraded } else { RegionState::Up },
-            since: expires.then_some(since),
-            reason: expires.then(|| Reason::CertificateDays.as_str()),
-            message: expires.then(|| format!("{expiry}, expected a renewal")),
-            failure: expires.then(|| Box::new(Observed::Summary(expiry.to_owned()).into())),
+            state: if expires_soon { RegionState::Degraded } else { RegionState::Up },
+            since: expires_soon.then_some(since),
+            reason: expires_soon.then(|| Reason::CertificateDays.as_str()),
+            message: expires_soon.then(|| format!("{expiry}, expected a renewal")),
+            failure: expires_soon.then(|| Box::new(Observed::Summary(expiry.to_owned()).into())),
         }
     };
     input.certificates.iter().map(view).collect()

@@ -3,7 +3,7 @@
 
 use super::{Condition, Details, Failure, OpenIncident, Resolution};
 use crate::notification::sanitise_line;
-use crate::recovery::{ClosureReason, Observation, Proof};
+use crate::recovery::{IncidentCloseReason, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_elapsed;
 
@@ -28,17 +28,17 @@ pub fn failing_condition(name: &str, since: Timestamp, error: &str, now: Timesta
 /// Resolves the incident of a notification channel that is no longer marked as failing.
 /// `accepted_at` is the time of its latest successful delivery.
 pub fn cleared_condition(
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     name: &str,
     accepted_at: Option<Timestamp>,
     now: Timestamp,
 ) -> Condition {
     let Some(proof) = Proof::from_observation(
         accepted_at.map(Observation::AcceptedDelivery),
-        open.started_at,
+        open_incident.started_at,
         now,
     ) else {
-        return unrecovered_condition(name, ClosureReason::SubjectChanged);
+        return unrecovered_condition(name, IncidentCloseReason::SubjectChanged);
     };
     let summary = format!("the channel {} no longer fails", sanitise_line(name));
     Resolution::for_warning(summary, "its receiver accepted a notification")
@@ -46,8 +46,8 @@ pub fn cleared_condition(
 }
 
 /// Closes the incident of a failing notification channel that was deleted, disabled or edited.
-pub fn unrecovered_condition(name: &str, ending: ClosureReason) -> Condition {
-    let summary = format!("the channel {} was {ending} while it failed", sanitise_line(name));
+pub fn unrecovered_condition(name: &str, close_reason: IncidentCloseReason) -> Condition {
+    let summary = format!("the channel {} was {close_reason} while it failed", sanitise_line(name));
     Resolution::for_warning(summary, "it has accepted no notification since")
-        .resolve_without_recovery(ending)
+        .resolve_without_recovery(close_reason)
 }

@@ -4,9 +4,9 @@
 //! kind of subject has its own health rules, but reports the result as a `Condition`, so that
 //! `life_cycle.rs` can open, update and resolve all incidents in the same way.
 
-use super::{Details, Intent};
+use super::{Details, NotificationRequest};
 use crate::correlation::{RegionView, Scope, Verdict};
-use crate::recovery::{ClosureReason, Proof, ResolutionOutcome};
+use crate::recovery::{IncidentCloseReason, Proof, ResolutionOutcome};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 
@@ -57,7 +57,7 @@ pub enum NotifyPolicy {
     IfNewOrWorse { delay: TimeDelta },
     /// Requests the given notification if the incident opens or changes in any way. With `None`,
     /// the change is recorded silently.
-    Explicit(Option<Intent>),
+    Explicit(Option<NotificationRequest>),
 }
 
 /// The update applied to an incident when it resolves, or when its resolution is delayed because of
@@ -117,8 +117,8 @@ impl Resolution {
 
     /// Returns a condition that resolves the incident even though the subject may still be failing,
     /// for example because its monitor was disabled.
-    pub fn resolve_without_recovery(self, ending: ClosureReason) -> Condition {
-        Condition::Resolved(ResolutionOutcome::Unrecovered(ending), self)
+    pub fn resolve_without_recovery(self, close_reason: IncidentCloseReason) -> Condition {
+        Condition::Resolved(ResolutionOutcome::Unrecovered(close_reason), self)
     }
 }
 

@@ -65,7 +65,7 @@ pub fn correct_span(
             )
         });
 
-    let before = (incident.started_at, incident.recovered_at, &incident.summary);
-    let has_changed = (started_at, recovered_at, &summary) != before;
+    let original_values = (incident.started_at, incident.recovered_at, &incident.summary);
+    let has_changed = (started_at, recovered_at, &summary) != original_values;
     has_changed.then_some(CorrectedSpan { started_at, recovered_at, summary, details, event })
 }

@@ -2,7 +2,7 @@
 
 use super::{Condition, Failure, OpenIncident, Resolution};
 use crate::capacity::DISK_FULL_WARNING_DAYS;
-use crate::recovery::{ClosureReason, Observation, Proof};
+use crate::recovery::{IncidentCloseReason, Observation, Proof};
 use crate::time::Timestamp;
 
 /// The cause recorded for disk space incidents.
@@ -13,7 +13,7 @@ const HYSTERESIS_DAYS: i64 = 7;
 /// Decides whether to open or resolve the low disk space incident, given the `free_bytes` measured
 /// at `now`. `days_until_full` is `None` if the disk isn't expected to fill up.
 pub fn condition(
-    open: Option<&OpenIncident>,
+    open_incident: Option<&OpenIncident>,
     days_until_full: Option<i64>,
     free_bytes: Option<i64>,
     now: Timestamp,
@@ -21,10 +21,10 @@ pub fn condition(
     let Some(free_mb) = free_bytes.map(|bytes| bytes / 1_000_000) else {
         let summary = "the disk of the database cannot be measured any more".to_owned();
         return Resolution::for_warning(summary, "watch it on its own host")
-            .resolve_without_recovery(ClosureReason::Unobserved);
+            .resolve_without_recovery(IncidentCloseReason::Unobserved);
     };
 
-    let when = match days_until_full {
+    let time_until_full = match days_until_full {
         Some(0) => "today".to_owned(),
         Some(1) => "in 1 day".to_owned(),
         Some(days) if days <= DISK_FULL_WARNING_DAYS => format!("in {days} days"),
@@ -33,8 +33,8 @@ pub fn condition(
         }
         _ => {
             let summary = "the disk of the database has room again".to_owned();
-            let proof = open.and_then(|open| {
-                Proof::from_observation(Some(Observation::FreeDiskSpace(now)), open.started_at, now)
+            let proof = open_incident.and_then(|incident| {
+                Proof::from_observation(Some(Observation::FreeDiskSpace(now)), incident.started_at, now)
             });
             return Resolution::for_warning(summary, "it will not be full within weeks")
                 .resolve_if_recovered(proof);
@@ -42,7 +42,7 @@ pub fn condition(
     };
 
     let summary = format!(
-        "the disk of the database is full {when}: {free_mb} MB are free. Make room, or keep results \
+        "the disk of the database is full {time_until_full}: {free_mb} MB are free. Make room, or keep results \
          for fewer days"
     );
     Failure::warning(CAUSE, summary, now, "results of the last days would fill it by then").into()

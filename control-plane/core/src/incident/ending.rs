@@ -6,7 +6,7 @@ use super::{
     Change, Condition, Details, Finding, Input, OpenIncident, Resolution, reconcile, sentence,
 };
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
-use crate::recovery::{ClosureReason, FailedRegion, Proof, ResolutionOutcome};
+use crate::recovery::{IncidentCloseReason, FailedRegion, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,12 +16,12 @@ const LATE_RESULT_THRESHOLD: TimeDelta = TimeDelta::from_secs(5);
 impl OpenIncident {
     /// Returns the regions that failed, and so can prove that the incident has recovered.
     fn failed_regions(&self) -> Vec<FailedRegion> {
-        let currently_failing =
+        let currently_failing_regions =
             || Finding::from_stored(self.verdict, self.scope).failed_regions(&self.regions);
         self.details
             .quorum_failure
             .as_ref()
-            .map_or_else(currently_failing, |quorum| quorum.regions.clone())
+            .map_or_else(currently_failing_regions, |failure| failure.regions.clone())
     }
 
     /// Returns proof that a region that failed has recovered, if there is any.
@@ -35,47 +35,47 @@ impl OpenIncident {
         &self,
         evaluation: &'a Evaluation,
     ) -> Vec<&'a RegionView> {
-        let failing: BTreeSet<&str> = failing_regions(&self.regions).map(|entry| entry.0).collect();
+        let failed_region_names: BTreeSet<&str> = failing_regions(&self.regions).map(|entry| entry.0).collect();
         evaluation
             .regions_in(RegionState::Unknown)
-            .filter(|view| failing.contains(&*view.region))
+            .filter(|view| failed_region_names.contains(&*view.region))
             .collect()
     }
 }
 
 /// Closes the incident if it has ended for a reason other than a successful check, such as a policy
 /// change.
-pub(super) fn unrecovered_condition(input: &Input, open: &OpenIncident) -> Option<Condition> {
+pub(super) fn unrecovered_condition(input: &Input, open_incident: &OpenIncident) -> Option<Condition> {
     let Input { name, labels, evaluation, .. } = input;
-    let ending = find_ending(input, open).filter(|_| evaluation.verdict != Verdict::Down)?;
-    let (summary, reason) = sentence::unrecovered_summary(name, open, ending, evaluation);
-    let end = ResolutionOutcome::Unrecovered(ending);
-    let mut resolution = build_resolution(open, labels, (summary, reason));
+    let close_reason = find_close_reason(input, open_incident).filter(|_| evaluation.verdict != Verdict::Down)?;
+    let (summary, reason) = sentence::unrecovered_summary(name, open_incident, close_reason, evaluation);
+    let outcome = ResolutionOutcome::Unrecovered(close_reason);
+    let mut resolution = build_resolution(open_incident, labels, (summary, reason));
     resolution.regions = Some(evaluation.regions.clone());
     resolution.reasons.push(evaluation.describe_votes());
-    Some(Condition::Resolved(end, resolution))
+    Some(Condition::Resolved(outcome, resolution))
 }
 
-fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
+fn find_close_reason(input: &Input, open_incident: &OpenIncident) -> Option<IncidentCloseReason> {
     let evaluation = &input.evaluation;
     let is_known = evaluation.verdict != Verdict::Unknown;
     let rules =
-        open.details.quorum_failure.as_ref().and_then(|failure| failure.rule).zip(input.rule);
+        open_incident.details.quorum_failure.as_ref().and_then(|failure| failure.rule).zip(input.rule);
     let rate_threshold_raised = rules.is_some_and(|(old, new)| {
-        new.rate_percent > old.rate_percent.max(open.details.failure_percent)
+        new.rate_percent > old.rate_percent.max(open_incident.details.failure_percent)
     });
-    if open.is_failure_rate()
+    if open_incident.is_failure_rate()
         && (input.failure_rate_disabled || (rate_threshold_raised && !evaluation.is_failure_rate()))
     {
-        return Some(ClosureReason::RuleDisabled);
+        return Some(IncidentCloseReason::RuleDisabled);
     }
 
-    let mut failed = open.failed_regions();
-    if failed.is_empty() || open.recovery_proof(evaluation).is_some() {
+    let mut failed_regions = open_incident.failed_regions();
+    if failed_regions.is_empty() || open_incident.recovery_proof(evaluation).is_some() {
         return None;
     }
 
-    failed.retain(|failure| failure.state != RegionState::Unknown);
+    failed_regions.retain(|failure| failure.state != RegionState::Unknown);
     let current_view = |failure: &FailedRegion| {
         evaluation.regions.iter().find(|view| view.region == failure.region)
     };
@@ -86,30 +86,30 @@ fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
         current_view(failure).is_some_and(|view| view.reason.as_deref() == Some(DISTRUSTED))
     };
     let is_below_quorum =
-        evaluation.verdict == Verdict::Up || (open.is_outage() && !evaluation.is_failure_rate());
+        evaluation.verdict == Verdict::Up || (open_incident.is_outage() && !evaluation.is_failure_rate());
     let quorum_raised = rules
         .is_some_and(|(old, _)| old.quorum.votes(evaluation.voting_regions) < evaluation.quorum);
 
-    if failed.iter().all(is_removed) {
-        Some(ClosureReason::RegionsRemoved)
-    } else if !open.is_announced() && evaluation.down == 0 && failed.iter().all(is_distrusted) {
-        Some(ClosureReason::Distrusted)
+    if failed_regions.iter().all(is_removed) {
+        Some(IncidentCloseReason::RegionsRemoved)
+    } else if !open_incident.is_announced() && evaluation.down == 0 && failed_regions.iter().all(is_distrusted) {
+        Some(IncidentCloseReason::Distrusted)
     } else {
-        (is_known && is_below_quorum && quorum_raised).then_some(ClosureReason::QuorumRaised)
+        (is_known && is_below_quorum && quorum_raised).then_some(IncidentCloseReason::QuorumRaised)
     }
 }
 
 /// Builds the update that resolves an incident after its monitor has recovered.
 pub(super) fn recovered_condition(
     input: &Input,
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     proof: Proof,
     now: Timestamp,
 ) -> Condition {
     let evaluation = &input.evaluation;
-    let end = ResolutionOutcome::Recovered(proof);
+    let outcome = ResolutionOutcome::Recovered(proof);
     let remaining_warning = sentence::describe_remaining_warning(evaluation);
-    let without_data = open.failed_regions_without_data(evaluation);
+    let regions_without_data = open_incident.failed_regions_without_data(evaluation);
     let reason = match remaining_warning {
         None => "the verdict is up and no region is down",
         Some(_) => "the outage is over, and a warning remains",
@@ -117,49 +117,49 @@ pub(super) fn recovered_condition(
     let reason = format!("{reason}: {}", evaluation.describe_votes());
 
     let remaining_warning = remaining_warning.unwrap_or_default();
-    let duration = recovered_at(input, now) - open.started_at;
-    let mut details = open.details.clone();
-    let lacked_data = Finding::from_stored(open.verdict, open.scope) == Finding::NoData;
-    let summary = if lacked_data && open.max_down_scope.is_none() {
+    let duration = recovered_at(input, now) - open_incident.started_at;
+    let mut details = open_incident.details.clone();
+    let lacked_data = Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::NoData;
+    let summary = if lacked_data && open_incident.max_down_scope.is_none() {
         sentence::checks_resumed_summary(&input.name, duration) + &remaining_warning
     } else {
         let text = details.recovery.insert(sentence::recovery_text(
-            open,
-            &without_data,
+            open_incident,
+            &regions_without_data,
             &remaining_warning,
         ));
         sentence::recovery_summary(&input.name, duration, text, None)
     };
 
-    let mut resolution = build_resolution(open, &input.labels, (summary, &reason));
+    let mut resolution = build_resolution(open_incident, &input.labels, (summary, &reason));
     (resolution.regions, resolution.details) =
         (Some(evaluation.regions.clone()), Some(details.into()));
     let no_data_reasons =
-        without_data.iter().map(|view| format!("{} saw it fail and has no data now", view.region));
+        regions_without_data.iter().map(|view| format!("{} saw it fail and has no data now", view.region));
     resolution.reasons.extend(no_data_reasons);
     let skipped_by = input.settle_skipped_by.iter();
     resolution
         .reasons
         .extend(skipped_by.map(|user| format!("{user} ended the wait after flapping")));
-    Condition::Resolved(end, resolution)
+    Condition::Resolved(outcome, resolution)
 }
 
 /// Returns when the failure actually ended, for an incident that resolves at `now`.
 pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
-    let Some(open) = &input.open_incident else { return now };
+    let Some(open_incident) = &input.open_incident else { return now };
 
     // A flapping monitor must stay up for a while before its incident resolves, so it recovered at
     // the start of that wait.
-    let settle_start = input.settle_until.map(|until| until - input.flap.settle);
-    let has_complete_data = open.failed_regions_without_data(&input.evaluation).is_empty();
+    let stable_since = input.settle_until.map(|until| until - input.flap.settle);
+    let has_complete_data = open_incident.failed_regions_without_data(&input.evaluation).is_empty();
     let is_local =
-        Finding::from_stored(open.verdict, open.scope) == Finding::Local && !open.is_outage();
-    let last_region_recovery = last_recovery(open, &input.evaluation).filter(|_| is_local);
-    let recovered = last_region_recovery.or(input.evaluation.since);
-    let observed = recovery_before_opening(open, &input.evaluation).or(settle_start).or(recovered);
-    let since = input.recovered_at.or(observed.filter(|_| has_complete_data));
+        Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::Local && !open_incident.is_outage();
+    let last_region_recovery = last_recovery(open_incident, &input.evaluation).filter(|_| is_local);
+    let up_since = last_region_recovery.or(input.evaluation.since);
+    let observed_recovery_at = recovery_before_opening(open_incident, &input.evaluation).or(stable_since).or(up_since);
+    let since = input.recovered_at.or(observed_recovery_at.filter(|_| has_complete_data));
     since
-        .filter(|since| (open.started_at + TimeDelta::MILLISECOND..=now).contains(since))
+        .filter(|since| (open_incident.started_at + TimeDelta::MILLISECOND..=now).contains(since))
         .unwrap_or(now)
 }
 
@@ -169,22 +169,22 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
 /// This happens when regions deliver their backlogs one after another following downtime, and
 /// shouldn't count as flapping.
 pub(super) fn recovery_before_opening(
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     evaluation: &Evaluation,
 ) -> Option<Timestamp> {
-    let is_low_priority = !open.is_alerting() && !open.is_flapping && open.max_down_scope.is_none();
-    let ended_at = last_recovery(open, evaluation);
+    let is_low_priority = !open_incident.is_alerting() && !open_incident.is_flapping && open_incident.max_down_scope.is_none();
+    let ended_at = last_recovery(open_incident, evaluation);
     ended_at.filter(|at| {
-        is_low_priority && *at > open.started_at && open.opened_at - *at > LATE_RESULT_THRESHOLD
+        is_low_priority && *at > open_incident.started_at && open_incident.opened_at - *at > LATE_RESULT_THRESHOLD
     })
 }
 
 /// Returns when the last of the failed or slow regions recovered.
-fn last_recovery(open: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
-    let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
-    let recovered =
-        evaluation.regions_in(RegionState::Up).filter(|view| failing.contains(&*view.region));
-    recovered.filter_map(|region| region.since).max()
+fn last_recovery(open_incident: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
+    let failed_region_names: BTreeSet<&str> = failing_regions(&open_incident.regions).map(|(name, _)| name).collect();
+    let recovered_regions =
+        evaluation.regions_in(RegionState::Up).filter(|view| failed_region_names.contains(&*view.region));
+    recovered_regions.filter_map(|region| region.since).max()
 }
 
 /// Closes the incident of the monitor called `name`, because the monitor was deleted, disabled or
@@ -192,33 +192,33 @@ fn last_recovery(open: &OpenIncident, evaluation: &Evaluation) -> Option<Timesta
 pub fn close_unrecovered(
     name: &str,
     labels: &BTreeMap<String, String>,
-    open: &OpenIncident,
-    ending: ClosureReason,
+    open_incident: &OpenIncident,
+    close_reason: IncidentCloseReason,
     now: Timestamp,
 ) -> Option<Change> {
-    let end = ResolutionOutcome::Unrecovered(ending);
-    let text = sentence::stopped_summary(name, ending);
-    resolve(open, labels, end, None, text, now)
+    let outcome = ResolutionOutcome::Unrecovered(close_reason);
+    let text = sentence::stopped_summary(name, close_reason);
+    resolve(open_incident, labels, outcome, None, text, now)
 }
 
 /// Resolves an incident. `text` contains the summary and the reason.
 pub(super) fn resolve(
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     labels: &BTreeMap<String, String>,
-    end: ResolutionOutcome, details: Option<Details>,
+    outcome: ResolutionOutcome, details: Option<Details>,
     text: (String, &str),
     now: Timestamp,
 ) -> Option<Change> {
     let resolution =
-        Resolution { details: details.map(Box::new), ..build_resolution(open, labels, text) };
-    reconcile(Some(open), Condition::Resolved(end, resolution), now)
+        Resolution { details: details.map(Box::new), ..build_resolution(open_incident, labels, text) };
+    reconcile(Some(open_incident), Condition::Resolved(outcome, resolution), now)
 }
 
 fn build_resolution(
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     labels: &BTreeMap<String, String>,
     (summary, reason): (String, &str),
 ) -> Resolution {
-    let severity = severity_with_cause(open.worst_state(), open.cause.as_deref(), labels);
+    let severity = severity_with_cause(open_incident.worst_state(), open_incident.cause.as_deref(), labels);
     Resolution { severity, ..Resolution::for_warning(summary, reason) }
 }

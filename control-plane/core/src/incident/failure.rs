@@ -3,7 +3,7 @@
 use super::life_cycle::failing_regions;
 use super::severity::severity_with_cause;
 use super::{
-    Details, Failure, Finding, Input, Intent, NotifyPolicy, OpenIncident, OutagePhase,
+    Details, Failure, Finding, Input, NotificationRequest, NotifyPolicy, OpenIncident, OutagePhase,
     QuorumFailure, flap, sentence, slow,
 };
 use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
@@ -16,7 +16,7 @@ pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -
     let evaluation = &input.evaluation;
     let is_low_priority = finding != Finding::Down;
     let due_at = now + input.group_wait;
-    let intent = Some(Intent { kind: NoticeKind::Opened, due_at, is_low_priority });
+    let notification = Some(NotificationRequest { kind: NoticeKind::Opened, due_at, is_low_priority });
     let started_at = match finding {
         Finding::Down | Finding::Degraded => evaluation.since,
         Finding::Local | Finding::Unconfirmed => {
@@ -24,46 +24,46 @@ pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -
         }
         Finding::NoData => input.unknown_since,
     };
-    build_failure(input, None, finding, started_at.unwrap_or(now), intent, "")
+    build_failure(input, None, finding, started_at.unwrap_or(now), notification, "")
 }
 
 /// Builds the failure that updates an open incident.
 pub(super) fn updated_failure(
     input: &Input,
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     finding: Finding,
     now: Timestamp,
 ) -> Failure {
     let evaluation = &input.evaluation;
-    let reached_quorum = reaches_quorum(open, evaluation);
+    let reached_quorum = reaches_quorum(open_incident, evaluation);
     // Compare failing regions rather than scopes, because a region that only lost its data isn't
     // failing.
     let more_regions_failing =
-        failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
+        failing_regions(&evaluation.regions).count() > failing_regions(&open_incident.regions).count();
     let became_global = evaluation.scope == Some(Scope::Global) && more_regions_failing;
-    let is_new_rate = !open.is_failure_rate() && evaluation.is_failure_rate();
-    let became_full_outage = open.is_failure_rate() && !evaluation.is_failure_rate();
+    let became_intermittent = !open_incident.is_failure_rate() && evaluation.is_failure_rate();
+    let became_full_outage = open_incident.is_failure_rate() && !evaluation.is_failure_rate();
     let is_intermittent = evaluation.is_failure_rate() || evaluation.is_recovery_uncertain;
     let is_flapping = || {
         input.flap.is_flapping(&input.transitions, flap::Transition { at: now, is_outage: true })
     };
-    let after_group_wait = now + input.group_wait;
-    let intent_for =
-        |kind, due_at| Some(Intent { kind, due_at, is_low_priority: finding != Finding::Down });
-    let is_worse = finding > Finding::from_stored(open.verdict, open.scope);
+    let group_deadline = now + input.group_wait;
+    let schedule_notification =
+        |kind, due_at| Some(NotificationRequest { kind, due_at, is_low_priority: finding != Finding::Down });
+    let is_worse = finding > Finding::from_stored(open_incident.verdict, open_incident.scope);
 
-    let (intent, skip_reason) = match open.phase {
+    let (notification, skip_reason) = match open_incident.phase {
         _ if finding != Finding::Down => {
             // Don't notify about a warning left over from an outage, because it gets its own
             // incident.
-            let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
-            let should_notify = is_new && !open.is_announced();
+            let is_new = became_intermittent || (is_worse && (finding.is_outage() || !open_incident.is_outage()));
+            let should_notify = is_new && !open_incident.is_announced();
             (
-                intent_for(NoticeKind::Opened, after_group_wait).filter(|_| should_notify),
+                schedule_notification(NoticeKind::Opened, group_deadline).filter(|_| should_notify),
                 "it did not get worse",
             )
         }
-        OutagePhase::None => (intent_for(NoticeKind::Opened, after_group_wait), ""),
+        OutagePhase::None => (schedule_notification(NoticeKind::Opened, group_deadline), ""),
         OutagePhase::Suppressed | OutagePhase::Due => {
             (None, "the notification that waits will include it")
         }
@@ -76,23 +76,23 @@ pub(super) fn updated_failure(
         // After reaching the quorum again, wait so that one notification also covers the regions
         // that fail moments later.
         _ => (
-            intent_for(NoticeKind::Widened, if reached_quorum { after_group_wait } else { now }),
+            schedule_notification(NoticeKind::Widened, if reached_quorum { group_deadline } else { now }),
             "",
         ),
     };
 
     // Report the outage as starting when the quorum was reached, rather than when the first region
     // failed.
-    let became_degraded = finding == Finding::Degraded && intent.is_some() && !open.stays_warning;
-    let resets_start = became_degraded || (reached_quorum && open.phase == OutagePhase::None);
+    let became_degraded = finding == Finding::Degraded && notification.is_some() && !open_incident.stays_warning;
+    let resets_start = became_degraded || (reached_quorum && open_incident.phase == OutagePhase::None);
     let new_start = evaluation.since.filter(|_| resets_start);
-    let started_at = new_start.unwrap_or(open.started_at);
-    let mut failure = build_failure(input, Some(open), finding, started_at, intent, skip_reason);
+    let started_at = new_start.unwrap_or(open_incident.started_at);
+    let mut failure = build_failure(input, Some(open_incident), finding, started_at, notification, skip_reason);
 
-    let is_relapse = intent.is_some() && (reached_quorum || became_full_outage || is_new_rate);
-    failure.details.relapses = open.details.relapses + u32::from(is_relapse);
+    let is_relapse = notification.is_some() && (reached_quorum || became_full_outage || became_intermittent);
+    failure.details.relapses = open_incident.details.relapses + u32::from(is_relapse);
     if let Some(time_below_quorum) = new_start
-        .map(|start| start - open.started_at)
+        .map(|start| start - open_incident.started_at)
         .filter(|time_below_quorum| *time_below_quorum > TimeDelta::ZERO)
     {
         let duration = format_elapsed(time_below_quorum);
@@ -102,15 +102,15 @@ pub(super) fn updated_failure(
 }
 
 /// Returns `true` if an incident that was below the quorum has now reached it.
-pub(super) fn reaches_quorum(open: &OpenIncident, evaluation: &Evaluation) -> bool {
-    open.verdict != Verdict::Down && evaluation.verdict == Verdict::Down
+pub(super) fn reaches_quorum(open_incident: &OpenIncident, evaluation: &Evaluation) -> bool {
+    open_incident.verdict != Verdict::Down && evaluation.verdict == Verdict::Down
 }
 
 fn build_failure(
     input: &Input, open: Option<&OpenIncident>,
     finding: Finding,
     started_at: Timestamp,
-    intent: Option<Intent>,
+    notification: Option<NotificationRequest>,
     skip_reason: &str,
 ) -> Failure {
     let evaluation = &input.evaluation;
@@ -121,7 +121,7 @@ fn build_failure(
         _ => choose_cause(open, evaluation),
     };
 
-    let previous = open.and_then(|open| open.details.quorum_failure.as_ref());
+    let previous_failure = open.and_then(|incident| incident.details.quorum_failure.as_ref());
     let is_residual_warning = !finding.is_outage()
         && !evaluation.is_failure_rate()
         && open.is_some_and(OpenIncident::is_outage);
@@ -133,7 +133,7 @@ fn build_failure(
                 .map(|cause| sentence::describe_cause(cause, &evaluation.regions)),
             rule: input.rule,
         });
-    let quorum_failure = quorum_failure.or_else(|| previous.cloned());
+    let quorum_failure = quorum_failure.or_else(|| previous_failure.cloned());
 
     Failure {
         verdict,
@@ -149,29 +149,29 @@ fn build_failure(
             quorum_failure,
             ..Details::default()
         },
-        notify: NotifyPolicy::Explicit(intent),
-        reasons: vec![evaluation.describe_votes(), describe_intent(intent, finding, skip_reason)],
+        notify: NotifyPolicy::Explicit(notification),
+        reasons: vec![evaluation.describe_votes(), explain_notification_decision(notification, finding, skip_reason)],
     }
 }
 
-fn describe_intent(intent: Option<Intent>, finding: Finding, skip_reason: &str) -> String {
-    match (intent, finding) {
+fn explain_notification_decision(notification: Option<NotificationRequest>, finding: Finding, skip_reason: &str) -> String {
+    match (notification, finding) {
         (Some(_), Finding::Local) => {
             "below the quorum, only routes with the scope `local` are notified".to_owned()
         }
-        (Some(Intent { kind: NoticeKind::Widened, .. }), _) => {
+        (Some(NotificationRequest { kind: NoticeKind::Widened, .. }), _) => {
             "channels that do not know this yet are notified".to_owned()
         }
-        (Some(Intent { kind, .. }), _) => format!("a notification is planned ({kind})"),
+        (Some(NotificationRequest { kind, .. }), _) => format!("a notification is planned ({kind})"),
         (None, _) => skip_reason.to_owned(),
     }
 }
 
 /// Returns the most common cause, keeping the incident's current cause in a tie. An outage never
 /// adopts the cause of a failure below the quorum.
-fn choose_cause(open: Option<&OpenIncident>, evaluation: &Evaluation) -> Option<String> {
-    let previous = open.and_then(|open| open.cause.clone());
-    let votes = |cause: &Option<String>| {
+fn choose_cause(open_incident: Option<&OpenIncident>, evaluation: &Evaluation) -> Option<String> {
+    let previous_cause = open_incident.and_then(|incident| incident.cause.clone());
+    let count_regions_with = |cause: &Option<String>| {
         evaluation
             .regions_in(RegionState::Down)
             .filter(|region| cause.is_some() && region.reason == *cause)
@@ -179,11 +179,11 @@ fn choose_cause(open: Option<&OpenIncident>, evaluation: &Evaluation) -> Option<
     };
     let has_new_cause = evaluation.verdict != Verdict::Degraded
         && evaluation.verdict != Verdict::Up
-        && votes(&evaluation.cause) > votes(&previous);
-    if !has_new_cause && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage)
+        && count_regions_with(&evaluation.cause) > count_regions_with(&previous_cause);
+    if !has_new_cause && !evaluation.is_failure_rate() && open_incident.is_some_and(OpenIncident::is_outage)
     {
-        previous
+        previous_cause
     } else {
-        evaluation.cause.clone().or(previous.filter(|_| evaluation.down > 0))
+        evaluation.cause.clone().or(previous_cause.filter(|_| evaluation.down > 0))
     }
 }

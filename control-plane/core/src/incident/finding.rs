@@ -50,7 +50,7 @@ impl Finding {
         now: Timestamp,
     ) -> Option<Self> {
         let has_lasted =
-            |duration_ms| unknown_since.is_some_and(|since| now - since >= duration_ms);
+            |duration| unknown_since.is_some_and(|since| now - since >= duration);
         match (evaluation.verdict, evaluation.down) {
             (Verdict::Down, _) => Some(Self::Down),
             (Verdict::Degraded, _) => Some(Self::Degraded),
@@ -109,15 +109,15 @@ impl Finding {
 
     /// Returns the most common reason among the regions without data.
     pub(super) fn no_data_cause(evaluation: &Evaluation) -> Option<String> {
-        let mut votes: BTreeMap<&str, u32> = BTreeMap::new();
-        let without_data = evaluation.regions_in(RegionState::Unknown);
-        for reason in without_data.filter_map(|region| region.reason.as_deref()) {
-            *votes.entry(reason).or_default() += 1;
+        let mut reason_counts: BTreeMap<&str, u32> = BTreeMap::new();
+        let regions_without_data = evaluation.regions_in(RegionState::Unknown);
+        for reason in regions_without_data.filter_map(|region| region.reason.as_deref()) {
+            *reason_counts.entry(reason).or_default() += 1;
         }
         let most_common =
-            votes.into_iter().max_by_key(|(reason, votes)| (*votes, std::cmp::Reverse(*reason)));
-        let too_few =
+            reason_counts.into_iter().max_by_key(|(reason, count)| (*count, std::cmp::Reverse(*reason)));
+        let fallback_cause =
             (1..evaluation.quorum).contains(&evaluation.voting_regions).then_some(TOO_FEW_REGIONS);
-        most_common.map(|(reason, _)| reason).or(too_few).map(str::to_owned)
+        most_common.map(|(reason, _)| reason).or(fallback_cause).map(str::to_owned)
     }
 }

@@ -42,11 +42,11 @@ pub struct FlapRule {
 
 impl FlapRule {
     pub fn from_policy(flap: &Flap) -> Self {
-        let to_millis = TimeDelta::from_std;
+        let to_time_delta = TimeDelta::from_std;
         Self {
             changes: flap.changes,
-            window: to_millis(flap.within.0),
-            settle: to_millis(flap.settle.0),
+            window: to_time_delta(flap.within.0),
+            settle: to_time_delta(flap.settle.0),
         }
     }
 
@@ -99,9 +99,9 @@ mod tests {
         assert!(is_flapping(&[ts(100), ts(200), ts(300)], ts(400)));
         assert!(is_flapping(&[ts(100), ts(200), ts(300)], ts(1_100)));
         assert!(!is_flapping(&[ts(100), ts(200), ts(300)], ts(1_101)));
-        let disabled = FlapRule { changes: 0, ..rule };
+        let disabled_rule = FlapRule { changes: 0, ..rule };
         assert!(
-            !disabled.is_flapping(
+            !disabled_rule.is_flapping(
                 &transitions_at(&[ts(1); 30]),
                 Transition { at: ts(2), is_outage: true }
             )
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn warnings_and_outages_are_counted_separately() {
+    fn flap_detection_counts_warnings_and_outages_separately() {
         let rule = FlapRule { changes: 4, window: ms(1_000), settle: ms(0) };
         let mut transitions = transitions_at(&[ts(100), ts(200), ts(300)]);
         transitions[0].is_outage = false;
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_only_latest_transitions() {
+    fn flap_history_drops_oldest_transitions_when_full() {
         let transitions = (0..100).fold(Vec::new(), |transitions, at| {
             append_transition(&transitions, Transition { at: ts(at), is_outage: true })
         });

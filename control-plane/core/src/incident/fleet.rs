@@ -9,12 +9,12 @@
 //! A quarantined agent gets a `global` incident immediately. Global incidents also notify the
 //! default channels.
 
-use super::{Condition, Failure, Intent, NotifyPolicy, OpenIncident, Resolution};
+use super::{Condition, Failure, NotificationRequest, NotifyPolicy, OpenIncident, Resolution};
 use crate::correlation::{AGENT_OFFLINE, RegionState, RegionView, Scope};
 use crate::ids::RegionId;
 use crate::liveness::{Input, OfflineRegion};
 use crate::notification::NoticeKind;
-use crate::recovery::{ClosureReason, Observation, Proof};
+use crate::recovery::{IncidentCloseReason, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_elapsed;
 
@@ -55,22 +55,22 @@ pub fn region_offline(
 }
 
 /// Escalates the incident of a region that has been offline for five minutes.
-pub fn region_still_offline(name: &str, open: &OpenIncident, now: Timestamp) -> Condition {
+pub fn region_still_offline(name: &str, open_incident: &OpenIncident, now: Timestamp) -> Condition {
     let summary = format!(
         "region {name} has had no agent online for {}",
-        format_elapsed(now - open.started_at)
+        format_elapsed(now - open_incident.started_at)
     );
     // Send an opening notification, because the default channels haven't heard about this incident
     // yet.
-    let notify = NotifyPolicy::Explicit(Some(Intent {
+    let notify = NotifyPolicy::Explicit(Some(NotificationRequest {
         kind: NoticeKind::Opened,
         due_at: now,
         is_low_priority: true,
     }));
     Failure {
         notify,
-        regions: open.regions.clone(),
-        ..offline_failure(summary, name, open.started_at)
+        regions: open_incident.regions.clone(),
+        ..offline_failure(summary, name, open_incident.started_at)
     }
     .into()
 }
@@ -106,20 +106,20 @@ pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition 
 pub fn resolve_offline_agent(
     fleet: &Input,
     id: &str, name: &str,
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     now: Timestamp,
 ) -> Condition {
-    let offline_for = format_elapsed(now - open.started_at);
+    let offline_for = format_elapsed(now - open_incident.started_at);
     let Some(agent) = fleet.agents.iter().find(|agent| agent.id == id) else {
         let summary = format!("agent {name} was offline for {offline_for}, and was then removed");
         return Resolution::for_warning(summary, "it is not enrolled any more")
-            .resolve_without_recovery(ClosureReason::Deleted);
+            .resolve_without_recovery(IncidentCloseReason::Deleted);
     };
 
     let summary = format!("agent {name} is online again after {offline_for}");
     Resolution::for_warning(summary, "it sends heartbeats").resolve_if_recovered(heartbeat_proof(
         agent.last_heartbeat_at,
-        open,
+        open_incident,
         now,
     ))
 }
@@ -128,10 +128,10 @@ pub fn resolve_offline_agent(
 pub fn resolve_offline_region(
     fleet: &Input,
     (id, name): (RegionId, &str),
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     now: Timestamp,
 ) -> Condition {
-    let offline_for = format_elapsed(now - open.started_at);
+    let offline_for = format_elapsed(now - open_incident.started_at);
     let resolution = |summary, reason| Resolution {
         regions: Some(Vec::new()),
         ..Resolution::for_warning(summary, reason)
@@ -139,12 +139,12 @@ pub fn resolve_offline_region(
     if !fleet.has_known_agent(id) {
         let summary = format!("region {name} was offline for {offline_for}, and has no agent left");
         return resolution(summary, "the region has no agent left")
-            .resolve_without_recovery(ClosureReason::Deleted);
+            .resolve_without_recovery(IncidentCloseReason::Deleted);
     }
 
     let agents = fleet.agents.iter().filter(|agent| agent.region_id == id && !agent.is_quarantined);
     let proof =
-        agents.filter_map(|agent| heartbeat_proof(agent.last_heartbeat_at, open, now)).next();
+        agents.filter_map(|agent| heartbeat_proof(agent.last_heartbeat_at, open_incident, now)).next();
     let summary = format!("region {name} is online again after {offline_for}");
     resolution(summary, "an agent of the region is online").resolve_if_recovered(proof)
 }
@@ -153,12 +153,12 @@ pub fn resolve_offline_region(
 /// itself the time of a heartbeat.
 fn heartbeat_proof(
     last_heartbeat_at: Option<Timestamp>,
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     now: Timestamp,
 ) -> Option<Proof> {
     Proof::from_observation(
         last_heartbeat_at.map(Observation::AgentHeartbeat),
-        open.started_at,
+        open_incident.started_at,
         now,
     )
 }

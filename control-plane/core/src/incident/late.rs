@@ -4,7 +4,7 @@ use super::ending::resolve;
 use super::sentence::{self, DETECTED_LATE_PHRASE};
 use super::{Change, Details, Input, OpenIncident, OutagePhase, flap, plan};
 use crate::correlation::Evaluation;
-use crate::recovery::{ClosureReason, ResolutionOutcome};
+use crate::recovery::{IncidentCloseReason, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -47,7 +47,7 @@ pub struct MissedOutage<'a> {
     /// Why the outage was detected late, or `None` if its results arrived on time but it was too
     /// short to affect the live verdict.
     pub delay: Option<DetectionDelay>,
-    pub end: ResolutionOutcome,
+    pub outcome: ResolutionOutcome,
 }
 
 /// Opens an incident for an outage found in the verdict history. Returns the planner input along
@@ -63,28 +63,28 @@ pub fn open_retroactively(
         flap: flap::FlapRule::default(),
         ..Input::new(spec, worst_evaluation.clone(), group_wait)
     };
-    let mut opened = plan(&input, now).change?;
-    opened.started_at = started_at;
-    Some((input, opened))
+    let mut opening_change = plan(&input, now).change?;
+    opening_change.started_at = started_at;
+    Some((input, opening_change))
 }
 
 /// Resolves an open incident because the verdict history shows that the monitor wasn't down during
 /// `up_period`.
 pub fn resolve_retroactively(
     spec: &MonitorSpec,
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     up_period: &Range<Timestamp>, end: ResolutionOutcome,
     now: Timestamp,
 ) -> Option<Change> {
     let relapse_note =
         format!(". It failed again at {}, which is a new incident", format_utc(up_period.end));
     let (summary, details) =
-        describe_resolution(spec, open, up_period.start, end, &relapse_note, None);
+        describe_resolution(spec, open_incident, up_period.start, end, &relapse_note, None);
     let reason = format!(
         "the checks show a recovery {}",
         format_time_range(up_period.start, Some(up_period.end))
     );
-    resolve(open, &spec.labels, end, Some(details), (summary, &reason), now)
+    resolve(open_incident, &spec.labels, end, Some(details), (summary, &reason), now)
 }
 
 /// Returns the changes that open and resolve an incident for a missed outage. Users get a single
@@ -94,52 +94,52 @@ pub fn backfill_incident(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Option<(Input, Change, Change)> {
-    let &MissedOutage { spec, ref span, worst_evaluation, delay, end } = outage;
-    let (input, mut opened) =
+    let &MissedOutage { spec, ref span, worst_evaluation, delay, outcome } = outage;
+    let (input, mut opening_change) =
         open_retroactively(spec, worst_evaluation, span.start, group_wait, now)?;
     if delay.is_none() {
         let reason = "it was over before its results arrived".to_owned();
-        (opened.intent, opened.reasons) = (None, vec![worst_evaluation.describe_votes(), reason]);
+        (opening_change.intent, opening_change.reasons) = (None, vec![worst_evaluation.describe_votes(), reason]);
     }
 
-    let open = OpenIncident {
-        cause: opened.cause.clone(),
-        regions: opened.regions.clone(),
-        details: opened.details().clone(),
-        phase: OutagePhase::new(false, opened.intent.map(|_| false)),
-        ..OpenIncident::new(opened.verdict, opened.scope, span.start, now)
+    let open_incident = OpenIncident {
+        cause: opening_change.cause.clone(),
+        regions: opening_change.regions.clone(),
+        details: opening_change.details().clone(),
+        phase: OutagePhase::new(false, opening_change.intent.map(|_| false)),
+        ..OpenIncident::new(opening_change.verdict, opening_change.scope, span.start, now)
     };
 
-    let (summary, details) = describe_resolution(spec, &open, span.end, end, "", delay);
+    let (summary, details) = describe_resolution(spec, &open_incident, span.end, outcome, "", delay);
     let reason =
         format!("the checks show an outage {}", format_time_range(span.start, Some(span.end)));
-    let resolved = resolve(&open, &spec.labels, end, Some(details), (summary, &reason), now)?;
-    Some((input, opened, resolved))
+    let resolving_change = resolve(&open_incident, &spec.labels, outcome, Some(details), (summary, &reason), now)?;
+    Some((input, opening_change, resolving_change))
 }
 
 /// Builds the summary and details for the end of an outage. `suffix` is appended after the
 /// description of the failure.
 fn describe_resolution(
     spec: &MonitorSpec,
-    open: &OpenIncident,
-    ended_at: Timestamp, end: ResolutionOutcome,
+    open_incident: &OpenIncident,
+    ended_at: Timestamp, outcome: ResolutionOutcome,
     suffix: &str, delay: Option<DetectionDelay>,
 ) -> (String, Details) {
     let name = &spec.name;
-    let duration = ended_at - open.started_at;
-    let mut details = Details { delay, ..open.details.clone() };
-    let action = match end {
+    let duration = ended_at - open_incident.started_at;
+    let mut details = Details { delay, ..open_incident.details.clone() };
+    let action = match outcome {
         ResolutionOutcome::Recovered(_) => {
-            let text = details.recovery.insert(sentence::recovery_text(open, &[], suffix));
+            let text = details.recovery.insert(sentence::recovery_text(open_incident, &[], suffix));
             return (sentence::recovery_summary(name, duration, text, delay), details);
         }
-        ResolutionOutcome::Unrecovered(ClosureReason::Deleted) => "was deleted",
-        ResolutionOutcome::Unrecovered(ClosureReason::Disabled) => "was disabled",
+        ResolutionOutcome::Unrecovered(IncidentCloseReason::Deleted) => "was deleted",
+        ResolutionOutcome::Unrecovered(IncidentCloseReason::Disabled) => "was disabled",
         ResolutionOutcome::Unrecovered(_) => "got other regions or another quorum",
     };
 
     let duration_text = format_elapsed(duration);
-    let cause_note = sentence::past_cause_clause(open);
+    let cause_note = sentence::past_cause_clause(open_incident);
     let delay_note = sentence::delay_suffix(delay);
     (
         format!(

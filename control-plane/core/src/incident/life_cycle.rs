@@ -2,10 +2,10 @@
 //! [`Change`].
 
 use super::condition::{Condition, Failure, NotifyPolicy, Resolution};
-use super::{Details, EventKind, Finding, Intent, OpenIncident, OutagePhase};
+use super::{Details, EventKind, Finding, NotificationRequest, OpenIncident, OutagePhase};
 use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
 use crate::notification::NoticeKind;
-use crate::recovery::{ClosureReason, ResolutionOutcome};
+use crate::recovery::{IncidentCloseReason, ResolutionOutcome};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 use std::cmp::Ordering;
@@ -28,7 +28,7 @@ pub struct Change {
     /// failed.
     pub started_at: Timestamp,
     pub regions: Vec<RegionView>,
-    pub intent: Option<Intent>,
+    pub intent: Option<NotificationRequest>,
     /// Human-readable explanations of the decision.
     pub reasons: Vec<String>,
     // These fields are private so that other modules can't resolve an incident without a
@@ -58,38 +58,38 @@ impl Change {
     /// Returns `true` if this change requests the first notification for an outage.
     pub(super) fn opens_outage(&self) -> bool {
         self.intent
-            .is_some_and(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority)
+            .is_some_and(|notification| notification.kind == NoticeKind::Opened && !notification.is_low_priority)
     }
 }
 
 /// Returns the change, if any, that brings a subject's open incident in line with its `condition`.
 pub fn reconcile(
-    open: Option<&OpenIncident>,
+    open_incident: Option<&OpenIncident>,
     condition: Condition,
     now: Timestamp,
 ) -> Option<Change> {
-    match (open, condition) {
+    match (open_incident, condition) {
         (None, Condition::Failing(failure)) => {
             Some(failure_change((EventKind::Opened, false), *failure, now))
         }
-        (Some(open), Condition::Failing(failure)) => {
+        (Some(open_incident), Condition::Failing(failure)) => {
             let started_at =
-                if failure.overrides_start { failure.started_at } else { open.started_at };
+                if failure.overrides_start { failure.started_at } else { open_incident.started_at };
             let update = (
-                classify_update(open, &failure, now)?,
-                !open.details.exempt_channels.is_subset(&failure.details.exempt_channels),
+                classify_update(open_incident, &failure, now)?,
+                !open_incident.details.exempt_channels.is_subset(&failure.details.exempt_channels),
             );
             Some(failure_change(update, Failure { started_at, ..*failure }, now))
         }
-        (Some(open), Condition::Settling(_, resolution)) => {
-            Some(resolution_change(EventKind::Delayed, open, resolution))
+        (Some(open_incident), Condition::Settling(_, resolution)) => {
+            Some(resolution_change(EventKind::Delayed, open_incident, resolution))
         }
-        (Some(open), Condition::Resolved(end, resolution)) => {
-            let (verdict, scope) = open.worst_state();
-            let intent = Some(resolution_intent(open, end, now));
-            let mut change = resolution_change(EventKind::Resolved, open, resolution);
-            change.details.end = Some(end.into());
-            Some(Change { verdict, scope, intent, ..change })
+        (Some(open_incident), Condition::Resolved(outcome, resolution)) => {
+            let (verdict, scope) = open_incident.worst_state();
+            let notification = Some(resolution_notification(open_incident, outcome, now));
+            let mut change = resolution_change(EventKind::Resolved, open_incident, resolution);
+            change.details.end = Some(outcome.into());
+            Some(Change { verdict, scope, intent: notification, ..change })
         }
         (None, Condition::Settling(..) | Condition::Resolved(..)) | (_, Condition::Unchanged) => {
             None
@@ -97,30 +97,30 @@ pub fn reconcile(
     }
 }
 
-fn classify_update(open: &OpenIncident, failure: &Failure, now: Timestamp) -> Option<EventKind> {
+fn classify_update(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) -> Option<EventKind> {
     let rank = |verdict, scope, details: &Details| {
         (Finding::from_stored(verdict, scope), scope, details.stage)
     };
-    let before = rank(open.verdict, open.scope, &open.details);
-    match rank(failure.verdict, failure.scope, &failure.details).cmp(&before) {
+    let previous_rank = rank(open_incident.verdict, open_incident.scope, &open_incident.details);
+    match rank(failure.verdict, failure.scope, &failure.details).cmp(&previous_rank) {
         Ordering::Greater => Some(EventKind::Widened),
         Ordering::Less => Some(EventKind::Narrowed),
-        Ordering::Equal => has_changed(open, failure, now).then_some(EventKind::Changed),
+        Ordering::Equal => has_changed(open_incident, failure, now).then_some(EventKind::Changed),
     }
 }
 
 /// Returns `true` if the cause or the set of failing items has changed. A region losing or
 /// regaining data doesn't count as a change.
-fn has_changed(open: &OpenIncident, failure: &Failure, now: Timestamp) -> bool {
-    let percentages = open.details.failure_percent.zip(failure.details.failure_percent);
-    let has_grown = percentages.is_some_and(|(old, new)| new >= old + MIN_FAILURE_RATE_INCREASE);
-    ((has_grown || open.cause != failure.cause)
-        && now - open.changed_at >= MIN_CAUSE_UPDATE_INTERVAL)
-        || open.is_failure_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
-        || open.details.members != failure.details.members
-        || open.details.exempt_channels != failure.details.exempt_channels
-        || open.details.definition != failure.details.definition
-        || !failing_regions(&open.regions).eq(failing_regions(&failure.regions))
+fn has_changed(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) -> bool {
+    let percentages = open_incident.details.failure_percent.zip(failure.details.failure_percent);
+    let failure_rate_increased = percentages.is_some_and(|(old, new)| new >= old + MIN_FAILURE_RATE_INCREASE);
+    ((failure_rate_increased || open_incident.cause != failure.cause)
+        && now - open_incident.changed_at >= MIN_CAUSE_UPDATE_INTERVAL)
+        || open_incident.is_failure_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
+        || open_incident.details.members != failure.details.members
+        || open_incident.details.exempt_channels != failure.details.exempt_channels
+        || open_incident.details.definition != failure.details.definition
+        || !failing_regions(&open_incident.regions).eq(failing_regions(&failure.regions))
 }
 
 /// Builds the change for an ongoing failure. `adds_channels` is set if a previously exempt channel
@@ -132,16 +132,16 @@ fn failure_change(
 ) -> Change {
     let Failure { verdict, scope, severity, cause, summary, regions, details, reasons, .. } =
         failure;
-    let delayed_intent = |kind, delay| {
-        Some(Intent { kind, due_at: now.saturating_add(delay), is_low_priority: true })
+    let delayed_notification = |kind, delay| {
+        Some(NotificationRequest { kind, due_at: now.saturating_add(delay), is_low_priority: true })
     };
-    let intent = match (failure.notify, kind) {
+    let notification = match (failure.notify, kind) {
         (NotifyPolicy::Explicit(intent), _) => intent,
-        (NotifyPolicy::IfNewOrWorse { delay: delay_ms }, EventKind::Opened) => {
-            delayed_intent(NoticeKind::Opened, delay_ms)
+        (NotifyPolicy::IfNewOrWorse { delay }, EventKind::Opened) => {
+            delayed_notification(NoticeKind::Opened, delay)
         }
-        (NotifyPolicy::IfNewOrWorse { delay: delay_ms }, _) => {
-            delayed_intent(NoticeKind::Widened, delay_ms)
+        (NotifyPolicy::IfNewOrWorse { delay }, _) => {
+            delayed_notification(NoticeKind::Widened, delay)
                 .filter(|_| kind == EventKind::Widened || adds_channels)
         }
     };
@@ -155,36 +155,36 @@ fn failure_change(
         summary,
         started_at,
         regions,
-        intent,
+        intent: notification,
         reasons,
         kind,
         details,
     }
 }
 
-fn resolution_change(kind: EventKind, open: &OpenIncident, resolution: Resolution) -> Change {
+fn resolution_change(kind: EventKind, open_incident: &OpenIncident, resolution: Resolution) -> Change {
     Change {
-        verdict: open.verdict,
-        scope: open.scope,
+        verdict: open_incident.verdict,
+        scope: open_incident.scope,
         severity: resolution.severity,
-        cause: open.cause.clone(),
+        cause: open_incident.cause.clone(),
         summary: resolution.summary,
-        started_at: open.started_at,
-        regions: resolution.regions.unwrap_or_else(|| open.regions.clone()),
+        started_at: open_incident.started_at,
+        regions: resolution.regions.unwrap_or_else(|| open_incident.regions.clone()),
         intent: None,
         reasons: resolution.reasons,
         kind,
-        details: resolution.details.map_or_else(|| open.details.clone(), |details| *details),
+        details: resolution.details.map_or_else(|| open_incident.details.clone(), |details| *details),
     }
 }
 
 /// Schedules the notification for a resolved incident. This is always needed, because a channel may
 /// have an alert to clear.
-fn resolution_intent(open: &OpenIncident, end: ResolutionOutcome, now: Timestamp) -> Intent {
+fn resolution_notification(open_incident: &OpenIncident, outcome: ResolutionOutcome, now: Timestamp) -> NotificationRequest {
     // If only unreliable agents observed the failure, cancel its pending outage notification.
-    let is_withdrawn = end == ResolutionOutcome::Unrecovered(ClosureReason::Distrusted);
-    let is_outage = open.is_announced() || (open.phase != OutagePhase::None && !is_withdrawn);
-    Intent { kind: NoticeKind::Resolved, due_at: now, is_low_priority: !is_outage }
+    let is_withdrawn = outcome == ResolutionOutcome::Unrecovered(IncidentCloseReason::Distrusted);
+    let is_outage = open_incident.is_announced() || (open_incident.phase != OutagePhase::None && !is_withdrawn);
+    NotificationRequest { kind: NoticeKind::Resolved, due_at: now, is_low_priority: !is_outage }
 }
 
 pub(super) fn failing_regions(regions: &[RegionView]) -> impl Iterator<Item = (&str, RegionState)> {

@@ -23,7 +23,7 @@
 //!   first.
 //!
 //! Every change has a human-readable summary and reasons. Changes that may matter to recipients
-//! also create an [`Intent`]. When the intent is due, [`crate::paging`] decides which channels to
+//! also create an [`NotificationRequest`]. When the intent is due, [`crate::paging`] decides which channels to
 //! notify.
 
 mod announcement;
@@ -59,7 +59,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use crate::recovery::ClosureReason;
+pub use crate::recovery::IncidentCloseReason;
 pub use announcement::{Announcement, OutagePhase};
 pub use condition::{Condition, Failure, NotifyPolicy, Resolution};
 pub use correction::{CorrectedSpan, correct_span};
@@ -208,7 +208,7 @@ impl Input {
             recovered_at: None,
             recovery_window: Some(recovery_window(spec)),
             notify_after: Some(TimeDelta::from_millis(policy.notify_after_ms()))
-                .filter(|ms| ms.is_positive()),
+                .filter(|delay| delay.is_positive()),
             failure_rate_disabled: rate_percent.is_none(),
             rule: Some(FailureRule { quorum: policy.quorum, rate_percent }),
             revoked_regions: BTreeSet::new(),
@@ -228,7 +228,7 @@ pub struct Plan {
 
 /// A pending notification. Whether to send it is decided at `due_at`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Intent {
+pub struct NotificationRequest {
     pub kind: NoticeKind,
     pub due_at: Timestamp,
     /// Whether the notification is low priority, because fewer regions than the quorum are down.

@@ -3,37 +3,37 @@
 
 use super::{DetectionDelay, Finding, Incident, QuorumFailure, RecoveryText, Track};
 use crate::correlation::FAILURE_RATE;
-use crate::recovery::{ClosureReason, EndKind, FailedRegion, StoredResolution};
+use crate::recovery::{IncidentCloseReason, EndKind, FailedRegion, StoredResolution};
 use crate::subject::SubjectKind;
 
 // These patterns match summaries stored by released versions. Don't update them when you reword a
 // summary.
-const UP_AGAIN: &str = " is up again after ";
-const UNSEEN: &str = " is no longer seen failing after ";
-const FOUND_LATE: &str = "This comes late";
-const DELAYS: [(&str, DetectionDelay); 3] = [
+const RECOVERED_PHRASE: &str = " is up again after ";
+const UNCONFIRMED_RECOVERY_PHRASE: &str = " is no longer seen failing after ";
+const LATE_DETECTION_PHRASE: &str = "This comes late";
+const DELAY_PHRASES: [(&str, DetectionDelay); 3] = [
     ("HyperVerge was not running when the outage happened", DetectionDelay::ControlPlaneDown),
     ("the agents could not deliver their results earlier", DetectionDelay::AgentsDisconnected),
     ("the outage was over before enough results had arrived", DetectionDelay::RecoveredFirst),
 ];
 
 /// The phrases that older versions used for incidents that ended without a recovery.
-const LEGACY_ENDING_PHRASES: [(&str, ClosureReason); 15] = [
-    (" was deleted", ClosureReason::Deleted),
-    (" was disabled while ", ClosureReason::Disabled),
-    (" now names other regions ", ClosureReason::RegionsRemoved),
-    (" was restored from a backup ", ClosureReason::BackupRestored),
-    (" failed only for distrusted agents", ClosureReason::Distrusted),
-    (": its rule for the failure rate was turned off", ClosureReason::RuleDisabled),
-    (" of its certificate is switched off", ClosureReason::RuleDisabled),
-    (": its checks no longer use a certificate", ClosureReason::SubjectChanged),
-    (", and was then removed", ClosureReason::Deleted),
-    (", and has no agent left", ClosureReason::Deleted),
-    (" has its alerts turned off", ClosureReason::RuleDisabled),
-    (" has no monitor that is checked", ClosureReason::Unobserved),
-    (" is not reported any more, ", ClosureReason::RuleDisabled),
-    (" that it counts as usual", ClosureReason::NewBaseline),
-    (" cannot be followed any more", ClosureReason::Unobserved),
+const LEGACY_ENDING_PHRASES: [(&str, IncidentCloseReason); 15] = [
+    (" was deleted", IncidentCloseReason::Deleted),
+    (" was disabled while ", IncidentCloseReason::Disabled),
+    (" now names other regions ", IncidentCloseReason::RegionsRemoved),
+    (" was restored from a backup ", IncidentCloseReason::BackupRestored),
+    (" failed only for distrusted agents", IncidentCloseReason::Distrusted),
+    (": its rule for the failure rate was turned off", IncidentCloseReason::RuleDisabled),
+    (" of its certificate is switched off", IncidentCloseReason::RuleDisabled),
+    (": its checks no longer use a certificate", IncidentCloseReason::SubjectChanged),
+    (", and was then removed", IncidentCloseReason::Deleted),
+    (", and has no agent left", IncidentCloseReason::Deleted),
+    (" has its alerts turned off", IncidentCloseReason::RuleDisabled),
+    (" has no monitor that is checked", IncidentCloseReason::Unobserved),
+    (" is not reported any more, ", IncidentCloseReason::RuleDisabled),
+    (" that it counts as usual", IncidentCloseReason::NewBaseline),
+    (" cannot be followed any more", IncidentCloseReason::Unobserved),
 ];
 
 impl Incident {
@@ -57,7 +57,7 @@ impl Incident {
         }
         if self.resolved_at.is_some() && self.details.end.is_none() {
             self.details.end = Some(parse_end(&self.summary));
-            self.details.delay = delay(&self.summary);
+            self.details.delay = parse_detection_delay(&self.summary);
             self.details.recovery = parse_recovery(&self.summary);
         }
         self
@@ -72,20 +72,20 @@ pub fn parse_end(summary: &str) -> StoredResolution {
     let reason = LEGACY_ENDING_PHRASES
         .into_iter()
         .find(|(phrase, _)| first_clause.contains(phrase))
-        .map(|(_, ending)| ending);
-    StoredResolution { kind: reason.map_or(EndKind::Recovered, ClosureReason::kind), reason }
+        .map(|(_, close_reason)| close_reason);
+    StoredResolution { kind: reason.map_or(EndKind::Recovered, IncidentCloseReason::kind), reason }
 }
 
-fn delay(summary: &str) -> Option<DetectionDelay> {
-    DELAYS
+fn parse_detection_delay(summary: &str) -> Option<DetectionDelay> {
+    DELAY_PHRASES
         .into_iter()
-        .find(|(reason, _)| summary.ends_with(&format!("{FOUND_LATE}, because {reason}")))
+        .find(|(reason, _)| summary.ends_with(&format!("{LATE_DETECTION_PHRASE}, because {reason}")))
         .map(|(_, delay)| delay)
 }
 
 fn parse_recovery(summary: &str) -> Option<RecoveryText> {
-    let (_, rest) = summary.split_once(UP_AGAIN).or_else(|| summary.split_once(UNSEEN))?;
-    let rest = rest.split(&format!(". {FOUND_LATE}")).next().unwrap_or(rest);
+    let (_, rest) = summary.split_once(RECOVERED_PHRASE).or_else(|| summary.split_once(UNCONFIRMED_RECOVERY_PHRASE))?;
+    let rest = rest.split(&format!(". {LATE_DETECTION_PHRASE}")).next().unwrap_or(rest);
     let (duration, rest) = rest.split_at(rest.find([';', '.']).unwrap_or(rest.len()));
     let no_data_note = duration.split_once(": ").map(|(_, regions)| regions.to_owned());
     Some(RecoveryText { no_data_note, suffix: rest.to_owned(), was_inverted: false })
@@ -95,14 +95,14 @@ fn parse_recovery(summary: &str) -> Option<RecoveryText> {
 fn infer_quorum_failure(incident: &Incident) -> Option<QuorumFailure> {
     let finding = Finding::from_stored(incident.verdict, incident.scope);
     let is_open = incident.resolved_at.is_none() && incident.monitor_id().is_some();
-    let failed = incident.regions.iter().filter_map(|region| {
+    let failed_regions = incident.regions.iter().filter_map(|region| {
         let state =
             region.state.parse().ok().filter(|state| finding.failed_states().contains(state))?;
         Some(FailedRegion { region: region.region.clone(), state })
     });
     (is_open && incident.track != Track::Certificate && finding >= Finding::Degraded).then(|| {
         QuorumFailure {
-            regions: failed.collect(),
+            regions: failed_regions.collect(),
             description: incident.describe_cause(),
             rule: None,
         }
@@ -121,11 +121,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parse_end_ignores_text_quoted_from_target() {
+    fn legacy_summary_parser_ignores_quoted_response_text() {
         for (summary, reason) in [
-            ("shop was deleted while its incident was open", Some(ClosureReason::Deleted)),
-            ("the objective shop was deleted", Some(ClosureReason::Deleted)),
-            ("shop was disabled while it was down, after 5s", Some(ClosureReason::Disabled)),
+            ("shop was deleted while its incident was open", Some(IncidentCloseReason::Deleted)),
+            ("the objective shop was deleted", Some(IncidentCloseReason::Deleted)),
+            ("shop was disabled while it was down, after 5s", Some(IncidentCloseReason::Disabled)),
             ("shop is up again after 5s; it was: the row was deleted", None),
             ("shop is up again after 5s. It still fails in eu: it was deleted", None),
         ] {
@@ -134,10 +134,10 @@ mod tests {
     }
 
     #[test]
-    fn parse_recovery_keeps_text_after_duration() {
-        let late = "This comes late, because HyperVerge was not running when the outage happened";
-        let summary = format!("a{UNSEEN}1m 5s: eu has no data; it was: answers 500. {late}");
-        assert_eq!(delay(&summary), Some(DetectionDelay::ControlPlaneDown));
+    fn legacy_summary_parser_keeps_text_after_duration() {
+        let delay_note = "This comes late, because HyperVerge was not running when the outage happened";
+        let summary = format!("a{UNCONFIRMED_RECOVERY_PHRASE}1m 5s: eu has no data; it was: answers 500. {delay_note}");
+        assert_eq!(parse_detection_delay(&summary), Some(DetectionDelay::ControlPlaneDown));
         let RecoveryText { no_data_note, suffix, .. } = parse_recovery(&summary).unwrap();
         assert_eq!(
             (no_data_note.as_deref(), &*suffix),

@@ -65,23 +65,23 @@ impl OpenIncident {
     }
 
     /// Returns the incident as it will be stored once `change` has opened or updated it at `now`.
-    pub fn after_change(before: Option<&Self>, change: &Change, now: Timestamp) -> Self {
+    pub fn after_change(previous_incident: Option<&Self>, change: &Change, now: Timestamp) -> Self {
         let Change { verdict, scope, started_at, .. } = *change;
-        let before = before.cloned().unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
+        let previous_incident = previous_incident.cloned().unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
         let phase = if change.opens_outage() { OutagePhase::Due } else { OutagePhase::None };
-        let stored = |view: &RegionView| RegionView { region_id: None, ..view.clone() };
+        let to_stored_view = |view: &RegionView| RegionView { region_id: None, ..view.clone() };
         Self {
             verdict,
             scope,
             cause: change.cause.clone(),
-            regions: change.regions.iter().map(stored).collect(),
+            regions: change.regions.iter().map(to_stored_view).collect(),
             started_at,
             changed_at: now,
-            phase: before.phase.max(phase),
-            is_flapping: change.is_flapping_after(before.is_flapping),
-            max_down_scope: before.max_down_scope.max((verdict == Verdict::Down).then_some(scope)),
+            phase: previous_incident.phase.max(phase),
+            is_flapping: change.is_flapping_after(previous_incident.is_flapping),
+            max_down_scope: previous_incident.max_down_scope.max((verdict == Verdict::Down).then_some(scope)),
             details: change.details().clone(),
-            ..before
+            ..previous_incident
         }
     }
 

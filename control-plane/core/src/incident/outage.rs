@@ -54,46 +54,46 @@ impl OpenIncident {
 
 /// Returns how long it takes for every region to run enough checks to recover.
 pub fn recovery_window(spec: &MonitorSpec) -> TimeDelta {
-    let to_millis = TimeDelta::from_std;
-    let checks = i64::from(spec.policy.recover_after.max(1));
-    to_millis(spec.interval.0).saturating_mul(checks)
-        + to_millis(spec.timeout().0)
+    let to_time_delta = TimeDelta::from_std;
+    let required_checks = i64::from(spec.policy.recover_after.max(1));
+    to_time_delta(spec.interval.0).saturating_mul(required_checks)
+        + to_time_delta(spec.timeout().0)
         + RESULT_DELIVERY
 }
 
 /// Returns `true` if `finding` needs its own incident alongside the open warning.
-pub(super) fn needs_separate_incident(open: &OpenIncident, finding: Finding) -> bool {
-    finding.is_outage() && open.stays_warning && !open.is_outage()
+pub(super) fn needs_separate_incident(open_incident: &OpenIncident, finding: Finding) -> bool {
+    finding.is_outage() && open_incident.stays_warning && !open_incident.is_outage()
 }
 
 /// Returns `true` if the outage has ended even though some regions are still failing. Regions that
 /// may simply be the last to recover are given time to do so.
-pub(super) fn has_ended(input: &Input, open: &OpenIncident, now: Timestamp) -> bool {
+pub(super) fn has_ended(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> bool {
     let evaluation = &input.evaluation;
-    let Some(window_ms) = input.recovery_window else { return false };
-    if !open.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
+    let Some(recovery_timeout) = input.recovery_window else { return false };
+    if !open_incident.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
         return false;
     }
     if evaluation.is_failure_rate() {
         // Don't resolve the outage while checks still fail intermittently, unless an open warning
         // incident continues to report them.
-        return open.has_open_warning;
+        return open_incident.has_open_warning;
     }
 
     // Without an open warning, require a much older failure, so that the last region to recover
     // doesn't get a new incident.
     let min_age =
-        if open.has_open_warning { window_ms } else { window_ms.max(UNRELATED_FAILURE_AGE) };
+        if open_incident.has_open_warning { recovery_timeout } else { recovery_timeout.max(UNRELATED_FAILURE_AGE) };
     let predates_outage =
-        |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - min_age);
-    let narrowed_at = (open.verdict != Verdict::Down).then_some(open.changed_at);
+        |region: &RegionView| region.since.is_some_and(|at| at < open_incident.started_at - min_age);
+    let improved_at = (open_incident.verdict != Verdict::Down).then_some(open_incident.changed_at);
     // A region's results may be delayed, so require a failure that happened after the other regions
     // recovered.
     let still_fails_after =
-        |at: Timestamp| now - at >= window_ms && evaluation.last_failed_at > Some(at);
+        |at: Timestamp| now - at >= recovery_timeout && evaluation.last_failed_at > Some(at);
 
-    open.max_down_scope.is_none()
+    open_incident.max_down_scope.is_none()
         || input.settle_until.is_some()
         || evaluation.regions_in(RegionState::Down).all(predates_outage)
-        || input.recovered_at.or(narrowed_at).is_some_and(still_fails_after)
+        || input.recovered_at.or(improved_at).is_some_and(still_fails_after)
 }

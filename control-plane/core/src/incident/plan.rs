@@ -22,20 +22,20 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let is_slow = slow::warrants_incident(input.open_incident.as_ref(), evaluation);
     let finding = Finding::from_evaluation(evaluation, input.unknown_since, now)
         .or(is_slow.then_some(Finding::Local));
-    let is_separate = |open: &&OpenIncident| {
-        finding.is_some_and(|finding| outage::needs_separate_incident(open, finding))
+    let needs_new_incident = |incident: &&OpenIncident| {
+        finding.is_some_and(|finding| outage::needs_separate_incident(incident, finding))
     };
-    let open = input.open_incident.as_ref().filter(|open| !is_separate(open));
+    let open = input.open_incident.as_ref().filter(|open| !needs_new_incident(open));
 
     let (condition, settle_until) = match open {
-        Some(open) => monitor_condition(input, open, finding, is_slow, now),
+        Some(open_incident) => monitor_condition(input, open_incident, finding, is_slow, now),
         None => {
-            let active = finding.filter(|finding| finding.is_outage() || !evaluation.is_recovering);
-            let active = active.filter(|finding| {
+            let active_finding = finding.filter(|finding| finding.is_outage() || !evaluation.is_recovering);
+            let active_finding = active_finding.filter(|finding| {
                 *finding != Finding::Local || !belongs_to_previous_incident(input, now)
             });
             (
-                active.map_or(Condition::Unchanged, |finding| {
+                active_finding.map_or(Condition::Unchanged, |finding| {
                     initial_failure(input, finding, now).into()
                 }),
                 None,
@@ -67,102 +67,102 @@ fn belongs_to_previous_incident(input: &Input, now: Timestamp) -> bool {
 /// earliest time at which the incident may resolve.
 fn monitor_condition(
     input: &Input,
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     finding: Option<Finding>, is_slow: bool,
     now: Timestamp,
 ) -> (Condition, Option<Timestamp>) {
     let evaluation = &input.evaluation;
-    if let Some(resolved) = ending::unrecovered_condition(input, open) {
-        return (resolved, None);
+    if let Some(closing_condition) = ending::unrecovered_condition(input, open_incident) {
+        return (closing_condition, None);
     }
 
-    let previous = Finding::from_stored(open.verdict, open.scope);
-    let failing = |finding| (updated_failure(input, open, finding, now).into(), None);
+    let previous_finding = Finding::from_stored(open_incident.verdict, open_incident.scope);
+    let failing_condition = |finding| (updated_failure(input, open_incident, finding, now).into(), None);
     // Missing data restarts a flapping monitor's wait to resolve, because the target isn't known to
     // be healthy.
     let unchanged = (Condition::Unchanged, None);
     if evaluation.verdict == Verdict::Unknown {
-        return finding.filter(|finding| *finding > previous).map_or(unchanged, failing);
+        return finding.filter(|finding| *finding > previous_finding).map_or(unchanged, failing_condition);
     }
 
-    let is_uncertain = evaluation.is_recovery_uncertain && open.phase != OutagePhase::None;
-    let proof = open.recovery_proof(evaluation).filter(|_| !is_uncertain);
+    let is_uncertain = evaluation.is_recovery_uncertain && open_incident.phase != OutagePhase::None;
+    let proof = open_incident.recovery_proof(evaluation).filter(|_| !is_uncertain);
     match (finding, proof) {
-        (None, Some(proof)) => resolve_or_settle(input, open, proof, now),
-        (Some(_), Some(proof)) if outage::has_ended(input, open, now) => {
-            resolve_or_settle(input, open, proof, now)
+        (None, Some(proof)) => resolve_unless_flapping(input, open_incident, proof, now),
+        (Some(_), Some(proof)) if outage::has_ended(input, open_incident, now) => {
+            resolve_unless_flapping(input, open_incident, proof, now)
         }
         (None, None) => (Condition::Unchanged, input.settle_until.filter(|_| is_uncertain)),
         // Don't update the incident when a slow region starts to recover or fails a single check.
         _ if is_slow && evaluation.last_slow_at.is_none() => unchanged,
-        (Some(finding), _) if evaluation.is_recovering && finding == previous => unchanged,
-        (Some(finding), _) => failing(finding),
+        (Some(finding), _) if evaluation.is_recovering && finding == previous_finding => unchanged,
+        (Some(finding), _) => failing_condition(finding),
     }
 }
 
 /// Resolves the incident of a monitor that has recovered. A flapping monitor must first stay up for
 /// `flap.settle`.
-fn resolve_or_settle(
+fn resolve_unless_flapping(
     input: &Input,
-    open: &OpenIncident,
+    open_incident: &OpenIncident,
     proof: Proof,
     now: Timestamp,
 ) -> (Condition, Option<Timestamp>) {
     let settle_deadline = now.saturating_add(input.flap.settle);
-    let until = match input.settle_until {
+    let resolve_at = match input.settle_until {
         _ if input.settle_skipped_by.is_some() => None,
-        _ if open.is_failure_rate() && !open.has_open_warning => None,
+        _ if open_incident.is_failure_rate() && !open_incident.has_open_warning => None,
         // Cap the stored deadline, in case the clock has moved backwards.
         Some(until) => Some(until.min(settle_deadline)).filter(|until| now < *until),
-        None if is_exempt_from_flapping(input, open, now) => None,
+        None if is_exempt_from_flapping(input, open_incident, now) => None,
         None => {
-            let next = flap::Transition { at: now, is_outage: open.is_alerting() };
-            let is_flapping = input.flap.is_flapping(&input.transitions, next)
+            let transition = flap::Transition { at: now, is_outage: open_incident.is_alerting() };
+            let is_flapping = input.flap.is_flapping(&input.transitions, transition)
                 // Once an incident has flapped, every later recovery must also wait, even if the
                 // flapping has slowed down.
-                || (open.is_flapping && input.flap.changes > 0);
+                || (open_incident.is_flapping && input.flap.changes > 0);
             is_flapping.then_some(settle_deadline)
         }
     };
 
-    let condition = match (until, input.settle_until) {
-        (None, _) => ending::recovered_condition(input, open, proof, now),
-        (Some(_), None) => Condition::Settling(proof, settling_resolution(input, open, now)),
+    let condition = match (resolve_at, input.settle_until) {
+        (None, _) => ending::recovered_condition(input, open_incident, proof, now),
+        (Some(_), None) => Condition::Settling(proof, build_flapping_update(input, open_incident, now)),
         (Some(_), Some(_)) => Condition::Unchanged,
     };
-    (condition, until)
+    (condition, resolve_at)
 }
 
-fn settling_resolution(input: &Input, open: &OpenIncident, now: Timestamp) -> Resolution {
+fn build_flapping_update(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> Resolution {
     let name = &input.name;
-    let settle = format_elapsed(input.flap.settle);
-    let state = if open.failed_regions_without_data(&input.evaluation).is_empty() {
+    let settle_duration = format_elapsed(input.flap.settle);
+    let state = if open_incident.failed_regions_without_data(&input.evaluation).is_empty() {
         "it is up again"
     } else {
         "it is no longer seen failing"
     };
     let summary = format!(
-        "{name} is flapping: {state}, and its incident stays open until it has been up for {settle}"
+        "{name} is flapping: {state}, and its incident stays open until it has been up for {settle_duration}"
     );
 
     let mut resolution = Resolution {
         severity: severity_with_cause(
-            (open.verdict, open.scope),
-            open.cause.as_deref(),
+            (open_incident.verdict, open_incident.scope),
+            open_incident.cause.as_deref(),
             &input.labels,
         ),
         regions: Some(input.evaluation.regions.clone()),
         ..Resolution::for_warning(summary, &input.evaluation.describe_votes())
     };
-    resolution.reasons.push(flapping_reason(input, open, now));
+    resolution.reasons.push(flapping_reason(input, open_incident, now));
     resolution
 }
 
 /// Explains why the incident is considered to be flapping.
-fn flapping_reason(input: &Input, open: &OpenIncident, now: Timestamp) -> String {
+fn flapping_reason(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> String {
     let window = format_elapsed(input.flap.window);
-    let next = flap::Transition { at: now, is_outage: open.is_alerting() };
-    match (input.flap.count_in_window(&input.transitions, next), input.flap.changes) {
+    let transition = flap::Transition { at: now, is_outage: open_incident.is_alerting() };
+    match (input.flap.count_in_window(&input.transitions, transition), input.flap.changes) {
         (count, limit) if count + 1 >= limit as usize => format!(
             "it opened or resolved {count} times within {window} already, \
              and {limit} are too many"
@@ -178,20 +178,20 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
     };
     let just_transitioned = input.transitions.last().is_some_and(|transition| transition.at == now);
     match (&input.open_incident, change.kind()) {
-        (Some(open), EventKind::Resolved) if is_exempt_from_flapping(input, open, now) => input
+        (Some(open_incident), EventKind::Resolved) if is_exempt_from_flapping(input, open_incident, now) => input
             .transitions
             .iter()
             .copied()
-            .filter(|transition| transition.at < open.opened_at)
+            .filter(|transition| transition.at < open_incident.opened_at)
             .collect(),
-        (Some(open), EventKind::Resolved) if open.is_alerting() => append(true),
-        (Some(open), EventKind::Resolved) if !open.is_outage() => append(false),
+        (Some(open_incident), EventKind::Resolved) if open_incident.is_alerting() => append(true),
+        (Some(open_incident), EventKind::Resolved) if !open_incident.is_outage() => append(false),
         // Nobody was notified of this outage, so flap detection treats it as a warning.
-        (Some(open), EventKind::Resolved) => flap::append_transition(
-            &flap::mark_unnotified(&input.transitions, open.opened_at),
+        (Some(open_incident), EventKind::Resolved) => flap::append_transition(
+            &flap::mark_unnotified(&input.transitions, open_incident.opened_at),
             flap::Transition { at: now, is_outage: false },
         ),
-        (Some(open), _) if open.is_announced() && reaches_quorum(open, &input.evaluation) => {
+        (Some(open_incident), _) if open_incident.is_announced() && reaches_quorum(open_incident, &input.evaluation) => {
             append(true)
         }
         // A warning that opens as an outage resolves continues the same failure, so it doesn't
@@ -201,8 +201,8 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
         }
         // Reaching the quorum counts towards flapping even if the incident was already open.
         // Another low-priority notification for an open incident doesn't.
-        (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {
-            Some(opening) if !opening.is_low_priority || open.is_none() => {
+        (open_incident, _) => match change.intent.filter(|notification| notification.kind == NoticeKind::Opened) {
+            Some(opening) if !opening.is_low_priority || open_incident.is_none() => {
                 append(!opening.is_low_priority)
             }
             _ => input.transitions.clone(),
@@ -214,11 +214,11 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
 ///
 /// This stops an unannounced outage from keeping a warning open, and brief failures from adding up
 /// to `notify_after`.
-fn is_exempt_from_flapping(input: &Input, open: &OpenIncident, now: Timestamp) -> bool {
-    let duration = || recovered_at(input, now) - open.started_at;
+fn is_exempt_from_flapping(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> bool {
+    let duration = || recovered_at(input, now) - open_incident.started_at;
     let is_too_short = input.notify_after.is_some_and(|min_duration| duration() < min_duration);
-    recovery_before_opening(open, &input.evaluation).is_some()
-        || (open.is_failure_rate() && !open.has_open_warning)
-        || (open.has_open_warning && !open.is_alerting())
-        || (is_too_short && !open.is_announced() && !open.stays_warning)
+    recovery_before_opening(open_incident, &input.evaluation).is_some()
+        || (open_incident.is_failure_rate() && !open_incident.has_open_warning)
+        || (open_incident.has_open_warning && !open_incident.is_alerting())
+        || (is_too_short && !open_incident.is_announced() && !open_incident.stays_warning)
 }

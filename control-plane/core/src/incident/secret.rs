@@ -2,7 +2,7 @@
 
 use super::{Condition, Details, Failure, OpenIncident, Resolution};
 use crate::notification::sanitise_line;
-use crate::recovery::{ClosureReason, Observation, Proof};
+use crate::recovery::{IncidentCloseReason, Observation, Proof};
 use crate::secrets::source::SecretManagerKind;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
@@ -28,30 +28,30 @@ pub struct StaleSecret {
 /// returned a value (`refreshed_at`) and the refresh interval.
 pub fn condition(
     manager: SecretManagerKind, refreshed_at: Option<Timestamp>,
-    stale: &[StaleSecret],
-    open: Option<&OpenIncident>,
-    (refresh_interval_ms, now): (TimeDelta, Timestamp),
+    stale_secrets: &[StaleSecret],
+    open_incident: Option<&OpenIncident>,
+    (refresh_interval, now): (TimeDelta, Timestamp),
 ) -> Condition {
     let title = manager.display_name();
     let failed_refreshes = |secret: &StaleSecret| {
-        (now - secret.since) / refresh_interval_ms.max(TimeDelta::MILLISECOND)
+        (now - secret.since) / refresh_interval.max(TimeDelta::MILLISECOND)
     };
-    let overdue: Vec<_> = stale
+    let overdue_secrets: Vec<_> = stale_secrets
         .iter()
         .filter(|secret| failed_refreshes(secret) >= FAILED_REFRESH_THRESHOLD)
         .collect();
-    let Some(oldest) = overdue.iter().min_by_key(|secret| secret.since) else {
-        let Some(open) = open.filter(|_| stale.is_empty()) else { return Condition::Unchanged };
+    let Some(oldest_failure) = overdue_secrets.iter().min_by_key(|secret| secret.since) else {
+        let Some(open_incident) = open_incident.filter(|_| stale_secrets.is_empty()) else { return Condition::Unchanged };
         return match Proof::from_observation(
             refreshed_at.map(Observation::SecretRefresh),
-            open.started_at,
+            open_incident.started_at,
             now,
         ) {
             None => Resolution::for_warning(
                 format!("no secret comes from {title} any more"),
                 "they were deleted or changed",
             )
-            .resolve_without_recovery(ClosureReason::Deleted),
+            .resolve_without_recovery(IncidentCloseReason::Deleted),
             proof => Resolution::for_warning(
                 format!("secrets are refreshed from {title} again"),
                 "it gave their values",
@@ -61,24 +61,24 @@ pub fn condition(
     };
 
     let names: Vec<&str> =
-        overdue.iter().take(MAX_LISTED_SECRETS).map(|secret| secret.name.as_str()).collect();
-    let remaining = overdue.len() - names.len();
+        overdue_secrets.iter().take(MAX_LISTED_SECRETS).map(|secret| secret.name.as_str()).collect();
+    let remaining = overdue_secrets.len() - names.len();
     let suffix = if remaining > 0 { format!(" and {remaining} more") } else { String::new() };
     let summary = format!(
         "secrets cannot be refreshed from {title}, and keep their last values: {}{suffix}. {}: {}",
         names.join(", "),
-        oldest.name,
-        sanitise_line(&oldest.error)
+        oldest_failure.name,
+        sanitise_line(&oldest_failure.error)
     );
 
-    let members: BTreeSet<String> = overdue.iter().map(|secret| secret.name.clone()).collect();
+    let members: BTreeSet<String> = overdue_secrets.iter().map(|secret| secret.name.clone()).collect();
     // Escalate whenever another secret goes stale. Skip this if no names are stored, as with older
     // versions.
-    let stage = open.map(|open| &open.details).map_or(0, |previous| {
-        previous.stage
-            + i64::from(!previous.members.is_empty() && !members.is_subset(&previous.members))
+    let stage = open_incident.map(|incident| &incident.details).map_or(0, |previous_details| {
+        previous_details.stage
+            + i64::from(!previous_details.members.is_empty() && !members.is_subset(&previous_details.members))
     });
     let reason = "monitors and channels keep the last values";
     let details = Details { stage, members, ..Details::default() };
-    Failure { details, ..Failure::warning(CAUSE, summary, oldest.since, reason) }.into()
+    Failure { details, ..Failure::warning(CAUSE, summary, oldest_failure.since, reason) }.into()
 }

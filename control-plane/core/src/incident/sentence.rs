@@ -5,7 +5,7 @@ use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB_REGION_NAME;
 use crate::notification::{explain_reason, summarise_failure};
-use crate::recovery::ClosureReason;
+use crate::recovery::IncidentCloseReason;
 use crate::time::TimeDelta;
 use crate::time_text::format_elapsed;
 use hyperverge_protocol::outcome::Reason;
@@ -32,20 +32,20 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
             let has_failure_rate =
                 |region: &&RegionView| region.reason.as_deref() == Some(FAILURE_RATE);
             let regions = evaluation.regions.iter().filter(has_failure_rate).count();
-            let down =
+            let down_regions =
                 evaluation.regions_in(RegionState::Down).filter(|region| !has_failure_rate(region));
             let rate = describe_cause(FAILURE_RATE, &evaluation.regions);
-            let down = down.map(region_failure_clause);
-            let down: String = down.collect();
+            let down_clauses = down_regions.map(region_failure_clause);
+            let down_text: String = down_clauses.collect();
             let noun = if total == 1 { "region" } else { "regions" };
-            return format!("{name}: {rate}, in {regions} of {total} {noun}{down}");
+            return format!("{name}: {rate}, in {regions} of {total} {noun}{down_text}");
         }
         Finding::Down if is_heartbeat => "is down".to_owned(),
         Finding::Degraded if is_heartbeat => "is degraded".to_owned(),
         Finding::Down => format!("is down in {} of {total} regions", evaluation.down),
         Finding::Degraded => {
-            let affected = evaluation.down + evaluation.degraded;
-            format!("is degraded in {affected} of {total} regions")
+            let affected_count = evaluation.down + evaluation.degraded;
+            format!("is degraded in {affected_count} of {total} regions")
         }
         Finding::Local if evaluation.down == 0 => {
             format!(
@@ -71,9 +71,9 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
 
     let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
     let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
-    let down = evaluation.regions_in(RegionState::Down).filter(|_| finding == Finding::Degraded);
-    let down: String = down.map(region_failure_clause).collect();
-    format!("{name} {status}{cause}{down}")
+    let down_regions = evaluation.regions_in(RegionState::Down).filter(|_| finding == Finding::Degraded);
+    let down_text: String = down_regions.map(region_failure_clause).collect();
+    format!("{name} {status}{cause}{down_text}")
 }
 
 fn slow_region_names(evaluation: &Evaluation) -> String {
@@ -115,21 +115,21 @@ fn describe_missing_data(evaluation: &Evaluation) -> String {
     });
 
     let Evaluation { voting_regions, quorum, .. } = *evaluation;
-    let too_few = (1..quorum)
+    let quorum_note = (1..quorum)
         .contains(&voting_regions)
         .then(|| format!("its quorum is {quorum} regions, but only {voting_regions} can check it"));
     let is_heartbeat = evaluation.regions.iter().any(|region| region.region == JOB_REGION_NAME);
     match evaluation.regions.first().and_then(|region| region.reason.as_deref()) {
         Some(reason) if is_heartbeat => explain_reason(reason).to_owned(),
-        _ => too_few.into_iter().chain(clauses).collect::<Vec<_>>().join(", "),
+        _ => quorum_note.into_iter().chain(clauses).collect::<Vec<_>>().join(", "),
     }
 }
 
 /// Describes the error observed by a region with the given `cause`, preferring regions that are
 /// down over those that are degraded.
 pub(super) fn describe_cause(cause: &str, regions: &[RegionView]) -> String {
-    let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
-    let region = with_cause.min_by_key(|region| region.state != RegionState::Down);
+    let matching_regions = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
+    let region = matching_regions.min_by_key(|region| region.state != RegionState::Down);
     summarise_failure(
         cause,
         region.and_then(|region| region.message.as_deref()),
@@ -166,8 +166,8 @@ pub(super) fn delay_suffix(delay: Option<DetectionDelay>) -> String {
 /// Builds the parts of a recovery summary. `regions_without_data` lists the regions that failed and
 /// now have no data, and `suffix` is appended after the description of the failure.
 pub(super) fn recovery_text(
-    open: &OpenIncident,
-    without_data: &[&RegionView],
+    open_incident: &OpenIncident,
+    regions_without_data: &[&RegionView],
     suffix: &str,
 ) -> RecoveryText {
     let describe =
@@ -175,18 +175,18 @@ pub(super) fn recovery_text(
             Some(reason) => format!("{} has no data ({reason})", region.region),
             None => format!("{} has no data", region.region),
         };
-    let regions: Vec<String> = without_data.iter().map(describe).collect();
+    let regions: Vec<String> = regions_without_data.iter().map(describe).collect();
     let no_data_note = (!regions.is_empty()).then(|| regions.join(", "));
-    let was_inverted = open.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
-    RecoveryText { no_data_note, suffix: past_cause_clause(open) + suffix, was_inverted }
+    let was_inverted = open_incident.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
+    RecoveryText { no_data_note, suffix: past_cause_clause(open_incident) + suffix, was_inverted }
 }
 
 /// Returns a clause such as `; it was: connection refused`.
-pub(super) fn past_cause_clause(open: &OpenIncident) -> String {
-    let at_quorum =
-        open.details.quorum_failure.as_ref().and_then(|quorum| quorum.description.clone());
+pub(super) fn past_cause_clause(open_incident: &OpenIncident) -> String {
+    let stored_description =
+        open_incident.details.quorum_failure.as_ref().and_then(|failure| failure.description.clone());
     let description =
-        at_quorum.or_else(|| Some(describe_cause(open.cause.as_deref()?, &open.regions)));
+        stored_description.or_else(|| Some(describe_cause(open_incident.cause.as_deref()?, &open_incident.regions)));
     description.map(|description| format!("; it was: {description}")).unwrap_or_default()
 }
 
@@ -198,24 +198,24 @@ pub(super) fn checks_resumed_summary(name: &str, duration: TimeDelta) -> String 
 /// failing, for example after a policy change.
 pub(super) fn unrecovered_summary(
     name: &str,
-    open: &OpenIncident,
-    ending: ClosureReason,
+    open_incident: &OpenIncident,
+    close_reason: IncidentCloseReason,
     evaluation: &Evaluation,
 ) -> (String, &'static str) {
-    let past_cause = past_cause_clause(open);
-    let remaining = describe_remaining_warning(evaluation).unwrap_or_default();
-    match ending {
-        ClosureReason::Distrusted => (
+    let past_cause = past_cause_clause(open_incident);
+    let remaining_warning = describe_remaining_warning(evaluation).unwrap_or_default();
+    match close_reason {
+        IncidentCloseReason::Distrusted => (
             format!("{name} failed only for distrusted agents"),
             "the results of distrusted agents do not count",
         ),
-        ClosureReason::QuorumRaised => (
+        IncidentCloseReason::QuorumRaised => (
             format!(
-                "{name} has not recovered, but its quorum was raised above the failing regions{past_cause}{remaining}"
+                "{name} has not recovered, but its quorum was raised above the failing regions{past_cause}{remaining_warning}"
             ),
             "the policy needs more failing regions",
         ),
-        ClosureReason::RuleDisabled => (
+        IncidentCloseReason::RuleDisabled => (
             format!(
                 "{name}: its rule for the failure rate was turned off, or raised above the share{past_cause}"
             ),
@@ -230,11 +230,11 @@ pub(super) fn unrecovered_summary(
 
 /// Returns the summary and reason for closing the incident of a monitor that was deleted, disabled
 /// or restored.
-pub(super) fn stopped_summary(name: &str, ending: ClosureReason) -> (String, &'static str) {
-    let (action, reason) = match ending {
-        ClosureReason::Deleted => ("was deleted", "the monitor was deleted"),
-        ClosureReason::Disabled => ("was disabled", "the monitor was disabled"),
-        ClosureReason::BackupRestored => ("was restored from a backup", "a backup was restored"),
+pub(super) fn stopped_summary(name: &str, close_reason: IncidentCloseReason) -> (String, &'static str) {
+    let (action, reason) = match close_reason {
+        IncidentCloseReason::Deleted => ("was deleted", "the monitor was deleted"),
+        IncidentCloseReason::Disabled => ("was disabled", "the monitor was disabled"),
+        IncidentCloseReason::BackupRestored => ("was restored from a backup", "a backup was restored"),
         _ => ("now names other regions", "the monitor names other regions"),
     };
     (format!("{name} {action} while its incident was open"), reason)
@@ -243,15 +243,15 @@ pub(super) fn stopped_summary(name: &str, ending: ClosureReason) -> (String, &'s
 /// Describes the warning that remains after an outage, if any, for example
 /// `. It still fails in eu-west: answers 500`.
 pub(super) fn describe_remaining_warning(evaluation: &Evaluation) -> Option<String> {
-    let down: Vec<&str> =
+    let down_regions: Vec<&str> =
         evaluation.regions_in(RegionState::Down).map(|region| region.region.as_str()).collect();
     let status = match evaluation.verdict {
         Verdict::Degraded => "is still degraded".to_owned(),
         _ if evaluation.is_locally_slow() => {
             format!("is still slow in {}", slow_region_names(evaluation))
         }
-        _ if down.is_empty() => return None,
-        _ => format!("still fails in {}", down.join(", ")),
+        _ if down_regions.is_empty() => return None,
+        _ => format!("still fails in {}", down_regions.join(", ")),
     };
     let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
     Some(format!(". It {status}{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))

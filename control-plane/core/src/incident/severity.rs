@@ -13,14 +13,14 @@ pub const SEVERITY_LABEL: &str = "severity";
 /// Everything else is a warning. The [`SEVERITY_LABEL`] label can lower the severity but never
 /// raise it, and unrecognised values are ignored.
 pub fn severity(verdict: Verdict, scope: Scope, labels: &BTreeMap<String, String>) -> Severity {
-    let uncapped = match (verdict, scope) {
+    let base_severity = match (verdict, scope) {
         (Verdict::Down, Scope::Regional | Scope::Global) | (Verdict::Unknown, Scope::Local) => {
             Severity::Critical
         }
         _ => Severity::Warning,
     };
     let cap = labels.get(SEVERITY_LABEL).and_then(|value| value.parse().ok());
-    uncapped.min(cap.unwrap_or(Severity::Critical))
+    base_severity.min(cap.unwrap_or(Severity::Critical))
 }
 
 /// Like [`severity`], but treats missing data as critical if the `cause` is a failing token server.

@@ -9,12 +9,12 @@ use crate::time::Timestamp;
 
 /// Returns `true` if slow regions should open a `local` incident, or keep the current incident
 /// open.
-pub(super) fn warrants_incident(open: Option<&OpenIncident>, evaluation: &Evaluation) -> bool {
-    let Some(open) = open else { return evaluation.is_locally_slow() };
-    let mut degraded = evaluation.regions_in(RegionState::Degraded);
-    is_slowness_incident(open)
+pub(super) fn warrants_incident(open_incident: Option<&OpenIncident>, evaluation: &Evaluation) -> bool {
+    let Some(open_incident) = open_incident else { return evaluation.is_locally_slow() };
+    let mut degraded_regions = evaluation.regions_in(RegionState::Degraded);
+    is_slowness_incident(open_incident)
         && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
-        && (evaluation.last_slow_at.is_some() || degraded.any(|region| was_slow(open, region)))
+        && (evaluation.last_slow_at.is_some() || degraded_regions.any(|region| was_slow(open_incident, region)))
 }
 
 /// Returns when the first region became slow.
@@ -22,14 +22,14 @@ pub(super) fn first_slow_at(evaluation: &Evaluation) -> Option<Timestamp> {
     evaluation.regions_in(RegionState::Degraded).filter_map(|region| region.since).min()
 }
 
-fn is_slowness_incident(open: &OpenIncident) -> bool {
-    Finding::from_stored(open.verdict, open.scope) == Finding::Local
-        && !open.is_outage()
-        && open.regions.iter().all(|region| region.state != RegionState::Down)
+fn is_slowness_incident(open_incident: &OpenIncident) -> bool {
+    Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::Local
+        && !open_incident.is_outage()
+        && open_incident.regions.iter().all(|region| region.state != RegionState::Down)
 }
 
-fn was_slow(open: &OpenIncident, region: &RegionView) -> bool {
-    open.regions
+fn was_slow(open_incident: &OpenIncident, region: &RegionView) -> bool {
+    open_incident.regions
         .iter()
         .any(|previous| previous.region == region.region && previous.state == RegionState::Degraded)
 }

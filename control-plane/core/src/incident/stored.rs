@@ -89,9 +89,9 @@ impl Incident {
     pub fn is_visible(&self) -> bool {
         let is_partial = [FAILURE_RATE, &Reason::SomeAddresses.as_str()]
             .contains(&self.cause.as_deref().unwrap_or_default());
-        let failed = self.failed_regions();
-        !failed.is_empty()
-            && (is_partial || failed.iter().all(|region| region.state != RegionState::Degraded))
+        let failed_regions = self.failed_regions();
+        !failed_regions.is_empty()
+            && (is_partial || failed_regions.iter().all(|region| region.state != RegionState::Degraded))
     }
 
     /// Returns proof that a region that failed has recovered, if there is any.
@@ -104,7 +104,7 @@ impl Incident {
         self.details
             .quorum_failure
             .as_ref()
-            .map(|quorum| quorum.regions.clone())
+            .map(|failure| failure.regions.clone())
             .unwrap_or_default()
     }
 

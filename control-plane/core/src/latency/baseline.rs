@@ -85,9 +85,9 @@ impl Baseline {
         };
         // Back off for a series that has stopped receiving checks, for example because its monitor
         // was deleted.
-        let idle_ms = now - self.read_until_us.unwrap_or(TimestampMicros::UNIX_EPOCH).to_millis();
+        let idle_time = now - self.read_until_us.unwrap_or(TimestampMicros::UNIX_EPOCH).to_millis();
         now + (checks as i64 * config.interval)
-            .max(idle_ms / 2)
+            .max(idle_time / 2)
             .min(regular_delay)
             .max(MIN_UPDATE_INTERVAL)
     }

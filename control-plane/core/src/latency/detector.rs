@@ -65,7 +65,7 @@ impl Detector {
 
     /// Processes the next successful check. If this ends a slowdown, returns that slowdown.
     pub fn observe(&mut self, sample: Sample, config: &DetectorConfig) -> Option<Slowdown> {
-        let expired = self.expire(Timestamp::from_millis(sample.at), config);
+        let expired_slowdown = self.expire(Timestamp::from_millis(sample.at), config);
         (self.newest_at, self.quick_failures) = (sample.at, 0);
 
         let is_slow = self.band().is_some_and(|band| sample.total > band.limit);
@@ -83,7 +83,7 @@ impl Detector {
                 }
             }
         }
-        expired
+        expired_slowdown
     }
 
     /// Processes a failed check. Timeouts continue a slowdown, but repeated fast failures end it.
@@ -133,11 +133,11 @@ impl Detector {
         self.slow.push(sample);
         self.slow.drain(..self.slow.len().saturating_sub(MIN_SAMPLES));
 
-        if let Some(first) = self.find_phase_change(config) {
-            let next = self.slow.split_off(first);
-            let replaced = self.end_slowdown(next[0].at, SlowdownEndReason::Replaced, config);
-            (self.slow_since, self.slow) = (Some(next[0].at), next);
-            return replaced;
+        if let Some(split_index) = self.find_phase_change(config) {
+            let new_phase_samples = self.slow.split_off(split_index);
+            let replaced_slowdown = self.end_slowdown(new_phase_samples[0].at, SlowdownEndReason::Replaced, config);
+            (self.slow_since, self.slow) = (Some(new_phase_samples[0].at), new_phase_samples);
+            return replaced_slowdown;
         }
 
         let is_new_baseline = self.slow.len() == MIN_SAMPLES
@@ -148,15 +148,15 @@ impl Detector {
         }
 
         self.window.clone_from(&self.slow);
-        let adopted = self.end_slowdown(at, SlowdownEndReason::Adopted, config);
+        let ended_slowdown = self.end_slowdown(at, SlowdownEndReason::Adopted, config);
         self.band = Some(Band::from_samples(&self.window, config));
-        adopted
+        ended_slowdown
     }
 
     /// If the latest checks are slow in a different request phase (such as DNS or TLS) from the
     /// current slowdown, returns the index of the first such check.
     fn find_phase_change(&self, config: &DetectorConfig) -> Option<usize> {
-        let first = self.slow.len().checked_sub(config.slow_checks)?;
+        let start_index = self.slow.len().checked_sub(config.slow_checks)?;
         let band = self.band()?;
         let phase = self.slowdown(config)?.phase? as usize;
         let is_slow_in_other_phase = |sample: &Sample| {
@@ -164,12 +164,12 @@ impl Detector {
                 sample.phases.get(phase).map_or(0, |phase_us| phase_us - band.phases[phase]);
             10 * increase < sample.total - band.median
         };
-        (first > 0 && self.slow[first..].iter().all(is_slow_in_other_phase)).then_some(first)
+        (start_index > 0 && self.slow[start_index..].iter().all(is_slow_in_other_phase)).then_some(start_index)
     }
 
     fn peak_band(&self, config: &DetectorConfig) -> Band {
-        let current = Band::from_samples(&self.slow, config);
-        self.peak.clone().filter(|peak| peak.median > current.median).unwrap_or(current)
+        let current_band = Band::from_samples(&self.slow, config);
+        self.peak.clone().filter(|peak| peak.median > current_band.median).unwrap_or(current_band)
     }
 
     fn record_normal_check(&mut self, at: i64, config: &DetectorConfig) -> Option<Slowdown> {
@@ -186,17 +186,17 @@ impl Detector {
     fn end_slowdown(
         &mut self,
         at: i64,
-        ending: SlowdownEndReason,
+        end_reason: SlowdownEndReason,
         config: &DetectorConfig,
     ) -> Option<Slowdown> {
-        let ongoing = self.slow_since.zip(self.band());
-        let slowdown = ongoing.map(|(since, band)| {
+        let ongoing_slowdown = self.slow_since.zip(self.band());
+        let slowdown = ongoing_slowdown.map(|(since, band)| {
             Slowdown::new(Timestamp::from_millis(since), band, &self.peak_band(config))
         });
         self.peak = None;
         (self.slow, self.slow_since, self.good_checks) = (Vec::new(), None, 0);
         slowdown.map(|slowdown| Slowdown {
-            end: Some((Timestamp::from_millis(at), ending)),
+            end: Some((Timestamp::from_millis(at), end_reason)),
             ..slowdown
         })
     }

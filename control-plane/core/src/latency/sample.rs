@@ -45,7 +45,7 @@ impl Sample {
         (is_success && row.confirmation_index == 0).then(|| Self {
             at: row.due.floor_millis().as_millis(),
             total: duration(row).as_micros(),
-            phases: row.phases_us().map(|phase| phase.map_or(0, Micros::as_micros)).to_vec(),
+            phases: row.phase_durations().map(|phase| phase.map_or(0, Micros::as_micros)).to_vec(),
         })
     }
 }
@@ -62,13 +62,13 @@ pub struct Timing {
 impl Timing {
     /// Creates a timing from the wire value of an `Outcome`. Returns `None` if the agent was unable
     /// or not permitted to run the check.
-    pub fn new(due: TimestampMicros, outcome: i64, duration: Micros) -> Option<Self> {
-        let duration_us = match Outcome::try_from(i32::try_from(outcome).ok()?).ok()? {
+    pub fn new(due_at: TimestampMicros, outcome: i64, duration: Micros) -> Option<Self> {
+        let response_time = match Outcome::try_from(i32::try_from(outcome).ok()?).ok()? {
             Outcome::Ok | Outcome::Degraded => Some(duration),
             Outcome::Fail => None,
             _ => return None,
         };
-        Some(Self { due_at: due.floor_millis(), duration: duration_us })
+        Some(Self { due_at: due_at.floor_millis(), duration: response_time })
     }
 }
 
@@ -77,6 +77,6 @@ impl Timing {
 /// This is the sum of the check's phases where available, which excludes delays on a busy agent and
 /// the pauses between pings.
 pub fn duration(row: &NewResult) -> Micros {
-    let phases = row.phases_us().into_iter().flatten().reduce(Micros::saturating_add);
+    let phases = row.phase_durations().into_iter().flatten().reduce(Micros::saturating_add);
     phases.unwrap_or(row.ended - row.started)
 }

@@ -41,16 +41,16 @@ pub struct Slowdown {
 }
 
 impl Slowdown {
-    pub(super) fn new(started_at: Timestamp, band: &Band, slow: &Band) -> Self {
-        let phases = Phase::VARIANTS.iter().zip(band.phases.iter().zip(&slow.phases));
+    pub(super) fn new(started_at: Timestamp, baseline_band: &Band, slow_band: &Band) -> Self {
+        let phases = Phase::VARIANTS.iter().zip(baseline_band.phases.iter().zip(&slow_band.phases));
         let (phase, baseline, observed) = phases
             .map(|(phase, (baseline, observed))| (Some(*phase), *baseline, *observed))
             .max_by_key(|(_, baseline, observed)| observed - baseline)
             .filter(|(_, baseline, observed)| {
-                2 * (observed - baseline) >= slow.median - band.median
+                2 * (observed - baseline) >= slow_band.median - baseline_band.median
             })
-            .unwrap_or((None, band.median, slow.median));
-        let factor = slow.median as f64 / band.median.max(1) as f64;
+            .unwrap_or((None, baseline_band.median, slow_band.median));
+        let factor = slow_band.median as f64 / baseline_band.median.max(1) as f64;
         Self {
             started_at,
             end: None,

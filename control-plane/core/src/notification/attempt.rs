@@ -56,7 +56,7 @@ pub enum NextStep {
 /// The updates to apply after a delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeliveryUpdate {
-    pub next: NextStep,
+    pub next_step: NextStep,
     /// Whether this or an earlier attempt may have been received without confirmation. If so, the
     /// delivery is never merged into a later one until it has been accepted.
     pub outcome_unknown: bool,
@@ -71,7 +71,7 @@ pub struct DeliveryUpdate {
 /// Decides what to do after attempt number `attempts` (starting at 1) finished at `now`.
 pub fn plan_after_attempt(
     attempts: u32,
-    was_unknown: bool,
+    may_have_arrived: bool,
     result: AttemptResult,
     now: Timestamp,
     rng: &mut impl Rng,
@@ -81,9 +81,9 @@ pub fn plan_after_attempt(
             NextStep::RetryAt(now.saturating_add(TimeDelta::from_std(delay)))
         })
     };
-    let failed = |next, error| DeliveryUpdate {
-        next,
-        outcome_unknown: was_unknown,
+    let failure_update = |next_step, error| DeliveryUpdate {
+        next_step,
+        outcome_unknown: may_have_arrived,
         error: Some(error),
         disable_channel: false,
         channel_pause: None,
@@ -91,7 +91,7 @@ pub fn plan_after_attempt(
 
     match result {
         AttemptResult::Accepted => DeliveryUpdate {
-            next: NextStep::Delivered,
+            next_step: NextStep::Delivered,
             outcome_unknown: false,
             error: None,
             disable_channel: false,
@@ -99,18 +99,18 @@ pub fn plan_after_attempt(
         },
         AttemptResult::Failed { error, retry_after } => DeliveryUpdate {
             channel_pause: retry_after.map(|delay| delay.min(backoff::RETRY_AFTER_MAX)),
-            ..failed(retry(retry_after), error)
+            ..failure_update(retry(retry_after), error)
         },
         AttemptResult::Rejected { error } if attempts >= MAX_REJECTED_ATTEMPTS => {
-            failed(NextStep::DeadLetter, error)
+            failure_update(NextStep::DeadLetter, error)
         }
-        AttemptResult::Rejected { error } => failed(retry(None), error),
-        AttemptResult::Undeliverable { error } => failed(NextStep::DeadLetter, error),
+        AttemptResult::Rejected { error } => failure_update(retry(None), error),
+        AttemptResult::Undeliverable { error } => failure_update(NextStep::DeadLetter, error),
         AttemptResult::Gone { error } => {
-            DeliveryUpdate { disable_channel: true, ..failed(NextStep::DeadLetter, error) }
+            DeliveryUpdate { disable_channel: true, ..failure_update(NextStep::DeadLetter, error) }
         }
         AttemptResult::Unknown { error } => {
-            DeliveryUpdate { outcome_unknown: true, ..failed(retry(None), error) }
+            DeliveryUpdate { outcome_unknown: true, ..failure_update(retry(None), error) }
         }
     }
 }
@@ -139,16 +139,16 @@ mod tests {
 
     proptest! {
         #[test]
-        fn retries_terminate_and_only_acceptance_delivers(
+        fn delivery_retries_are_finite_and_succeed_only_when_accepted(
             script in proptest::collection::vec(arb_attempt_result(), 1..200), seed: u64,
         ) {
             let mut rng = StdRng::seed_from_u64(seed);
-            let (mut now, mut unknown, mut ended) = (0, false, None);
+            let (mut now, mut outcome_unknown, mut final_step) = (0, false, None);
             for (index, result) in script.iter().cycle().take(200).enumerate() {
                 let attempts = u32::try_from(index).unwrap() + 1;
-                let update = plan_after_attempt(attempts, unknown, result.clone(), ts(now), &mut rng);
+                let update = plan_after_attempt(attempts, outcome_unknown, result.clone(), ts(now), &mut rng);
                 let accepted = *result == AttemptResult::Accepted;
-                prop_assert_eq!(update.next == NextStep::Delivered, accepted);
+                prop_assert_eq!(update.next_step == NextStep::Delivered, accepted);
                 prop_assert_eq!(update.error.is_none(), accepted);
                 prop_assert_eq!(update.disable_channel, matches!(result, AttemptResult::Gone { .. }));
                 if !accepted {
@@ -156,8 +156,8 @@ mod tests {
                         script.iter().cycle().take(index + 1).any(|attempt| matches!(attempt, AttemptResult::Unknown { .. }));
                     prop_assert_eq!(update.outcome_unknown, may_have_arrived);
                 }
-                unknown = update.outcome_unknown;
-                match update.next {
+                outcome_unknown = update.outcome_unknown;
+                match update.next_step {
                     NextStep::RetryAt(at) => {
                         prop_assert!(
                             at >= ts(now + 5_000),
@@ -165,10 +165,10 @@ mod tests {
                         );
                         now = at.as_millis();
                     }
-                    end => { ended = Some(end); break; }
+                    step => { final_step = Some(step); break; }
                 }
             }
-            prop_assert!(ended.is_some());
+            prop_assert!(final_step.is_some());
         }
 
         #[test]
@@ -179,7 +179,7 @@ mod tests {
                 retry_after: Some(Duration::from_secs(retry_after_secs)),
             };
             let update = plan_after_attempt(attempts, false, result, ts(0), &mut rng);
-            let NextStep::RetryAt(at) = update.next else { return Err(TestCaseError::fail("ended")) };
+            let NextStep::RetryAt(at) = update.next_step else { return Err(TestCaseError::fail("ended")) };
             prop_assert!(at >= ts(i64::try_from(retry_after_secs.min(3_600)).unwrap() * 1_000));
             prop_assert_eq!(update.channel_pause, Some(Duration::from_secs(retry_after_secs.min(3_600))));
         }
@@ -191,7 +191,7 @@ mod tests {
         let mut now = 0;
         for attempts in 1.. {
             let result = AttemptResult::Rejected { error: "550".into() };
-            match plan_after_attempt(attempts, false, result, ts(now), &mut rng).next {
+            match plan_after_attempt(attempts, false, result, ts(now), &mut rng).next_step {
                 NextStep::RetryAt(at) => now = at.as_millis(),
                 next => {
                     assert_eq!(next, NextStep::DeadLetter);

@@ -30,12 +30,12 @@ impl Coverage {
     /// Splits the `times` within `range` at which a silence or maintenance window was active,
     /// wherever its list of monitor names changed.
     pub fn from_suppression(
-        current: &Matchers,
+        current_matchers: &Matchers,
         changes: &NameChanges,
         times: &[Range<Timestamp>],
         range: &Range<Timestamp>,
     ) -> Vec<Self> {
-        let periods = changes.periods(current, range).into_iter();
+        let periods = changes.periods(current_matchers, range).into_iter();
         let coverages = periods.map(|(period, matchers)| Self {
             matchers,
             times: clip_to_range(times, &period).collect(),

@@ -8,7 +8,7 @@ pub(super) fn summarise(failure: &FailureDetails, max_chars: usize) -> Option<St
     let observed = failure.observed.as_ref()?;
     let context: String = failure.context.iter().map(ToString::to_string).collect();
     let summary =
-        if context.is_empty() { present_tense(observed) } else { format!("{context}{observed}") };
+        if context.is_empty() { describe_in_present_tense(observed) } else { format!("{context}{observed}") };
 
     match observed {
         Observed::FailedAddresses { .. } => Some(observed.to_string()),
@@ -23,7 +23,7 @@ pub(super) fn summarise(failure: &FailureDetails, max_chars: usize) -> Option<St
 
 /// Describes an observed value as a phrase that can follow the monitor's name, such as
 /// `answers 500`.
-fn present_tense(observed: &Observed) -> String {
+fn describe_in_present_tense(observed: &Observed) -> String {
     match observed {
         Observed::HttpStatus(status) => format!("answers {status}"),
         Observed::DnsRcode(rcode) => format!("answers {rcode}"),

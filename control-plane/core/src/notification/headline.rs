@@ -23,11 +23,11 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     let reminder_prefix = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
     // All resolutions use the same tag, because email integrations rely on it to close alerts. Put
     // the reason after the tag instead.
-    let unrecovered = notice.ending().filter(|unrecovered| !unrecovered.is_recovery());
-    let end = unrecovered
+    let resolution = notice.resolution().filter(|resolution| !resolution.is_recovery());
+    let resolution_prefix = resolution
         .map(|end| format!("{}: ", sanitise_line(&end.kind_label())))
         .unwrap_or_default();
-    format!("[{reminder_prefix}{}] {end}{topic}", status_tag(notice))
+    format!("[{reminder_prefix}{}] {resolution_prefix}{topic}", status_tag(notice))
 }
 
 /// Returns the notification that describes the failure. For a resolved incident this is its first
@@ -47,11 +47,11 @@ pub(super) fn failure_notice<'a>(notice: &'a Notice, opening: Option<&'a Notice>
 ///
 /// Only lists members whose resolution will be sent to this channel.
 fn group_topic(group: &NoticeGroup) -> String {
-    let failing = group
+    let failing_members = group
         .details
         .iter()
         .filter(|member| member.resolved_at.is_none() && !member.is_context_only);
-    let mut names: Vec<&String> = failing.map(|member| &member.name).collect();
+    let mut names: Vec<&String> = failing_members.map(|member| &member.name).collect();
     let title = sanitise_line(&group.title);
     let count = group.failing_count.unwrap_or(0);
     // A dependency group needs no member list, because its title already names the failing parent.
@@ -129,15 +129,15 @@ pub(super) fn describe_extent(notice: &Notice) -> Option<String> {
         "degraded" => state == "down" || state == "degraded",
         _ => state == "down",
     };
-    let failing = notice.regions.iter().filter(|region| is_failing(&region.state)).count();
+    let failing_count = notice.regions.iter().filter(|region| is_failing(&region.state)).count();
     let total = notice.regions.len();
     if notice.regions.iter().any(|region| region.region == JOB_REGION_NAME) {
         return None;
     }
 
     let noun = if total == 1 { "region" } else { "regions" };
-    (notice.subject.kind == "monitor" && failing > 0)
-        .then(|| format!("{failing} of {total} {noun}"))
+    (notice.subject.kind == "monitor" && failing_count > 0)
+        .then(|| format!("{failing_count} of {total} {noun}"))
 }
 
 /// Formats how long the target was down, if known.

@@ -59,7 +59,7 @@ impl std::fmt::Display for DeliveryState {
 
 /// The fields of a delivery that determine when it is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LaneRow {
+pub struct DeliveryQueueEntry {
     pub id: DeliveryId,
     pub event_number: i64,
     pub kind: NoticeKind,
@@ -73,7 +73,7 @@ pub struct LaneRow {
     pub replayed: bool,
 }
 
-impl LaneRow {
+impl DeliveryQueueEntry {
     fn is_queued(&self) -> bool {
         self.state == DeliveryState::Pending && !self.replayed
     }
@@ -93,54 +93,54 @@ impl LaneRow {
 
 /// The next action for one recipient's queue of deliveries.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LanePlan {
+pub struct DeliveryQueuePlan {
     /// Deliveries that are replaced by the delivery being sent.
-    pub supersede: Vec<DeliveryId>,
+    pub superseded_ids: Vec<DeliveryId>,
     /// The delivery to send.
-    pub send: Option<DeliveryId>,
+    pub next_delivery: Option<DeliveryId>,
     /// Whether the delivery is a recovery notification that must also report the incident's start,
     /// because the initial alert never arrived.
     pub opening_included: bool,
 }
 
 /// Chooses which of one recipient's queued deliveries to send now. `rows` may be in any order.
-pub fn plan_lane(rows: &[LaneRow], now: Timestamp) -> LanePlan {
-    let mut queued: Vec<&LaneRow> = rows.iter().filter(|row| row.is_queued()).collect();
-    queued.sort_by_key(|row| row.event_number);
-    let Some((last, earlier)) = queued.split_last() else { return LanePlan::default() };
-    if queued.iter().any(|row| row.leased) {
-        return LanePlan::default();
+pub fn plan_next_delivery(rows: &[DeliveryQueueEntry], now: Timestamp) -> DeliveryQueuePlan {
+    let mut queued_rows: Vec<&DeliveryQueueEntry> = rows.iter().filter(|row| row.is_queued()).collect();
+    queued_rows.sort_by_key(|row| row.event_number);
+    let Some((last_row, earlier_rows)) = queued_rows.split_last() else { return DeliveryQueuePlan::default() };
+    if queued_rows.iter().any(|row| row.leased) {
+        return DeliveryQueuePlan::default();
     }
 
-    let can_collapse = last.kind == NoticeKind::Resolved
-        && last.attempts == 0
-        && earlier.iter().all(|row| !row.outcome_unknown);
-    let (next, supersede): (&LaneRow, Vec<DeliveryId>) = if can_collapse && last.next_at <= now {
-        (last, earlier.iter().map(|row| row.id).collect())
+    let can_collapse = last_row.kind == NoticeKind::Resolved
+        && last_row.attempts == 0
+        && earlier_rows.iter().all(|row| !row.outcome_unknown);
+    let (next_row, superseded_ids): (&DeliveryQueueEntry, Vec<DeliveryId>) = if can_collapse && last_row.next_at <= now {
+        (last_row, earlier_rows.iter().map(|row| row.id).collect())
     } else {
-        (earlier.first().unwrap_or(last), Vec::new())
+        (earlier_rows.first().unwrap_or(last_row), Vec::new())
     };
-    if next.next_at > now {
-        return LanePlan::default();
+    if next_row.next_at > now {
+        return DeliveryQueuePlan::default();
     }
 
-    LanePlan {
-        opening_included: should_include_opening(next, rows, &supersede),
-        supersede,
-        send: Some(next.id),
+    DeliveryQueuePlan {
+        opening_included: should_include_opening(next_row, rows, &superseded_ids),
+        superseded_ids,
+        next_delivery: Some(next_row.id),
     }
 }
 
 /// Returns `true` if `next` is a recovery notification and the recipient never received the initial
 /// alert. This is only decided before the first attempt, so that retries have the same content.
-fn should_include_opening(next: &LaneRow, rows: &[LaneRow], superseded: &[DeliveryId]) -> bool {
+fn should_include_opening(next: &DeliveryQueueEntry, rows: &[DeliveryQueueEntry], superseded: &[DeliveryId]) -> bool {
     // Treat a reminder like the initial alert, because after many reminders that alert is no longer
     // among the loaded rows.
-    let mut openings =
+    let mut alert_rows =
         rows.iter().filter(|row| matches!(row.kind, NoticeKind::Opened | NoticeKind::Reminder));
     next.kind == NoticeKind::Resolved
         && next.attempts == 0
-        && openings.all(|row| superseded.contains(&row.id) || row.never_arrived())
+        && alert_rows.all(|row| superseded.contains(&row.id) || row.never_arrived())
 }
 
 #[cfg(test)]
@@ -149,8 +149,8 @@ mod tests {
     use crate::time::units::ts;
     use proptest::prelude::*;
 
-    fn row(event_number: i64, kind: NoticeKind) -> LaneRow {
-        LaneRow {
+    fn row(event_number: i64, kind: NoticeKind) -> DeliveryQueueEntry {
+        DeliveryQueueEntry {
             id: DeliveryId::from_u128(u128::from(event_number.unsigned_abs())),
             event_number,
             kind,
@@ -163,58 +163,58 @@ mod tests {
         }
     }
 
-    fn opened() -> LaneRow {
+    fn alert_delivery() -> DeliveryQueueEntry {
         row(1, NoticeKind::Opened)
     }
 
-    fn resolved() -> LaneRow {
+    fn recovery_delivery() -> DeliveryQueueEntry {
         row(3, NoticeKind::Resolved)
     }
 
     #[test]
-    fn undelivered_opening_is_included_in_resolution() {
-        let failed = LaneRow { attempts: 3, next_at: ts(60_000), ..opened() };
-        for first in [opened(), failed] {
-            let plan = plan_lane(&[first.clone(), resolved()], ts(10));
-            assert_eq!(plan.supersede, [first.id]);
-            assert_eq!(plan.send, Some(resolved().id));
+    fn undelivered_alert_is_merged_into_recovery_notification() {
+        let failed_delivery = DeliveryQueueEntry { attempts: 3, next_at: ts(60_000), ..alert_delivery() };
+        for first in [alert_delivery(), failed_delivery] {
+            let plan = plan_next_delivery(&[first.clone(), recovery_delivery()], ts(10));
+            assert_eq!(plan.superseded_ids, [first.id]);
+            assert_eq!(plan.next_delivery, Some(recovery_delivery().id));
             assert!(plan.opening_included);
         }
     }
 
     #[test]
-    fn possibly_delivered_opening_is_not_superseded() {
-        let unknown =
-            LaneRow { attempts: 1, outcome_unknown: true, next_at: ts(60_000), ..opened() };
-        assert_eq!(plan_lane(&[unknown.clone(), resolved()], ts(10)), LanePlan::default());
-        let plan = plan_lane(&[unknown.clone(), resolved()], ts(60_000));
-        assert_eq!((plan.send, plan.supersede.len()), (Some(unknown.id), 0));
+    fn alert_with_unknown_outcome_is_retried_before_recovery_notification() {
+        let unconfirmed_delivery =
+            DeliveryQueueEntry { attempts: 1, outcome_unknown: true, next_at: ts(60_000), ..alert_delivery() };
+        assert_eq!(plan_next_delivery(&[unconfirmed_delivery.clone(), recovery_delivery()], ts(10)), DeliveryQueuePlan::default());
+        let plan = plan_next_delivery(&[unconfirmed_delivery.clone(), recovery_delivery()], ts(60_000));
+        assert_eq!((plan.next_delivery, plan.superseded_ids.len()), (Some(unconfirmed_delivery.id), 0));
     }
 
     #[test]
-    fn leased_delivery_blocks_later_deliveries() {
-        let sending = LaneRow { leased: true, attempts: 1, outcome_unknown: true, ..opened() };
-        assert_eq!(plan_lane(&[sending, resolved()], ts(10)), LanePlan::default());
+    fn in_flight_delivery_blocks_later_deliveries() {
+        let in_flight_delivery = DeliveryQueueEntry { leased: true, attempts: 1, outcome_unknown: true, ..alert_delivery() };
+        assert_eq!(plan_next_delivery(&[in_flight_delivery, recovery_delivery()], ts(10)), DeliveryQueuePlan::default());
     }
 
     #[test]
-    fn resolution_includes_dead_opening_unless_possibly_delivered() {
+    fn dead_lettered_alert_is_merged_into_recovery_only_if_never_received() {
         for (outcome_unknown, included) in [(false, true), (true, false)] {
-            let dead =
-                LaneRow { state: DeliveryState::Dead, attempts: 22, outcome_unknown, ..opened() };
-            let plan = plan_lane(&[dead, resolved()], ts(10));
-            assert_eq!((plan.send, plan.opening_included), (Some(resolved().id), included));
+            let dead_letter =
+                DeliveryQueueEntry { state: DeliveryState::Dead, attempts: 22, outcome_unknown, ..alert_delivery() };
+            let plan = plan_next_delivery(&[dead_letter, recovery_delivery()], ts(10));
+            assert_eq!((plan.next_delivery, plan.opening_included), (Some(recovery_delivery().id), included));
         }
     }
 
     #[test]
-    fn resent_dead_letter_neither_blocks_nor_is_superseded() {
-        let replayed = LaneRow { replayed: true, next_at: ts(99_999), ..opened() };
-        let plan = plan_lane(&[replayed, resolved()], ts(10));
-        assert_eq!((plan.send, plan.supersede.len()), (Some(resolved().id), 0));
+    fn resent_dead_letter_does_not_block_recovery_notification() {
+        let resent_delivery = DeliveryQueueEntry { replayed: true, next_at: ts(99_999), ..alert_delivery() };
+        let plan = plan_next_delivery(&[resent_delivery, recovery_delivery()], ts(10));
+        assert_eq!((plan.next_delivery, plan.superseded_ids.len()), (Some(recovery_delivery().id), 0));
     }
 
-    fn arb_rows() -> impl Strategy<Value = Vec<LaneRow>> {
+    fn arb_rows() -> impl Strategy<Value = Vec<DeliveryQueueEntry>> {
         let row_fields = (
             prop_oneof![
                 3 => Just(DeliveryState::Pending),
@@ -230,12 +230,12 @@ mod tests {
         );
         (proptest::collection::vec(row_fields, 1..6), any::<bool>()).prop_map(
             |(fields, is_resolved)| {
-                let last = fields.len();
+                let row_count = fields.len();
                 let number = |index: usize| i64::try_from(index).unwrap() + 1;
                 fields
                     .into_iter()
                     .enumerate()
-                    .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| LaneRow {
+                    .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| DeliveryQueueEntry {
                         state,
                         attempts,
                         next_at: ts(next_at),
@@ -246,7 +246,7 @@ mod tests {
                             number(index),
                             match index {
                                 0 => NoticeKind::Opened,
-                                _ if is_resolved && index + 1 == last => NoticeKind::Resolved,
+                                _ if is_resolved && index + 1 == row_count => NoticeKind::Resolved,
                                 _ => NoticeKind::Widened,
                             },
                         )
@@ -258,25 +258,25 @@ mod tests {
 
     proptest! {
         #[test]
-        fn plan_preserves_order_and_possibly_delivered_rows(rows in arb_rows(), now in 0i64..120) {
-            let plan = plan_lane(&rows, ts(now));
+        fn delivery_queue_never_reorders_or_drops_possibly_sent_messages(rows in arb_rows(), now in 0i64..120) {
+            let plan = plan_next_delivery(&rows, ts(now));
             let find = |id: DeliveryId| rows.iter().find(|row| row.id == id).expect("one of them");
-            for id in &plan.supersede {
+            for id in &plan.superseded_ids {
                 let superseded = find(*id);
                 prop_assert!(!superseded.outcome_unknown && !superseded.leased);
                 prop_assert_eq!(superseded.state, DeliveryState::Pending);
-                prop_assert!(plan.send.is_some(), "swallowed only by one that goes");
+                prop_assert!(plan.next_delivery.is_some(), "swallowed only by one that goes");
             }
-            if let Some(id) = plan.send {
-                let sent = find(id);
+            if let Some(id) = plan.next_delivery {
+                let sent_row = find(id);
                 prop_assert!(
-                    sent.state == DeliveryState::Pending && !sent.leased && sent.next_at <= ts(now)
+                    sent_row.state == DeliveryState::Pending && !sent_row.leased && sent_row.next_at <= ts(now)
                 );
-                for earlier in rows.iter().filter(|row| row.is_queued() && row.event_number < sent.event_number) {
-                    prop_assert!(plan.supersede.contains(&earlier.id));
+                for earlier in rows.iter().filter(|row| row.is_queued() && row.event_number < sent_row.event_number) {
+                    prop_assert!(plan.superseded_ids.contains(&earlier.id));
                 }
-                prop_assert!(plan.supersede.is_empty() || sent.kind == NoticeKind::Resolved);
-                if sent.attempts > 0 {
+                prop_assert!(plan.superseded_ids.is_empty() || sent_row.kind == NoticeKind::Resolved);
+                if sent_row.attempts > 0 {
                     prop_assert!(!plan.opening_included, "what was attempted no longer changes");
                 }
             }
@@ -288,17 +288,17 @@ mod tests {
             let mut rows = rows;
             for _ in 0..=rows.len() {
                 rows.iter_mut().for_each(|row| row.leased = false);
-                let plan = plan_lane(&rows, ts(1_000));
+                let plan = plan_next_delivery(&rows, ts(1_000));
                 for row in &mut rows {
-                    if plan.supersede.contains(&row.id) {
+                    if plan.superseded_ids.contains(&row.id) {
                         row.state = DeliveryState::Superseded;
                     }
-                    if plan.send == Some(row.id) {
+                    if plan.next_delivery == Some(row.id) {
                         row.state = DeliveryState::Delivered;
                     }
                 }
             }
-            prop_assert!(!rows.iter().any(LaneRow::is_queued));
+            prop_assert!(!rows.iter().any(DeliveryQueueEntry::is_queued));
         }
     }
 }

@@ -69,7 +69,7 @@ pub const MAX_MESSAGE_TEXT_CHARS: usize = 300;
 /// Maximum number of group members listed in a notification.
 pub const MAX_NOTICE_MEMBERS: usize = 30;
 /// Maximum number of deliveries loaded for one incident and recipient.
-pub const MAX_LANE_ROWS: usize = 200;
+pub const MAX_DELIVERY_QUEUE_ROWS: usize = 200;
 /// Maximum number of channels per route.
 pub const MAX_ROUTE_CHANNELS: usize = 32;
 /// Maximum number of time spans in a route's `hours`.

@@ -47,7 +47,7 @@ impl Message {
 
 /// If an incident resolved at least this long after its target recovered, the message mentions the
 /// delay.
-const MIN_REPORTED_SETTLE: TimeDelta = TimeDelta::from_mins(1);
+const MIN_REPORTED_RESOLUTION_DELAY: TimeDelta = TimeDelta::from_mins(1);
 
 /// The state of an incident at the time when a message is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,9 +152,9 @@ fn compose_digest(notice: &Notice, digest: &NoticeDigest, context: &DeliveryCont
     };
 
     let mut members: Vec<String> = lines.iter().map(|line| sanitise_line(line)).collect();
-    let omitted = (open + resolved).saturating_sub(lines.len());
-    if omitted > 0 {
-        members.push(format!("and {omitted} more"));
+    let omitted_count = (open + resolved).saturating_sub(lines.len());
+    if omitted_count > 0 {
+        members.push(format!("and {omitted_count} more"));
     }
 
     let url = notice.incident_url.split('#').next().unwrap_or_default();
@@ -181,7 +181,7 @@ fn lead_sentence(notice: &Notice) -> String {
             let delay_note =
                 delay_reason.map(|delay_note| format!(". {delay_note}")).unwrap_or_default();
             let title = sanitise_line(&group.title);
-            let stopped = match group.stopped_count {
+            let stopped_monitors_text = match group.stopped_count {
                 0 if group.unrecovered.is_some() => {
                     return format!(
                         "{title}: not all have recovered, so the failure may go on{delay_note}"
@@ -191,7 +191,7 @@ fn lead_sentence(notice: &Notice) -> String {
                 1 => "1 monitor was".to_owned(),
                 count => format!("{count} monitors were"),
             };
-            format!("{title}: {stopped} deleted or disabled, so the failure may go on{delay_note}")
+            format!("{title}: {stopped_monitors_text} deleted or disabled, so the failure may go on{delay_note}")
         }
         (Some(group), NoticeKind::Widened, _) => match describe_new_members(notice, group) {
             Some(update) => format!("{update}. {}", sanitise_line(&group.summary)),
@@ -204,7 +204,7 @@ fn lead_sentence(notice: &Notice) -> String {
 /// Describes the members that joined a group since its last notification, for example
 /// `checkout is down too`.
 fn describe_new_members(notice: &Notice, group: &NoticeGroup) -> Option<String> {
-    let first = sanitise_line(group.new_members.first()?);
+    let first_name = sanitise_line(group.new_members.first()?);
     let is_new_and_resolved = |member: &NoticeMember| {
         member.resolved_at.is_some() && group.new_members.contains(&member.name)
     };
@@ -213,15 +213,15 @@ fn describe_new_members(notice: &Notice, group: &NoticeGroup) -> Option<String> 
         verdict => sanitise_line(verdict),
     };
     Some(match (group.new_member_count, group.details.iter().any(is_new_and_resolved)) {
-        (0 | 1, false) => format!("{first} is {state} too"),
-        (0 | 1, true) => format!("{first} was {state} too for a while"),
-        (count, false) => format!("{first} and {} more are {state} too", count - 1),
-        (count, true) => format!("{first} and {} more have failed too", count - 1),
+        (0 | 1, false) => format!("{first_name} is {state} too"),
+        (0 | 1, true) => format!("{first_name} was {state} too for a while"),
+        (count, false) => format!("{first_name} and {} more are {state} too", count - 1),
+        (count, true) => format!("{first_name} and {} more have failed too", count - 1),
     })
 }
 
 fn affected_lines(notice: &Notice) -> Vec<String> {
-    let (mut lines, omitted): (Vec<String>, usize) = match (&notice.group, &notice.affected) {
+    let (mut lines, omitted_count): (Vec<String>, usize) = match (&notice.group, &notice.affected) {
         (Some(group), _) => (member_lines(group), group.omitted_count()),
         (None, Some(affected)) => {
             let names =
@@ -230,8 +230,8 @@ fn affected_lines(notice: &Notice) -> Vec<String> {
         }
         (None, None) => return Vec::new(),
     };
-    if omitted > 0 {
-        lines.push(format!("and {omitted} more"));
+    if omitted_count > 0 {
+        lines.push(format!("and {omitted_count} more"));
     }
     lines
 }
@@ -251,12 +251,12 @@ fn member_line(member: &NoticeMember) -> String {
     match (&member.error, member.resolved_at) {
         (_, Some(at)) => {
             let duration = format_elapsed(at.saturating_since(member.started_at));
-            let end = match &member.end {
+            let outcome = match &member.end {
                 _ if member.is_stopped => "deleted or disabled".to_owned(),
                 Some(end) => sanitise_line(&end.kind_label()),
                 None => "recovered".to_owned(),
             };
-            format!("{name}: {end} at {} after {duration}", format_utc(at))
+            format!("{name}: {outcome} at {} after {duration}", format_utc(at))
         }
         (Some(error), None) => format!("{name}: {}, since {since}", sanitise_line(error)),
         (None, None) => format!("{name}: since {since}"),
@@ -275,28 +275,28 @@ fn is_about_missing_data(notice: &Notice) -> bool {
 
 fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let mut facts = Vec::new();
-    let mut add = |label, text: Option<String>| {
+    let mut add_fact = |label, text: Option<String>| {
         facts.extend(text.map(|text| Fact { label, text }));
     };
     let (since, until) = outage_span(notice);
     let is_resolved = notice.kind == NoticeKind::Resolved;
 
-    add("What", Some(describe_target(notice)));
-    add("Why", describe_cause(failure_notice(notice, opening)).filter(|_| notice.group.is_none()));
-    add("Output", notice.output.as_deref().map(sanitise_line).filter(|output| !output.is_empty()));
-    add("Since", Some(format_utc(since)));
-    add("Until", until.map(format_utc));
-    add("Lasted", format_downtime(notice));
-    add("Settled", describe_settling(notice, until));
+    add_fact("What", Some(describe_target(notice)));
+    add_fact("Why", describe_cause(failure_notice(notice, opening)).filter(|_| notice.group.is_none()));
+    add_fact("Output", notice.output.as_deref().map(sanitise_line).filter(|output| !output.is_empty()));
+    add_fact("Since", Some(format_utc(since)));
+    add_fact("Until", until.map(format_utc));
+    add_fact("Lasted", format_downtime(notice));
+    add_fact("Settled", describe_resolution_delay(notice, until));
 
     let verdict = sanitise_line(&notice.verdict);
     let extent = describe_extent(notice).filter(|_| !is_resolved && notice.group.is_none());
-    add("Where", extent.map(|extent| format!("{verdict} in {extent}")));
-    add("Shared", notice.group.as_ref().map(|group| sanitise_line(&group.cause)));
-    add("Severity", Some(sanitise_line(&notice.severity)));
+    add_fact("Where", extent.map(|extent| format!("{verdict} in {extent}")));
+    add_fact("Shared", notice.group.as_ref().map(|group| sanitise_line(&group.cause)));
+    add_fact("Severity", Some(sanitise_line(&notice.severity)));
 
-    let without_data = notice.regions.iter().filter(|region| region.state == "unknown");
-    let remedy = without_data.filter_map(|region| suggested_fix(region.reason.as_deref()?)).next();
+    let regions_without_data = notice.regions.iter().filter(|region| region.state == "unknown");
+    let remedy = regions_without_data.filter_map(|region| suggested_fix(region.reason.as_deref()?)).next();
     let remedy = remedy.or_else(|| {
         notice
             .cause
@@ -304,29 +304,29 @@ fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
             .filter(|cause| *cause == TOO_FEW_REGIONS)
             .and_then(super::reasons::suggested_fix)
     });
-    add(
+    add_fact(
         "To do",
         remedy.filter(|_| !is_resolved && is_about_missing_data(notice)).map(str::to_owned),
     );
-    add("Runbook", notice.runbook.as_deref().map(sanitise_line));
+    add_fact("Runbook", notice.runbook.as_deref().map(sanitise_line));
     facts
 }
 
 /// Describes when the incident resolved, if that was noticeably later than the target's recovery.
-fn describe_settling(notice: &Notice, recovered_at: Option<Timestamp>) -> Option<String> {
+fn describe_resolution_delay(notice: &Notice, recovered_at: Option<Timestamp>) -> Option<String> {
     let resolved_at = notice.resolved_at?;
     let recovered_at = recovered_at?;
-    let settle_duration = resolved_at.saturating_since(recovered_at);
+    let resolution_delay = resolved_at.saturating_since(recovered_at);
     let is_recovery = notice.end.as_ref().is_none_or(NoticeEnd::is_recovery);
     (is_recovery
         && notice.group.is_none()
-        && settle_duration >= MIN_REPORTED_SETTLE
+        && resolution_delay >= MIN_REPORTED_RESOLUTION_DELAY
         && notice.opened_at <= recovered_at)
         .then(|| {
             format!(
                 "{}, after it had stayed up for {}",
                 format_utc(resolved_at),
-                format_elapsed(settle_duration)
+                format_elapsed(resolution_delay)
             )
         })
 }
@@ -376,9 +376,9 @@ fn build_notes(notice: &Notice, context: &DeliveryContext) -> Vec<String> {
     }
 
     if let Some(delay) = context.late_by() {
-        let replayed = if context.replayed { " and was sent again by hand" } else { "" };
+        let resend_note = if context.replayed { " and was sent again by hand" } else { "" };
         notes.push(format!(
-            "This message was made at {}; it is {} late{replayed}.",
+            "This message was made at {}; it is {} late{resend_note}.",
             format_utc(context.created_at),
             format_elapsed(delay)
         ));

@@ -5,7 +5,7 @@
 //! - [`coverage`] determines when a monitor was suppressed in the past.
 //! - [`ChannelConfig`] holds a channel's configuration. See `channels/mod.rs` to add a kind of
 //!   channel.
-//! - [`plan_lane`] picks the next delivery, and [`plan_after_attempt`] handles the result of an
+//! - [`plan_next_delivery`] picks the next delivery, and [`plan_after_attempt`] handles the result of an
 //!   attempt.
 //! - [`compose`] generates the message text for all channels, which [`Templates`] can override per
 //!   channel.
@@ -38,7 +38,7 @@ mod template;
 pub use attempt::{AttemptResult, DeliveryUpdate, NextStep, plan_after_attempt};
 pub use channels::*;
 pub use labels::{ANY, LabelMismatch, Labels, check as check_labels, has_labels};
-pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
+pub use lane::{DeliveryState, DeliveryQueuePlan, DeliveryQueueEntry, UnknownDeliveryState, plan_next_delivery};
 pub use local_time::{localise_times, validate_time_zone};
 pub(crate) use message::sanitise_line;
 pub use message::{CurrentIncidentState, DeliveryContext, Fact, Link, Message, compose};

@@ -33,10 +33,10 @@ impl MonthDay {
     fn parse(text: &str) -> Option<Self> {
         let text = text.to_lowercase().replace('_', " ");
         let parse_ordinal = |word: &str| {
-            let named = ORDINALS.iter().find(|(_, name)| *name == word).map(|(week, _)| *week);
+            let named_ordinal = ORDINALS.iter().find(|(_, name)| *name == word).map(|(week, _)| *week);
             let digits =
                 ["st", "nd", "rd", "th", "."].iter().find_map(|suffix| word.strip_suffix(suffix));
-            named.or(digits.unwrap_or(word).parse().ok())
+            named_ordinal.or(digits.unwrap_or(word).parse().ok())
         };
 
         match text.split_whitespace().collect::<Vec<_>>()[..] {

@@ -23,12 +23,12 @@ struct NameChange {
 
 impl NameChanges {
     /// Records that the list changed from `old_names` to `new_names` at time `at`.
-    pub fn record(&mut self, before: &[String], after: &[String], at: Timestamp) {
+    pub fn record(&mut self, old_names: &[String], new_names: &[String], at: Timestamp) {
         let difference = |names: &[String], others: &[String]| -> Vec<String> {
             names.iter().filter(|name| !others.contains(name)).cloned().collect()
         };
-        let removed = difference(before, after);
-        let added = difference(after, before);
+        let removed = difference(old_names, new_names);
+        let added = difference(new_names, old_names);
         if removed.is_empty() && added.is_empty() {
             return;
         }
@@ -53,10 +53,10 @@ impl NameChanges {
     /// first.
     pub fn periods(
         &self,
-        current: &Matchers,
+        current_matchers: &Matchers,
         range: &Range<Timestamp>,
     ) -> Vec<(Range<Timestamp>, Matchers)> {
-        let mut matchers = current.clone();
+        let mut matchers = current_matchers.clone();
         let mut until = range.end;
         let mut periods = Vec::new();
         for change in self.0.iter().rev().take_while(|change| change.at > range.start) {

@@ -34,7 +34,7 @@ pub struct UnknownNoticeKind(pub String);
 impl Notice {
     /// Returns how the incident ended, if this is a resolution notice. A group only counts as
     /// recovered if all of its members recovered.
-    pub fn ending(&self) -> Option<&NoticeEnd> {
+    pub fn resolution(&self) -> Option<&NoticeEnd> {
         let unrecovered_member = self.group.as_ref().and_then(|group| group.unrecovered.as_ref());
         if self.kind == NoticeKind::Resolved {
             unrecovered_member.or(self.end.as_ref())
@@ -226,9 +226,9 @@ impl NoticeEnd {
 }
 
 impl From<StoredResolution> for NoticeEnd {
-    fn from(end: StoredResolution) -> Self {
-        let reason = end.reason.map(|reason| reason.to_string());
-        Self { kind: end.kind.to_string(), reason, delay_reason: None }
+    fn from(resolution: StoredResolution) -> Self {
+        let reason = resolution.reason.map(|reason| reason.to_string());
+        Self { kind: resolution.kind.to_string(), reason, delay_reason: None }
     }
 }
 
@@ -345,14 +345,14 @@ mod tests {
 
     #[test]
     fn deserialises_notice_from_older_version() {
-        let stored = serde_json::json!({
+        let legacy_json = serde_json::json!({
             "kind": "opened", "incident_id": Uuid::nil(), "event_number": 1,
             "subject": {"kind": "monitor", "id": "1", "name": "checkout"}, "target": null,
             "verdict": "down", "scope": "global", "severity": "critical", "summary": "it is down",
             "cause": null, "regions": [], "started_at_ms": 1, "opened_at_ms": 2,
             "resolved_at_ms": null, "incident_url": "https://hv.example.com/",
         });
-        let notice: Notice = serde_json::from_value(stored).unwrap();
+        let notice: Notice = serde_json::from_value(legacy_json).unwrap();
         assert_eq!((notice.group, notice.opening_included), (None, false));
 
         let group = serde_json::json!({

@@ -30,10 +30,10 @@ pub struct RecentMessages {
 ///
 /// `batch_size` is the number of non-critical notifications being created together, including this
 /// one. A batch that exceeds the limit goes straight into a digest.
-pub fn send_time(recent: RecentMessages, batch_size: usize, now: Timestamp) -> Timestamp {
-    match recent.digest_due_at.filter(|until| *until > now) {
+pub fn send_time(recent_messages: RecentMessages, batch_size: usize, now: Timestamp) -> Timestamp {
+    match recent_messages.digest_due_at.filter(|until| *until > now) {
         Some(until) => until,
-        None if recent.messages < MAX_IMMEDIATE_MESSAGES
+        None if recent_messages.messages < MAX_IMMEDIATE_MESSAGES
             && batch_size <= MAX_IMMEDIATE_MESSAGES =>
         {
             now
@@ -49,21 +49,21 @@ pub fn build_digest(notices: &[Notice]) -> Option<Notice> {
         latest_by_incident.insert(notice.incident_id, notice);
     }
 
-    let last = notices.last()?;
-    let mut latest: Vec<&Notice> = latest_by_incident.into_values().collect();
-    latest.sort_by_key(|notice| (notice.kind == NoticeKind::Resolved, notice.started_at));
-    let resolved_count = latest.iter().filter(|notice| notice.kind == NoticeKind::Resolved).count();
-    let lines = latest.iter().take(MAX_NOTICE_MEMBERS).map(|notice| headline(notice, None));
-    let open = latest.iter().filter(|notice| notice.kind != NoticeKind::Resolved);
-    let severity = open.filter_map(|notice| notice.severity.parse::<Severity>().ok()).max();
+    let last_notice = notices.last()?;
+    let mut latest_notices: Vec<&Notice> = latest_by_incident.into_values().collect();
+    latest_notices.sort_by_key(|notice| (notice.kind == NoticeKind::Resolved, notice.started_at));
+    let resolved_count = latest_notices.iter().filter(|notice| notice.kind == NoticeKind::Resolved).count();
+    let lines = latest_notices.iter().take(MAX_NOTICE_MEMBERS).map(|notice| headline(notice, None));
+    let open_notices = latest_notices.iter().filter(|notice| notice.kind != NoticeKind::Resolved);
+    let severity = open_notices.filter_map(|notice| notice.severity.parse::<Severity>().ok()).max();
 
     let digest = NoticeDigest {
         lines: lines.collect(),
-        open: latest.len() - resolved_count,
+        open: latest_notices.len() - resolved_count,
         resolved: resolved_count,
         severity: severity.map(|severity| severity.as_str().to_owned()),
     };
-    Some(Notice { digest: Some(digest), ..last.clone() })
+    Some(Notice { digest: Some(digest), ..last_notice.clone() })
 }
 
 #[cfg(test)]
@@ -72,7 +72,7 @@ mod tests {
     use crate::time::units::ts;
 
     #[test]
-    fn digest_uses_highest_open_severity() {
+    fn digest_uses_highest_severity_of_open_incidents() {
         let make_notice = |number, kind, severity: &str| Notice {
             incident_id: IncidentId::from_u128(number),
             severity: severity.to_owned(),
@@ -87,8 +87,8 @@ mod tests {
             make_notice(3, NoticeKind::Resolved, "warning"),
         );
 
-        let mixed = [outage.clone(), warning.clone(), other_recovery];
-        assert_eq!(severity(&mixed).as_deref(), Some("critical"));
+        let mixed_notices = [outage.clone(), warning.clone(), other_recovery];
+        assert_eq!(severity(&mixed_notices).as_deref(), Some("critical"));
         assert_eq!(
             severity(&[outage.clone(), warning, recovery.clone()]).as_deref(),
             Some("warning")
@@ -98,14 +98,14 @@ mod tests {
 
     #[test]
     fn messages_beyond_limit_are_batched() {
-        let mut recent = RecentMessages::default();
+        let mut recent_messages = RecentMessages::default();
         let mut times = Vec::new();
         for now in (0..70_000).step_by(10_000) {
-            let at = send_time(recent, 1, ts(now));
+            let at = send_time(recent_messages, 1, ts(now));
             if at == ts(now) {
-                recent.messages += 1;
+                recent_messages.messages += 1;
             } else {
-                recent.digest_due_at = Some(at);
+                recent_messages.digest_due_at = Some(at);
             }
             times.push(at);
         }

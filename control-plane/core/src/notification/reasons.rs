@@ -17,7 +17,7 @@ const MAX_DESCRIPTION_CHARS: usize = 60;
 /// unchanged.
 pub fn explain_reason(reason: &str) -> &str {
     match Reason::parse(reason) {
-        Some(known) => explain_check_reason(known),
+        Some(check_reason) => explain_check_reason(check_reason),
         None if reason == "silent" => "no agent online",
         None if reason == "unassigned" => "no agent can make this check",
         None if reason == "budget_burn" => "the error budget is used too fast",
@@ -132,8 +132,8 @@ pub fn summarise_failure(
 /// Summarises the failure reported by a region whose reason is `cause`.
 pub fn summarise_cause(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> {
     let cause = cause?;
-    let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
-    let region = with_cause.min_by_key(|region| region.state != "down");
+    let matching_regions = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
+    let region = matching_regions.min_by_key(|region| region.state != "down");
     Some(summarise_failure(
         cause,
         region.and_then(|region| region.message.as_deref()),

@@ -94,7 +94,7 @@ fn default_until() -> Timestamp {
 impl Recurrence {
     /// Validates the schedule of a maintenance window that starts with `first_occurrence`, and
     /// returns all errors.
-    pub fn validate(&self, first: &Range<Timestamp>) -> Vec<FieldProblem> {
+    pub fn validate(&self, first_occurrence: &Range<Timestamp>) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if find_time_zone(&self.time_zone).is_none() {
             problems.push(FieldProblem::new("repeats.time_zone", INVALID_TIME_ZONE_MESSAGE));
@@ -109,11 +109,11 @@ impl Recurrence {
                 format!("must be at most {MAX_MONTH_DAYS} days"),
             ));
         }
-        if first.end.saturating_since(first.start) > MAX_OCCURRENCE_DURATION {
+        if first_occurrence.end.saturating_since(first_occurrence.start) > MAX_OCCURRENCE_DURATION {
             let message = "must be within 7 days of starts_at if it repeats";
             problems.push(FieldProblem::new("ends_at", message));
         }
-        if self.until <= first.start {
+        if self.until <= first_occurrence.start {
             problems.push(FieldProblem::new("repeats.until", "must be after it has begun"));
         }
         problems
@@ -123,10 +123,10 @@ impl Recurrence {
     /// local start and end times are taken from `first_occurrence`.
     pub fn occurrences(
         &self,
-        first: &Range<Timestamp>,
+        first_occurrence: &Range<Timestamp>,
         range: &Range<Timestamp>,
     ) -> Vec<Range<Timestamp>> {
-        self.try_occurrences(first, range).unwrap_or_default()
+        self.try_occurrences(first_occurrence, range).unwrap_or_default()
     }
 
     /// Returns the time range to store for a window created at `now`, which is its first occurrence
@@ -141,17 +141,17 @@ impl Recurrence {
     ) -> Option<Range<Timestamp>> {
         let from = now.max(requested.start);
         let zone = find_time_zone(&self.time_zone)?;
-        let endless = Self { until: NEVER, ..self.clone() };
-        let first =
-            endless.occurrences(requested, &(from..from + MAX_RECURRENCE_GAP)).into_iter().next();
-        let first = first.filter(|first| first.start < self.until)?;
+        let unbounded_schedule = Self { until: NEVER, ..self.clone() };
+        let occurrence =
+            unbounded_schedule.occurrences(requested, &(from..from + MAX_RECURRENCE_GAP)).into_iter().next();
+        let occurrence = occurrence.filter(|occurrence| occurrence.start < self.until)?;
 
         let local_time = |at: Timestamp| {
             Some(zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).time())
         };
-        let is_shifted = local_time(first.start) != local_time(requested.start)
-            || local_time(first.end) != local_time(requested.end);
-        Some(if is_shifted { requested.clone() } else { first })
+        let is_shifted = local_time(occurrence.start) != local_time(requested.start)
+            || local_time(occurrence.end) != local_time(requested.end);
+        Some(if is_shifted { requested.clone() } else { occurrence })
     }
 
     fn starts_on(&self, day: Date) -> bool {
@@ -163,7 +163,7 @@ impl Recurrence {
     /// Computes the occurrences, or returns `None` for a schedule that [`Self::validate`] rejects.
     fn try_occurrences(
         &self,
-        first: &Range<Timestamp>,
+        first_occurrence: &Range<Timestamp>,
         range: &Range<Timestamp>,
     ) -> Option<Vec<Range<Timestamp>>> {
         let zone = find_time_zone(&self.time_zone)?;
@@ -174,14 +174,14 @@ impl Recurrence {
             Some(Timestamp::from_millis(zone.to_timestamp(at).ok()?.as_millisecond()))
         };
 
-        let first_start = to_local(first.start)?;
-        let first_end = to_local(first.end)?;
+        let first_start = to_local(first_occurrence.start)?;
+        let first_end = to_local(first_occurrence.end)?;
         let duration = first_end.duration_since(first_start);
         let cutoff = range.end.min(self.until);
         let last_day = to_local(cutoff)?.date();
 
         // Search from before the range, because an earlier occurrence may still be active.
-        let from = range.start.saturating_sub(MAX_OCCURRENCE_DURATION).max(first.start);
+        let from = range.start.saturating_sub(MAX_OCCURRENCE_DURATION).max(first_occurrence.start);
         let mut day = to_local(from)?.date();
         let mut occurrences = Vec::new();
         while day <= last_day {
@@ -194,7 +194,7 @@ impl Recurrence {
                 }
                 let end = to_timestamp(local_start.checked_add(duration).ok()?)?.min(self.until);
                 let start = to_timestamp(local_start)?;
-                if start >= first.start && start < cutoff && end > range.start.max(start) {
+                if start >= first_occurrence.start && start < cutoff && end > range.start.max(start) {
                     occurrences.push(start..end);
                 }
             }
@@ -224,9 +224,9 @@ mod tests {
 
     #[test]
     fn keeps_local_time_across_dst_change() {
-        let first = parse_time("2026-10-18T02:00:00Z")..parse_time("2026-10-18T04:00:00Z");
+        let first_occurrence = parse_time("2026-10-18T02:00:00Z")..parse_time("2026-10-18T04:00:00Z");
         let occurrences = sundays().occurrences(
-            &first,
+            &first_occurrence,
             &(parse_time("2026-10-01T00:00:00Z")..parse_time("2026-11-02T00:00:00Z")),
         );
         let starts: Vec<String> = occurrences
@@ -246,27 +246,27 @@ mod tests {
     }
 
     #[test]
-    fn includes_ongoing_occurrence_and_truncates_last() {
-        let first = parse_time("2026-06-05T20:00:00Z")..parse_time("2026-06-08T04:00:00Z");
+    fn recurring_window_includes_current_occurrence_and_stops_at_end_date() {
+        let first_occurrence = parse_time("2026-06-05T20:00:00Z")..parse_time("2026-06-08T04:00:00Z");
         let weekends = Recurrence {
             weekdays: vec![Day::Friday],
             until: parse_time("2026-06-13T00:00:00Z"),
             ..sundays()
         };
         let now = parse_time("2026-06-07T12:00:00Z");
-        assert_eq!(weekends.occurrences(&first, &(now..now + ms(1))), std::slice::from_ref(&first));
-        let later = weekends.occurrences(&first, &(parse_time("2026-06-09T00:00:00Z")..NEVER));
-        let last = parse_time("2026-06-12T20:00:00Z")..parse_time("2026-06-13T00:00:00Z");
-        assert_eq!(later, Vec::from([last]));
+        assert_eq!(weekends.occurrences(&first_occurrence, &(now..now + ms(1))), std::slice::from_ref(&first_occurrence));
+        let later_occurrences = weekends.occurrences(&first_occurrence, &(parse_time("2026-06-09T00:00:00Z")..NEVER));
+        let last_occurrence = parse_time("2026-06-12T20:00:00Z")..parse_time("2026-06-13T00:00:00Z");
+        assert_eq!(later_occurrences, Vec::from([last_occurrence]));
     }
 
     #[test]
     fn invalid_schedule_reports_each_field() {
-        let first = ts(0)..ts(0) + MAX_OCCURRENCE_DURATION + ms(1);
-        let invalid = Recurrence { time_zone: "Berlin".into(), until: ts(0), ..sundays() };
+        let first_occurrence = ts(0)..ts(0) + MAX_OCCURRENCE_DURATION + ms(1);
+        let invalid_schedule = Recurrence { time_zone: "Berlin".into(), until: ts(0), ..sundays() };
         let fields: Vec<String> =
-            invalid.validate(&first).into_iter().map(|error| error.field).collect();
+            invalid_schedule.validate(&first_occurrence).into_iter().map(|error| error.field).collect();
         assert_eq!(fields, ["repeats.time_zone", "ends_at", "repeats.until"]);
-        assert!(invalid.occurrences(&first, &(ts(0)..NEVER)).is_empty());
+        assert!(invalid_schedule.occurrences(&first_occurrence, &(ts(0)..NEVER)).is_empty());
     }
 }

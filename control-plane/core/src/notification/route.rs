@@ -199,8 +199,8 @@ pub(crate) fn validate_channel_names(names: &[String], field: &str) -> Vec<Field
         )];
     }
 
-    let invalid = names.iter().enumerate().filter(|(_, name)| !is_slug(name));
-    let mut problems = invalid
+    let invalid_names = names.iter().enumerate().filter(|(_, name)| !is_slug(name));
+    let mut problems = invalid_names
         .map(|(index, _)| FieldProblem::new(format!("{field}[{index}]"), NAME_RULE))
         .collect();
     report_duplicates(names, field, &mut problems);
@@ -252,9 +252,9 @@ pub fn select_recipients<'a>(
     incident: &IncidentAttributes,
 ) -> Recipients {
     let monitor_channels = if incident.is_low_priority() { &[] } else { notify };
-    let routed = matching_routes(routes, incident).into_iter().flat_map(|route| &route.channels);
+    let route_channels = matching_routes(routes, incident).into_iter().flat_map(|route| &route.channels);
     let mut names: Vec<String> = Vec::new();
-    for name in monitor_channels.iter().chain(routed) {
+    for name in monitor_channels.iter().chain(route_channels) {
         if !names.contains(name) {
             names.push(name.clone());
         }

@@ -69,9 +69,9 @@ pub(super) fn sample_message(kind: NoticeKind, now: Timestamp) -> OutgoingMessag
 
 pub(super) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {
     let is_resolved = kind == NoticeKind::Resolved;
-    let failing = if kind == NoticeKind::Opened { 2 } else { 3 };
+    let failing_count = if kind == NoticeKind::Opened { 2 } else { 3 };
     let region = |(index, name): (usize, &str)| {
-        let is_down = !is_resolved && index < failing;
+        let is_down = !is_resolved && index < failing_count;
         NoticeRegion {
             region: name.to_owned(),
             state: if is_down { "down" } else { "up" }.to_owned(),
@@ -84,7 +84,7 @@ pub(super) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {
     let summary = if is_resolved {
         "checkout-api is up again after 1m 30s".to_owned()
     } else {
-        format!("checkout-api is down in {failing} of 3 regions")
+        format!("checkout-api is down in {failing_count} of 3 regions")
     };
 
     Notice {

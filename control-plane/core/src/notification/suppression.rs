@@ -174,16 +174,16 @@ pub fn incident_suppression(
     ids: &[IncidentId],
     now: Timestamp,
 ) -> Option<ActiveSuppression> {
-    let active = suppressions
+    let active_suppressions = suppressions
         .iter()
         .filter(|suppression| suppression.starts_at <= now && now < suppression.ends_at);
-    let matching = active.filter(|suppression| {
+    let matching_suppressions = active_suppressions.filter(|suppression| {
         suppression.incident_id.is_some_and(|id| ids.contains(&id))
             || suppression.matchers.matches_incident(incident)
     });
 
     // `max` compares every field, so the result doesn't depend on the order of `suppressions`.
-    matching
+    matching_suppressions
         .map(|suppression| ActiveSuppression {
             until: suppression.ends_at,
             kind: suppression.kind,

@@ -106,8 +106,8 @@ pub(super) fn placeholder_values(outgoing: &OutgoingMessage) -> Value {
 
 /// Returns a comma-separated list of the regions that aren't up.
 fn failing_region_names(notice: &Notice) -> String {
-    let failing = notice.regions.iter().filter(|region| region.state != "up");
-    failing.map(|region| region.region.as_str()).collect::<Vec<_>>().join(", ")
+    let failing_regions = notice.regions.iter().filter(|region| region.state != "up");
+    failing_regions.map(|region| region.region.as_str()).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns a sample value for every supported placeholder.
@@ -232,11 +232,11 @@ mod tests {
 
     #[test]
     fn placeholder_values_are_inserted_literally() {
-        let hostile = "a\r\n\"}{{summary}}<b>";
+        let malicious_name = "a\r\n\"}{{summary}}<b>";
         let message = render_message(
             "{{ subject.name }} is {{verdict}}",
             "Seen by {{failing}}\nTeam {{labels.team}}{{labels.absent}}",
-            |notice| notice.subject.name = hostile.into(),
+            |notice| notice.subject.name = malicious_name.into(),
         );
         assert_eq!(message.headline, "a \"}{{summary}}<b> is down");
         assert_eq!(message.lead, "Seen by eu-west, us-east\nTeam payments");

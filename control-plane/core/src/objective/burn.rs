@@ -33,8 +33,8 @@ impl BurnRule {
     }
 
     pub(super) fn reason(self) -> String {
-        let [long, short] = [self.window, self.short_window()].map(format_elapsed);
-        format!("the burn rates of the last {long} and {short} are above {}", self.threshold)
+        let [long_window, short_window] = [self.window, self.short_window()].map(format_elapsed);
+        format!("the burn rates of the last {long_window} and {short_window} are above {}", self.threshold)
     }
 }
 
@@ -67,9 +67,9 @@ pub fn burn_rate(
 pub struct RecentHistory {
     pub timeline: Timeline,
     /// The timeline excluding outages that users were already notified of.
-    pub unnotified: Timeline,
+    pub without_notified_outages: Timeline,
     /// The outages that users were notified of, marked as `Down`.
-    pub notified: Timeline,
+    pub notified_outages: Timeline,
 }
 
 /// A burn rate rule that is firing.
@@ -83,18 +83,18 @@ pub struct BurnAlert {
 }
 
 impl RecentHistory {
-    pub(super) fn merge_worst<'a>(parts: &(impl Iterator<Item = &'a Self> + Clone)) -> Self {
-        let worst =
-            |select: fn(&Self) -> &Timeline| Timeline::merge_worst(parts.clone().map(select));
+    pub(super) fn merge_worst<'a>(histories: &(impl Iterator<Item = &'a Self> + Clone)) -> Self {
+        let merge_field =
+            |select: fn(&Self) -> &Timeline| Timeline::merge_worst(histories.clone().map(select));
         Self {
-            timeline: worst(|part| &part.timeline),
-            unnotified: worst(|part| &part.unnotified),
-            notified: worst(|part| &part.notified),
+            timeline: merge_field(|part| &part.timeline),
+            without_notified_outages: merge_field(|part| &part.without_notified_outages),
+            notified_outages: merge_field(|part| &part.notified_outages),
         }
     }
 
     pub(super) fn has_consumed_budget(&self, now: Timestamp) -> bool {
-        let time = self.unnotified.time_spent(now - MAX_BURN_WINDOW..now);
+        let time = self.without_notified_outages.time_spent(now - MAX_BURN_WINDOW..now);
         time.down + time.degraded > TimeDelta::ZERO
     }
 
@@ -104,9 +104,9 @@ impl RecentHistory {
             let window = now - rule.window..now;
             // Don't page users again for an outage that they already know about, but do warn them
             // if outages keep recurring.
-            let has_repeated_outages = self.notified.outages(window.clone()).nth(1).is_some();
+            let has_repeated_outages = self.notified_outages.outages(window.clone()).nth(1).is_some();
             let include_notified = has_repeated_outages && rule.severity == Severity::Warning;
-            let timeline = if include_notified { &self.timeline } else { &self.unnotified };
+            let timeline = if include_notified { &self.timeline } else { &self.without_notified_outages };
 
             let mut slow_spans =
                 timeline.spans(window.clone()).filter(|span| span.1 == State::Degraded);

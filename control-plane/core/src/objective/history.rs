@@ -15,11 +15,11 @@ const RECOVERY_PERIOD: TimeDelta = TimeDelta::from_mins(5);
 pub struct MemberHistory {
     pub history: MonitorHistory,
     /// The periods in which the monitor was slow, for latency SLOs (see `slow.rs`).
-    pub slow: Option<Timeline>,
+    pub slow_timeline: Option<Timeline>,
     /// The periods in which the SLO included this monitor.
-    pub selected: Vec<Range<Timestamp>>,
+    pub included_periods: Vec<Range<Timestamp>>,
     /// Recent periods in which the monitor was silenced or under maintenance.
-    pub suppressed: Vec<Range<Timestamp>>,
+    pub suppressed_periods: Vec<Range<Timestamp>>,
     /// The monitor's recent outages.
     pub incidents: Vec<OutageIncident>,
 }
@@ -27,8 +27,8 @@ pub struct MemberHistory {
 /// An SLO's history. In these timelines, `Down` marks time charged against the error budget.
 #[derive(Debug, Clone, Default)]
 pub struct ObjectiveHistory {
-    pub corrected: Timeline,
-    pub measured: Timeline,
+    pub corrected_timeline: Timeline,
+    pub measured_timeline: Timeline,
     /// The history used to raise alerts, which excludes silences and maintenance windows.
     pub recent: RecentHistory,
     /// The history used to resolve alerts, in which silences and maintenance windows don't hide an
@@ -46,58 +46,58 @@ pub struct ObjectiveHistory {
 impl ObjectiveHistory {
     /// Computes one monitor's contribution to the SLO's history, up to `end`.
     pub fn from_member(spec: &ObjectiveSpec, member: MemberHistory, end: Timestamp) -> Self {
-        let MemberHistory { mut history, slow, selected, suppressed, incidents } = member;
+        let MemberHistory { mut history, slow_timeline, included_periods, suppressed_periods, incidents } = member;
         if spec.count_maintenance {
             history.maintenance.clear();
         }
-        history.verdicts = to_slo_timeline(&history.verdicts, slow.as_ref());
+        history.verdicts = to_slo_timeline(&history.verdicts, slow_timeline.as_ref());
 
-        let notified = incidents
+        let notified_periods = incidents
             .iter()
             .filter(|incident| incident.is_notified)
             .map(|incident| incident.time.clone());
-        let notified = Vec::from_iter(notified);
+        let notified_periods = Vec::from_iter(notified_periods);
 
         // Manually corrected periods shouldn't alert. Mark them as `Unknown`, so that the other
         // monitors decide the state.
         let corrections =
             Vec::from_iter(history.corrections.iter().map(|correction| correction.time.clone()));
-        let record = history.verdicts.overlay(&corrections, State::Unknown).restrict_to(&selected);
-        let excluding = |hidden: &[Range<Timestamp>]| {
-            let timeline = record.overlay(hidden, State::Unknown);
+        let verdict_history = history.verdicts.overlay(&corrections, State::Unknown).restrict_to(&included_periods);
+        let history_excluding = |excluded_periods: &[Range<Timestamp>]| {
+            let timeline = verdict_history.overlay(excluded_periods, State::Unknown);
             RecentHistory {
-                unnotified: timeline.overlay(&notified, State::Unknown),
-                notified: Timeline::from_ranges(&notified, State::Down).restrict_to(&selected),
+                without_notified_outages: timeline.overlay(&notified_periods, State::Unknown),
+                notified_outages: Timeline::from_ranges(&notified_periods, State::Down).restrict_to(&included_periods),
                 timeline,
             }
         };
-        let recent = excluding(&suppressed);
+        let recent = history_excluding(&suppressed_periods);
 
         let contains_end = |times: &[Range<Timestamp>]| {
             times.iter().any(|time| time.contains(&(end - TimeDelta::MILLISECOND)))
         };
-        let is_selected = contains_end(&selected);
+        let is_selected = contains_end(&included_periods);
         let has_data = matches!(
             history.verdicts.state_at(end - TimeDelta::MILLISECOND),
             State::Up | State::Degraded | State::Down
         );
         let [corrected, measured] = [history.corrected_timeline(), history.measured_timeline()]
             .map(|timeline| {
-                timeline.replace_state(State::Degraded, State::Down).restrict_to(&selected)
+                timeline.replace_state(State::Degraded, State::Down).restrict_to(&included_periods)
             });
 
         Self {
-            corrected,
-            measured,
-            failing_monitor_removed_at: removed_while_failing_at(&record, end),
-            unsuppressed: excluding(if recent.has_consumed_budget(end) {
+            corrected_timeline: corrected,
+            measured_timeline: measured,
+            failing_monitor_removed_at: removed_while_failing_at(&verdict_history, end),
+            unsuppressed: history_excluding(if recent.has_consumed_budget(end) {
                 &[]
             } else {
                 &history.maintenance
             }),
             recent,
             has_open_outage: is_selected
-                && !contains_end(&suppressed)
+                && !contains_end(&suppressed_periods)
                 && incidents.iter().any(|incident| incident.is_open && incident.is_notified),
             monitor_count: usize::from(is_selected),
             monitors_without_data: usize::from(is_selected && !has_data),
@@ -110,40 +110,40 @@ impl ObjectiveHistory {
     }
 
     /// Merges several histories, taking the worst state at each point in time.
-    pub fn merge_worst(parts: &[Self]) -> Self {
+    pub fn merge_worst(histories: &[Self]) -> Self {
         Self {
-            corrected: Timeline::merge_worst(parts.iter().map(|part| &part.corrected)),
-            measured: Timeline::merge_worst(parts.iter().map(|part| &part.measured)),
-            recent: RecentHistory::merge_worst(&parts.iter().map(|part| &part.recent)),
-            unsuppressed: RecentHistory::merge_worst(&parts.iter().map(|part| &part.unsuppressed)),
-            has_open_outage: parts.iter().any(|part| part.has_open_outage),
-            failing_monitor_removed_at: parts
+            corrected_timeline: Timeline::merge_worst(histories.iter().map(|part| &part.corrected_timeline)),
+            measured_timeline: Timeline::merge_worst(histories.iter().map(|part| &part.measured_timeline)),
+            recent: RecentHistory::merge_worst(&histories.iter().map(|part| &part.recent)),
+            unsuppressed: RecentHistory::merge_worst(&histories.iter().map(|part| &part.unsuppressed)),
+            has_open_outage: histories.iter().any(|part| part.has_open_outage),
+            failing_monitor_removed_at: histories
                 .iter()
                 .filter_map(|part| part.failing_monitor_removed_at)
                 .max(),
-            monitor_count: parts.iter().map(|part| part.monitor_count).sum(),
-            monitors_without_data: parts.iter().map(|part| part.monitors_without_data).sum(),
+            monitor_count: histories.iter().map(|part| part.monitor_count).sum(),
+            monitors_without_data: histories.iter().map(|part| part.monitors_without_data).sum(),
         }
     }
 }
 
 /// Returns when the monitor stopped being checked, if it hadn't recovered by then.
-fn removed_while_failing_at(record: &Timeline, end: Timestamp) -> Option<Timestamp> {
-    let (unchecked, _) = record
+fn removed_while_failing_at(verdict_history: &Timeline, end: Timestamp) -> Option<Timestamp> {
+    let (unchecked_period, _) = verdict_history
         .spans(end - TimeDelta::MILLISECOND..end)
         .find(|(_, state)| *state == State::Unchecked)?;
-    let mut final_spans = record.spans(unchecked.start - RECOVERY_PERIOD..unchecked.start);
-    final_spans.any(|(_, state)| state > State::Up).then_some(unchecked.start)
+    let mut final_spans = verdict_history.spans(unchecked_period.start - RECOVERY_PERIOD..unchecked_period.start);
+    final_spans.any(|(_, state)| state > State::Up).then_some(unchecked_period.start)
 }
 
 /// Converts a verdict history to SLO states. `Degraded` marks isolated slow checks, and periods
 /// without response times are unknown.
-fn to_slo_timeline(record: &Timeline, slow: Option<&Timeline>) -> Timeline {
-    let record = record.replace_state(State::Degraded, State::Up);
-    let Some(slow) = slow else { return record };
-    let combined = record.zip_with(slow, |recorded, latency_state| match recorded {
+fn to_slo_timeline(verdict_history: &Timeline, slow_timeline: Option<&Timeline>) -> Timeline {
+    let verdict_history = verdict_history.replace_state(State::Degraded, State::Up);
+    let Some(slow_timeline) = slow_timeline else { return verdict_history };
+    let combined = verdict_history.zip_with(slow_timeline, |verdict_state, latency_state| match verdict_state {
         State::Up => latency_state.max(State::Unknown),
-        _ => recorded,
+        _ => verdict_state,
     });
-    combined.with_unresolved()
+    combined.mark_unresolved_outages()
 }

@@ -5,7 +5,7 @@ use super::{Budget, ObjectiveHistory, ObjectiveSpec};
 use crate::correlation::Verdict;
 use crate::ids::ChannelId;
 use crate::incident::{Condition, Details, Failure, OpenIncident, Resolution};
-use crate::recovery::{ClosureReason, Observation, Proof};
+use crate::recovery::{IncidentCloseReason, Observation, Proof};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_elapsed;
@@ -21,20 +21,20 @@ const REASON: &str = "burn rates count the time that was bad by the quorum";
 pub fn condition(
     spec: &ObjectiveSpec, budget: &Budget,
     history: &ObjectiveHistory, exempt_channels: &BTreeSet<ChannelId>,
-    open: Option<&OpenIncident>,
+    open_incident: Option<&OpenIncident>,
     now: Timestamp,
 ) -> Condition {
-    let resolution = |outcome: &str| build_resolution(&spec.name, open, outcome);
+    let resolution = |outcome: &str| build_resolution(&spec.name, open_incident, outcome);
     if !spec.alerts {
         return resolution("has its alerts turned off")
-            .resolve_without_recovery(ClosureReason::RuleDisabled);
+            .resolve_without_recovery(IncidentCloseReason::RuleDisabled);
     }
     if history.has_open_outage {
         return Condition::Unchanged;
     }
     if history.recent.timeline.state_at(now - TimeDelta::MILLISECOND) == State::Unchecked {
         return resolution("has no monitor that is checked")
-            .resolve_without_recovery(ClosureReason::Unobserved);
+            .resolve_without_recovery(IncidentCloseReason::Unobserved);
     }
 
     if let Some(alert) = history.recent.find_alert(spec.target, now) {
@@ -43,22 +43,22 @@ pub fn condition(
         return failure.into();
     }
 
-    let Some(open) = open.filter(|_| history.unsuppressed.find_alert(spec.target, now).is_none())
+    let Some(open_incident) = open_incident.filter(|_| history.unsuppressed.find_alert(spec.target, now).is_none())
     else {
         return Condition::Unchanged;
     };
-    if open
+    if open_incident
         .details
         .definition
         .as_ref()
         .is_some_and(|previous| *previous != serialise_definition(spec))
     {
         let outcome = "was changed, and its new definition causes no alert";
-        return resolution(outcome).resolve_without_recovery(ClosureReason::SubjectChanged);
+        return resolution(outcome).resolve_without_recovery(IncidentCloseReason::SubjectChanged);
     }
-    if history.failing_monitor_removed_at.is_some_and(|at| at > open.started_at) {
+    if history.failing_monitor_removed_at.is_some_and(|at| at > open_incident.started_at) {
         return resolution("no longer checks a monitor that used its error budget")
-            .resolve_without_recovery(ClosureReason::Unobserved);
+            .resolve_without_recovery(IncidentCloseReason::Unobserved);
     }
 
     let healthy_at = (history.unsuppressed.timeline.state_at(now - TimeDelta::MILLISECOND)
@@ -70,14 +70,14 @@ pub fn condition(
     ))
     .resolve_if_recovered(Proof::from_observation(
         healthy_at.map(Observation::HealthyObjective),
-        open.started_at,
+        open_incident.started_at,
         now,
     ))
 }
 
 /// Closes the incident of an SLO that has been deleted.
-pub fn deleted_condition(name: &str, open: Option<&OpenIncident>) -> Condition {
-    build_resolution(name, open, "was deleted").resolve_without_recovery(ClosureReason::Deleted)
+pub fn deleted_condition(name: &str, open_incident: Option<&OpenIncident>) -> Condition {
+    build_resolution(name, open_incident, "was deleted").resolve_without_recovery(IncidentCloseReason::Deleted)
 }
 
 fn build_failure(spec: &ObjectiveSpec, budget: &Budget, alert: &BurnAlert) -> Failure {
@@ -121,8 +121,8 @@ fn describe_remaining_budget(budget: &Budget) -> String {
     }
 }
 
-fn build_resolution(name: &str, open: Option<&OpenIncident>, outcome: &str) -> Resolution {
-    let is_critical = open.is_some_and(|open| open.details.stage == Severity::Critical as i64);
+fn build_resolution(name: &str, open_incident: Option<&OpenIncident>, outcome: &str) -> Resolution {
+    let is_critical = open_incident.is_some_and(|incident| incident.details.stage == Severity::Critical as i64);
     Resolution {
         severity: if is_critical { Severity::Critical } else { Severity::Warning },
         ..Resolution::for_warning(format!("the objective {name} {outcome}"), REASON)

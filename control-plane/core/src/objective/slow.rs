@@ -15,7 +15,7 @@ use std::ops::Range;
 const MAX_MARGIN: TimeDelta = TimeDelta::from_days(7);
 /// Regions are ranked by their time spent in isolated slow checks, separately for each period of
 /// this length.
-const BLOCK: TimeDelta = TimeDelta::from_hours(6);
+const RANKING_PERIOD: TimeDelta = TimeDelta::from_hours(6);
 /// This many consecutive slow checks are a sustained slowdown, which only counts against the SLO
 /// while a quorum of regions is slow.
 const MIN_SUSTAINED_CHECKS: i64 = 8;
@@ -86,21 +86,21 @@ impl SlowRule {
         for run in checks.chunk_by(|check, next| is_fresh(check, next.due_at)) {
             for streak in run.chunk_by(|_, next| !is_fast(next)) {
                 changes.push((streak[0].due_at, State::Up));
-                let slow = || streak.iter().filter(is_slow);
-                let state = |first: &Timing| match slow().count() {
-                    count if count >= self.policy_at(first.due_at).min_streak_len() => State::Down,
+                let slow_checks = || streak.iter().filter(is_slow);
+                let state = |first_slow_check: &Timing| match slow_checks().count() {
+                    count if count >= self.policy_at(first_slow_check.due_at).min_streak_len() => State::Down,
                     // Ignore a slow first check, because it includes the DNS lookup and connection
                     // setup.
-                    _ if first.due_at == run[0].due_at => State::Up,
+                    _ if first_slow_check.due_at == run[0].due_at => State::Up,
                     _ => State::Degraded,
                 };
-                changes.extend(slow().next().map(|first| (first.due_at, state(first))));
+                changes.extend(slow_checks().next().map(|first| (first.due_at, state(first))));
             }
 
-            if let Some(last) = run.last().filter(|last| !is_fresh(last, now)) {
-                let policy = self.policy_at(last.due_at);
-                let valid_for_ms = policy.interval.min(policy.thresholds.stale_after);
-                changes.push((last.due_at + valid_for_ms, State::Unchecked));
+            if let Some(last_check) = run.last().filter(|last_check| !is_fresh(last_check, now)) {
+                let policy = self.policy_at(last_check.due_at);
+                let validity_period = policy.interval.min(policy.thresholds.stale_after);
+                changes.push((last_check.due_at + validity_period, State::Unchecked));
             }
         }
         changes.into_iter().collect()
@@ -109,14 +109,14 @@ impl SlowRule {
     /// Combines the regions' timelines into the monitor's timeline for `range`.
     pub fn monitor_timeline(&self, regions: Vec<Timeline>, range: &Range<Timestamp>) -> Timeline {
         let block_indices =
-            range.start.div_euclid(BLOCK)..=(range.end - TimeDelta::MILLISECOND).div_euclid(BLOCK);
+            range.start.div_euclid(RANKING_PERIOD)..=(range.end - TimeDelta::MILLISECOND).div_euclid(RANKING_PERIOD);
         let blocks = block_indices
-            .map(|index| Timestamp::UNIX_EPOCH + index * BLOCK)
-            .map(|start| intersection(&(start..start + BLOCK), range));
-        let isolated =
+            .map(|index| Timestamp::UNIX_EPOCH + index * RANKING_PERIOD)
+            .map(|start| intersection(&(start..start + RANKING_PERIOD), range));
+        let isolated_periods =
             Vec::from_iter(blocks.flat_map(|block| self.isolated_slow_periods(&regions, block)));
-        let isolated = Timeline::from_ranges(&isolated, State::Degraded);
-        self.quorum_streaks(regions).zip_with(&isolated, |state, isolated_state| match state {
+        let isolated_timeline = Timeline::from_ranges(&isolated_periods, State::Degraded);
+        self.sustained_slow_periods(regions).zip_with(&isolated_timeline, |state, isolated_state| match state {
             State::Up => state.max(isolated_state),
             _ => state,
         })
@@ -156,18 +156,18 @@ impl SlowRule {
     }
 
     /// Returns the periods in which a quorum of the regions with data had consecutive slow checks.
-    fn quorum_streaks(&self, mut regions: Vec<Timeline>) -> Timeline {
+    fn sustained_slow_periods(&self, mut regions: Vec<Timeline>) -> Timeline {
         // Add a dummy timeline that changes whenever the policy does, so that a new policy applies
         // even if no region changes state.
         let dummy_states = [State::Unknown, State::Unchecked].into_iter().cycle();
         regions.push(self.policies.iter().map(|policy| policy.since).zip(dummy_states).collect());
 
         Timeline::merge(&regions, |at, counts| {
-            let slow = counts.get(State::Down);
-            let voters = slow + counts.get(State::Degraded) + counts.get(State::Up);
-            match self.policy_at(at).quorum.votes(voters) {
-                quorum if slow >= quorum => State::Down,
-                quorum if voters >= quorum => State::Up,
+            let slow_count = counts.get(State::Down);
+            let region_count = slow_count + counts.get(State::Degraded) + counts.get(State::Up);
+            match self.policy_at(at).quorum.votes(region_count) {
+                quorum if slow_count >= quorum => State::Down,
+                quorum if region_count >= quorum => State::Up,
                 _ => State::Unchecked,
             }
         })

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AffectedMonitors {
     /// Names of the first few monitors that have no data, in alphabetical order.
-    pub without_data: Vec<String>,
+    pub monitor_names: Vec<String>,
     /// Total number of monitors that have no data.
     pub count: usize,
     /// The channels configured on the monitors that have no data.
@@ -36,8 +36,8 @@ impl AffectedMonitors {
             }
             affected.count += 1;
             affected.channels.extend(spec.notify.iter().cloned());
-            if affected.without_data.len() < MAX_NOTICE_MEMBERS {
-                affected.without_data.push(spec.name.clone());
+            if affected.monitor_names.len() < MAX_NOTICE_MEMBERS {
+                affected.monitor_names.push(spec.name.clone());
             }
         }
         affected
@@ -46,6 +46,6 @@ impl AffectedMonitors {
 
 impl From<&AffectedMonitors> for NoticeAffectedMonitors {
     fn from(affected: &AffectedMonitors) -> Self {
-        Self { monitors: affected.without_data.clone(), count: affected.count }
+        Self { monitors: affected.monitor_names.clone(), count: affected.count }
     }
 }

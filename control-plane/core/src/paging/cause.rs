@@ -150,20 +150,20 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
         return [Cause::new(CauseKind::Upgrade, UPGRADE_CAUSE_TEXT)].into();
     }
 
-    let traits = &candidate.attributes;
+    let attributes = &candidate.attributes;
     let parents = candidate.parents.iter().filter(|parent| could_have_caused(parent, candidate));
     let parents = parents.map(|parent| &parent.name);
-    let regions = (!traits.regions.is_empty())
-        .then(|| traits.regions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
+    let regions = (!attributes.regions.is_empty())
+        .then(|| attributes.regions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
 
     let to_cause = |kind| move |value: &String| Cause::new(kind, value.clone());
     parents
         .map(to_cause(CauseKind::Parent))
-        .chain(traits.token_server.iter().map(to_cause(CauseKind::TokenServer)))
-        .chain(traits.certificate.iter().map(to_cause(CauseKind::Certificate)))
-        .chain(traits.host.iter().map(to_cause(CauseKind::Host)))
-        .chain(traits.addresses.iter().map(to_cause(CauseKind::Address)))
-        .chain(traits.networks.iter().map(to_cause(CauseKind::Network)))
+        .chain(attributes.token_server.iter().map(to_cause(CauseKind::TokenServer)))
+        .chain(attributes.certificate.iter().map(to_cause(CauseKind::Certificate)))
+        .chain(attributes.host.iter().map(to_cause(CauseKind::Host)))
+        .chain(attributes.addresses.iter().map(to_cause(CauseKind::Address)))
+        .chain(attributes.networks.iter().map(to_cause(CauseKind::Network)))
         .chain(regions.iter().map(to_cause(CauseKind::Region)))
         .collect()
 }
@@ -196,11 +196,11 @@ pub fn shared_causes(candidates: &[Candidate]) -> BTreeMap<Cause, (u32, Timestam
 
     let summarise_latest = |(cause, mut starts): (Cause, Vec<(Timestamp, TimeDelta)>)| {
         starts.sort_unstable();
-        let latest = *starts.last()?;
-        let mut concurrent =
-            starts.iter().filter(|start| started_together(**start, latest)).peekable();
-        let started_at = concurrent.peek()?.0;
-        let count = u32::try_from(concurrent.count()).unwrap_or(u32::MAX);
+        let latest_start = *starts.last()?;
+        let mut concurrent_starts =
+            starts.iter().filter(|start| started_together(**start, latest_start)).peekable();
+        let started_at = concurrent_starts.peek()?.0;
+        let count = u32::try_from(concurrent_starts.count()).unwrap_or(u32::MAX);
         (count > 1).then_some((cause, (count, started_at)))
     };
     starts_by_cause.into_iter().filter_map(summarise_latest).collect()
@@ -243,9 +243,9 @@ pub(super) fn find_clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
     });
 
     let mut clusters = Vec::new();
-    let mut assigned: BTreeSet<usize> = BTreeSet::new();
+    let mut clustered_indices: BTreeSet<usize> = BTreeSet::new();
     loop {
-        let best = by_cause
+        let best_cluster = by_cause
             .iter()
             .map(|(cause, members)| (cause, earliest_concurrent_members(input, cause, members)))
             .filter(|(cause, members)| {
@@ -254,12 +254,12 @@ pub(super) fn find_clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
                     && !is_likely_coincidence(input, cause, members)
             })
             .max_by(|(a, left), (b, right)| left.len().cmp(&right.len()).then_with(|| b.cmp(a)));
-        let Some((cause, members)) = best else { return clusters };
+        let Some((cause, members)) = best_cluster else { return clusters };
 
         let cause = cause.clone();
-        assigned.extend(members.iter().copied());
+        clustered_indices.extend(members.iter().copied());
         by_cause.retain(|cause, members| {
-            members.retain(|member| !assigned.contains(member));
+            members.retain(|member| !clustered_indices.contains(member));
             members.len() >= min_cluster_size(input, cause, members)
         });
         clusters.push(Cluster { cause, members });
@@ -284,10 +284,10 @@ fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) 
         (candidate.started_at, candidate.interval)
     };
     let runs = members.iter().enumerate().map(|(index, first)| {
-        let concurrent = members[index..].iter().filter(|member| {
+        let concurrent_members = members[index..].iter().filter(|member| {
             started_together(start_and_interval(first), start_and_interval(member))
         });
-        concurrent.copied().collect::<Vec<_>>()
+        concurrent_members.copied().collect::<Vec<_>>()
     });
     runs.into_iter()
         .find(|run| run.len() >= min_cluster_size(input, cause, run))

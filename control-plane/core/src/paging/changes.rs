@@ -20,14 +20,14 @@ pub struct PagingChanges {
     pub removed_from_group: Vec<IncidentId>,
     pub memberships: Vec<Membership>,
     /// New announcements, keyed by incident ID.
-    pub announced: BTreeMap<IncidentId, Announcement>,
+    pub announcements: BTreeMap<IncidentId, Announcement>,
     /// Open groups that changed, keyed by group ID.
     pub updated_groups: BTreeMap<GroupId, StoredGroup>,
     pub notes: Vec<TimelineNote>,
-    pub settled: Vec<SettledIntent>,
-    pub postponed: Vec<PostponedIntent>,
+    pub processed_notifications: Vec<ProcessedNotification>,
+    pub postponed_notifications: Vec<PostponedNotification>,
     /// Notifications that are suppressed for a new reason.
-    pub suppressed: Vec<SuppressedNotice>,
+    pub suppressed_notifications: Vec<SuppressedNotice>,
     /// Incidents whose alerts must be reconciled, keyed by the group that they were in or are
     /// joining.
     pub to_reconcile: BTreeMap<Option<GroupId>, BTreeSet<IncidentId>>,
@@ -66,7 +66,7 @@ impl TimelineNote {
 
 /// A pending notification that has been fully processed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SettledIntent {
+pub struct ProcessedNotification {
     pub incident_id: IncidentId,
     pub event_number: i64,
     /// Human-readable explanation of what happened to the notification.
@@ -100,7 +100,7 @@ pub enum Settlement {
 
 /// A pending notification that is postponed until `due_at`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PostponedIntent {
+pub struct PostponedNotification {
     pub incident_id: IncidentId,
     pub event_number: i64,
     pub due_at: Timestamp,

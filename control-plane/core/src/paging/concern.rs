@@ -11,8 +11,8 @@
 
 use super::cause::{self, started_together};
 use super::{
-    Candidate, Cause, DismissedIntents, GroupJoin, GroupRef, Input, Plan, PlannedAnnouncement,
-    PlannedGroup, SuppressedIntents,
+    Candidate, Cause, DismissedNotifications, GroupJoin, GroupRef, Input, Plan, PlannedAnnouncement,
+    PlannedGroup, SuppressedNotifications,
 };
 use crate::ids::IncidentId;
 use crate::time::Timestamp;
@@ -117,9 +117,9 @@ impl<'a> EvidenceSelector<'a> {
         scope: EvidenceScope,
         limit: usize,
     ) -> (Input, usize) {
-        let related = self.find_related(incident_id, scope);
-        let omitted = related.len().saturating_sub(limit);
-        (self.build_subset(related.into_iter().take(limit).collect()), omitted)
+        let related_indices = self.find_related(incident_id, scope);
+        let omitted_count = related_indices.len().saturating_sub(limit);
+        (self.build_subset(related_indices.into_iter().take(limit).collect()), omitted_count)
     }
 
     /// Selects only the incident and its dependencies. All other candidates are counted as omitted.
@@ -129,20 +129,20 @@ impl<'a> EvidenceSelector<'a> {
         limit: usize,
     ) -> (Input, usize) {
         let (subset, _) = self.select(incident_id, EvidenceScope::Parents, limit);
-        let omitted = self.input.candidates.len() - subset.candidates.len();
-        (subset, omitted)
+        let omitted_count = self.input.candidates.len() - subset.candidates.len();
+        (subset, omitted_count)
     }
 
     /// Returns the incidents that were failing together when `new_group` was planned at `now`.
     pub fn group_evidence(&self, new_group: &PlannedGroup, now: Timestamp) -> GroupEvidence {
         let ids: BTreeSet<IncidentId> = new_group.member_ids().collect();
-        let same_cause = self.by_cause.get(&new_group.cause).map(Vec::as_slice).unwrap_or_default();
+        let same_cause_indices = self.by_cause.get(&new_group.cause).map(Vec::as_slice).unwrap_or_default();
         let candidate = |position: &usize| &self.input.candidates[*position];
         let is_notified = |candidate: &Candidate| {
             candidate.paged && !candidate.resolved && candidate.pending.is_empty()
         };
 
-        let mut members: Vec<usize> = same_cause.to_vec();
+        let mut members: Vec<usize> = same_cause_indices.to_vec();
         members.retain(|position| {
             ids.contains(&candidate(position).incident_id) || is_notified(candidate(position))
         });
@@ -161,15 +161,15 @@ impl<'a> EvidenceSelector<'a> {
         });
 
         let is_due = |position: &&usize| {
-            candidate(position).pending.iter().any(|intent| intent.due_at <= now)
+            candidate(position).pending.iter().any(|notification| notification.due_at <= now)
         };
-        let lead = self.by_incident.get(&new_group.lead);
+        let lead_index = self.by_incident.get(&new_group.lead);
         let earliest_members = members.iter().take(new_group.cause.min_group_size());
         GroupEvidence {
             cause: new_group.cause.clone(),
             required_members: earliest_members
                 .chain(members.iter().find(is_due))
-                .chain(lead)
+                .chain(lead_index)
                 .copied()
                 .collect(),
             member_set: members.iter().copied().collect(),
@@ -188,26 +188,26 @@ impl<'a> EvidenceSelector<'a> {
         group: &GroupEvidence,
         limit: usize,
     ) -> (Input, usize) {
-        let with_parents: BTreeSet<usize> =
+        let incident_and_parents: BTreeSet<usize> =
             self.find_related(incident_id, EvidenceScope::Parents).into_iter().collect();
-        let mut selected = &with_parents | &group.required_members;
-        let extra_members = group.members.iter().take(limit.saturating_sub(selected.len()));
-        selected.extend(extra_members);
-        let omitted = group.member_set.len() - selected.intersection(&group.member_set).count();
+        let mut selected_indices = &incident_and_parents | &group.required_members;
+        let extra_members = group.members.iter().take(limit.saturating_sub(selected_indices.len()));
+        selected_indices.extend(extra_members);
+        let omitted_count = group.member_set.len() - selected_indices.intersection(&group.member_set).count();
 
-        let mut subset = self.build_subset(selected);
+        let mut subset = self.build_subset(selected_indices);
         if let Some(count) = subset.population.get_mut(&group.cause) {
             // A cause is likely if half of the monitors that share it are failing. Omit one healthy
             // monitor for each omitted member, so that this test gives the same result.
-            let reduction = u32::try_from(omitted).unwrap_or(u32::MAX).saturating_mul(2);
+            let reduction = u32::try_from(omitted_count).unwrap_or(u32::MAX).saturating_mul(2);
             *count = count.saturating_sub(reduction);
         }
-        (subset, omitted)
+        (subset, omitted_count)
     }
 
-    fn build_subset(&self, selected: BTreeSet<usize>) -> Input {
+    fn build_subset(&self, selected_indices: BTreeSet<usize>) -> Input {
         let candidates: Vec<_> =
-            selected.iter().map(|position| self.input.candidates[*position].clone()).collect();
+            selected_indices.iter().map(|position| self.input.candidates[*position].clone()).collect();
         let causes: BTreeSet<_> = candidates.iter().flat_map(cause::possible_causes).collect();
         let groups = self.input.groups.iter().filter(|group| {
             causes.contains(&group.cause)
@@ -228,10 +228,10 @@ impl<'a> EvidenceSelector<'a> {
             self.by_incident.get(&incident_id).copied().into_iter().collect();
         let mut seen: BTreeSet<usize> = queue.iter().copied().collect();
         let mut visited_causes: BTreeSet<Cause> = BTreeSet::new();
-        let mut related = Vec::new();
+        let mut related_indices = Vec::new();
 
         while let Some(position) = queue.pop_front() {
-            related.push(position);
+            related_indices.push(position);
             let candidate = &self.input.candidates[position];
             let parents = candidate.parents.iter();
             let parents = parents.filter_map(|parent| self.by_name.get(parent.name.as_str()));
@@ -242,18 +242,18 @@ impl<'a> EvidenceSelector<'a> {
                 // share it. Skip causes with too few failures, or thousands of unrelated incidents
                 // would each be stored with a hundred others.
                 for cause in cause::possible_causes(candidate) {
-                    let same_cause =
+                    let same_cause_indices =
                         self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
-                    let is_likely = cause::is_likely_cause(self.input, &cause, same_cause.len());
+                    let is_likely = cause::is_likely_cause(self.input, &cause, same_cause_indices.len());
                     if visited_causes.insert(cause) && is_likely {
-                        neighbours.extend(same_cause);
+                        neighbours.extend(same_cause_indices);
                     }
                 }
             }
             queue.extend(neighbours.into_iter().filter(|position| seen.insert(*position)));
         }
 
-        related
+        related_indices
     }
 }
 
@@ -275,8 +275,8 @@ impl Plan {
                     || new_group.members.iter().chain(&new_group.suppressed).any(predicate)
             }),
             joins: filtered(&self.joins, |join| predicate(&join.incident_id)),
-            announcements: filtered(&self.announcements, |send| predicate(&send.incident_id)),
-            dismissals: filtered(&self.dismissals, |fold| predicate(&fold.incident_id)),
+            announcements: filtered(&self.announcements, |announcement| predicate(&announcement.incident_id)),
+            dismissals: filtered(&self.dismissals, |dismissal| predicate(&dismissal.incident_id)),
             suppressions: filtered(&self.suppressions, |suppression| {
                 predicate(&suppression.incident_id)
             }),
@@ -297,8 +297,8 @@ impl Plan {
 
         // Incidents that are suppressed because they depend on a new group's member also count as
         // joining that group.
-        let suppressed_joins = self.new_groups.iter().flat_map(PlannedGroup::suppressed_joins);
-        let joins: Vec<GroupJoin> = self.joins.iter().cloned().chain(suppressed_joins).collect();
+        let dependant_memberships = self.new_groups.iter().flat_map(PlannedGroup::dependant_memberships);
+        let joins: Vec<GroupJoin> = self.joins.iter().cloned().chain(dependant_memberships).collect();
         let contains_group = |expected: &PlannedGroup| {
             let has_same_lead = |actual: &PlannedGroup| {
                 truncated
@@ -330,22 +330,22 @@ impl PlannedAnnouncement {
     /// versions set it in more cases.
     fn is_equivalent(&self, other: &Self) -> bool {
         let key =
-            |send: &Self| (send.incident_id, send.event_number, send.kind, send.opening_included);
+            |announcement: &Self| (announcement.incident_id, announcement.event_number, announcement.kind, announcement.opening_included);
         key(self) == key(other) && self.is_low_priority == other.is_low_priority
     }
 }
 
-impl DismissedIntents {
+impl DismissedNotifications {
     /// Returns `true` if both describe the same decision, ignoring the explanation text.
     fn is_equivalent(&self, other: &Self) -> bool {
         (self.incident_id, &self.events) == (other.incident_id, &other.events)
     }
 }
 
-impl SuppressedIntents {
+impl SuppressedNotifications {
     /// Returns `true` if both describe the same suppression, ignoring the explanation text.
     fn is_equivalent(&self, other: &Self) -> bool {
-        let key = |intents: &Self| (intents.incident_id, intents.until, intents.reason);
+        let key = |suppression: &Self| (suppression.incident_id, suppression.until, suppression.reason);
         key(self) == key(other) && self.events == other.events
     }
 }
@@ -358,9 +358,9 @@ impl PlannedGroup {
 
     /// Returns a `GroupJoin` for each incident that depends on a member. These incidents are listed
     /// in the group without being announced.
-    pub fn suppressed_joins(&self) -> impl Iterator<Item = GroupJoin> {
-        self.suppressed.iter().map(|suppressed| GroupJoin {
-            incident_id: *suppressed,
+    pub fn dependant_memberships(&self) -> impl Iterator<Item = GroupJoin> {
+        self.suppressed.iter().map(|dependant_id| GroupJoin {
+            incident_id: *dependant_id,
             group: GroupRef::LedBy(self.lead),
             events: Vec::new(),
             suppressed: true,

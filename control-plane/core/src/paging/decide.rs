@@ -2,7 +2,7 @@
 //! updates to pending notifications.
 
 use super::changes::{
-    PagingChanges, PostponedIntent, SettledIntent, Settlement, SuppressedNotice, TimelineNote,
+    PagingChanges, PostponedNotification, ProcessedNotification, Settlement, SuppressedNotice, TimelineNote,
 };
 use super::group::StoredGroup;
 use super::{
@@ -55,8 +55,8 @@ pub fn changes_from_plan(
 
     plan.new_groups.iter().for_each(|new_group| builder.create_group(new_group, new_id));
     builder.apply_joins();
-    plan.announcements.iter().for_each(|send| builder.apply_send(send));
-    builder.discard_unneeded_intents();
+    plan.announcements.iter().for_each(|announcement| builder.apply_announcement(announcement));
+    builder.discard_unneeded_notifications();
     builder.apply_suppressions();
 
     let mut changes = builder.changes;
@@ -99,7 +99,7 @@ impl ChangesBuilder<'_> {
     ) -> Option<&'static str> {
         let incident = self.snapshot.incidents.get(&id)?;
         self.changes
-            .announced
+            .announcements
             .insert(id, Announcement::new(low_priority, incident.finding(), self.now));
         self.changes.removed_from_group.extend(incident.group_id.map(|_| id));
 
@@ -125,26 +125,26 @@ impl ChangesBuilder<'_> {
         }
     }
 
-    fn apply_send(&mut self, send: &PlannedAnnouncement) {
-        let PlannedAnnouncement { incident_id, kind, .. } = *send;
-        let (settlement, outcome) = if kind == NoticeKind::Opened || send.opening_included {
-            self.send_opening(send)
+    fn apply_announcement(&mut self, announcement: &PlannedAnnouncement) {
+        let PlannedAnnouncement { incident_id, kind, .. } = *announcement;
+        let (settlement, outcome) = if kind == NoticeKind::Opened || announcement.opening_included {
+            self.announce_new_incident(announcement)
         } else {
             self.send_update(incident_id)
         };
-        self.settle_intents(incident_id, &[send.event_number], outcome, settlement);
+        self.mark_processed(incident_id, &[announcement.event_number], outcome, settlement);
 
         let merged_outcome = match kind {
             NoticeKind::Resolved => "included in the notification that it is over",
             _ => "included in an earlier notification",
         };
-        self.settle_intents(incident_id, &send.merged_events, merged_outcome, Settlement::Folded);
+        self.mark_processed(incident_id, &announcement.merged_events, merged_outcome, Settlement::Folded);
     }
 
-    fn send_opening(&mut self, send: &PlannedAnnouncement) -> (Settlement, &'static str) {
-        let PlannedAnnouncement { incident_id, kind, .. } = *send;
-        let evidence = self.lead_evidence(incident_id);
-        let Some(explanation) = self.announce(incident_id, send.is_low_priority, None) else {
+    fn announce_new_incident(&mut self, announcement: &PlannedAnnouncement) -> (Settlement, &'static str) {
+        let PlannedAnnouncement { incident_id, kind, .. } = *announcement;
+        let evidence = self.announcement_evidence(incident_id);
+        let Some(explanation) = self.announce(incident_id, announcement.is_low_priority, None) else {
             self.changes.evidence.insert(incident_id, evidence);
             return (Settlement::Sent, "queued for delivery");
         };
@@ -155,13 +155,13 @@ impl ChangesBuilder<'_> {
             format!("Nobody was notified ({kind}): {explanation}"),
             evidence,
         );
-        let suppressed = SuppressedNotice {
+        let suppressed_notice = SuppressedNotice {
             incident_id,
             kind,
             explanation: explanation.to_owned(),
             deferral: None,
         };
-        self.changes.suppressed.push(suppressed);
+        self.changes.suppressed_notifications.push(suppressed_notice);
         (Settlement::Nobody, explanation)
     }
 
@@ -188,23 +188,23 @@ impl ChangesBuilder<'_> {
         }
     }
 
-    fn discard_unneeded_intents(&mut self) {
-        for fold in &self.plan.dismissals {
-            let explanation = fold.explanation.as_str();
-            let intents =
-                self.candidates.get(&fold.incident_id).map(|candidate| &candidate.pending);
-            let dropped_intent = intents.into_iter().flatten().find(|intent| {
-                fold.events.contains(&intent.event_number) && intent.kind != NoticeKind::Resolved
+    fn discard_unneeded_notifications(&mut self) {
+        for dismissal in &self.plan.dismissals {
+            let explanation = dismissal.explanation.as_str();
+            let notifications =
+                self.candidates.get(&dismissal.incident_id).map(|candidate| &candidate.pending);
+            let dropped_notification = notifications.into_iter().flatten().find(|notification| {
+                dismissal.events.contains(&notification.event_number) && notification.kind != NoticeKind::Resolved
             });
-            if let Some(kind) = dropped_intent.map(|intent| intent.kind) {
-                let subplan = Plan { dismissals: vec![fold.clone()], ..Plan::default() };
+            if let Some(kind) = dropped_notification.map(|notification| notification.kind) {
+                let subplan = Plan { dismissals: vec![dismissal.clone()], ..Plan::default() };
                 let evidence =
-                    self.build_evidence(fold.incident_id, EvidenceScope::Parents, &subplan);
+                    self.build_evidence(dismissal.incident_id, EvidenceScope::Parents, &subplan);
                 let summary = format!("Nobody was notified: {explanation}");
-                self.add_timeline_note(fold.incident_id, "held", summary, evidence);
-                let incident_id = fold.incident_id;
+                self.add_timeline_note(dismissal.incident_id, "held", summary, evidence);
+                let incident_id = dismissal.incident_id;
                 let explanation = explanation.to_owned();
-                self.changes.suppressed.push(SuppressedNotice {
+                self.changes.suppressed_notifications.push(SuppressedNotice {
                     incident_id,
                     kind,
                     explanation,
@@ -212,8 +212,8 @@ impl ChangesBuilder<'_> {
                 });
             }
 
-            self.request_reconcile_if_announced(fold.incident_id);
-            self.settle_intents(fold.incident_id, &fold.events, explanation, Settlement::Folded);
+            self.request_reconcile_if_announced(dismissal.incident_id);
+            self.mark_processed(dismissal.incident_id, &dismissal.events, explanation, Settlement::Folded);
         }
     }
 
@@ -221,17 +221,17 @@ impl ChangesBuilder<'_> {
     fn apply_suppressions(&mut self) {
         let previous_reasons: BTreeMap<(IncidentId, i64), &str> = self
             .snapshot
-            .intents
+            .pending_notifications
             .iter()
-            .filter_map(|intent| {
-                let key = (intent.incident_id, intent.pending.event_number);
-                Some((key, intent.suppression_reason.as_deref()?))
+            .filter_map(|notification| {
+                let key = (notification.incident_id, notification.pending.event_number);
+                Some((key, notification.suppression_reason.as_deref()?))
             })
             .collect();
 
         for suppression in &self.plan.suppressions {
             let incident_id = suppression.incident_id;
-            self.changes.postponed.extend(suppression.events.iter().map(|event| PostponedIntent {
+            self.changes.postponed_notifications.extend(suppression.events.iter().map(|event| PostponedNotification {
                 incident_id,
                 event_number: *event,
                 due_at: suppression.until,
@@ -257,12 +257,12 @@ impl ChangesBuilder<'_> {
                 evidence,
             );
 
-            let intents = self.candidates.get(&incident_id).map(|candidate| &candidate.pending);
-            let pending = intents.into_iter().flatten();
-            let kinds = pending
-                .filter(|intent| suppression.events.contains(&intent.event_number))
-                .map(|intent| intent.kind);
-            self.changes.suppressed.push(SuppressedNotice {
+            let notifications = self.candidates.get(&incident_id).map(|candidate| &candidate.pending);
+            let pending_notifications = notifications.into_iter().flatten();
+            let kinds = pending_notifications
+                .filter(|notification| suppression.events.contains(&notification.event_number))
+                .map(|notification| notification.kind);
+            self.changes.suppressed_notifications.push(SuppressedNotice {
                 incident_id,
                 kind: kinds.min().unwrap_or(NoticeKind::Opened),
                 explanation: suppression.explanation.clone(),
@@ -281,14 +281,14 @@ impl ChangesBuilder<'_> {
         self.changes.notes.push(TimelineNote::new(incident_id, kind, summary, evidence));
     }
 
-    pub(super) fn settle_intents(
+    pub(super) fn mark_processed(
         &mut self,
         incident_id: IncidentId,
         events: &[i64],
         outcome: &str,
         settlement: Settlement,
     ) {
-        self.changes.settled.extend(events.iter().map(|event| SettledIntent {
+        self.changes.processed_notifications.extend(events.iter().map(|event| ProcessedNotification {
             incident_id,
             event_number: *event,
             outcome: outcome.to_owned(),

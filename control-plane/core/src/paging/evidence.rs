@@ -23,8 +23,8 @@ impl ChangesBuilder<'_> {
         if !self.context.include_evidence {
             return json!({});
         }
-        let (input, omitted) = self.selector.select(incident_id, scope, MAX_EVIDENCE_CANDIDATES);
-        self.evidence_json(&input, omitted, subplan)
+        let (input, omitted_count) = self.selector.select(incident_id, scope, MAX_EVIDENCE_CANDIDATES);
+        self.evidence_json(&input, omitted_count, subplan)
     }
 
     /// Builds the evidence for an incident that is waiting to be grouped. When thousands are
@@ -33,28 +33,28 @@ impl ChangesBuilder<'_> {
         if !self.context.include_evidence {
             return json!({});
         }
-        let (input, omitted) = if self.group_wait_candidate_count < MAX_GROUP_WAIT_CANDIDATES {
+        let (input, omitted_count) = if self.group_wait_candidate_count < MAX_GROUP_WAIT_CANDIDATES {
             self.selector.select(incident_id, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES)
         } else {
             self.selector.select_parents_only(incident_id, MAX_EVIDENCE_CANDIDATES)
         };
-        self.group_wait_candidate_count += input.candidates.len() + omitted;
-        self.evidence_json(&input, omitted, subplan)
+        self.group_wait_candidate_count += input.candidates.len() + omitted_count;
+        self.evidence_json(&input, omitted_count, subplan)
     }
 
     /// Builds the evidence for an announced incident. If it is a group's primary incident, the
     /// evidence covers the whole group.
-    pub(super) fn lead_evidence(&self, lead: IncidentId) -> Value {
+    pub(super) fn announcement_evidence(&self, incident_id: IncidentId) -> Value {
         if !self.context.include_evidence {
             return json!({});
         }
-        let (mut input, mut omitted) =
-            self.selector.select(lead, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES);
-        if let Some(group) = self.group_evidence.get(&lead).filter(|_| omitted > 0) {
-            (input, omitted) =
-                self.selector.select_for_member(lead, group, MAX_EVIDENCE_CANDIDATES);
+        let (mut input, mut omitted_count) =
+            self.selector.select(incident_id, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES);
+        if let Some(group) = self.group_evidence.get(&incident_id).filter(|_| omitted_count > 0) {
+            (input, omitted_count) =
+                self.selector.select_for_member(incident_id, group, MAX_EVIDENCE_CANDIDATES);
         }
-        self.evidence_json(&input, omitted, &self.plan.for_incident(lead))
+        self.evidence_json(&input, omitted_count, &self.plan.for_incident(incident_id))
     }
 
     /// Builds the evidence for an incident that joins a group.
@@ -70,9 +70,9 @@ impl ChangesBuilder<'_> {
         let subplan = Plan { joins: vec![join.clone()], ..Plan::default() };
         let mut evidence = match new_group {
             Some(new_group) => {
-                let (input, omitted) =
+                let (input, omitted_count) =
                     self.selector.select_for_member(join.incident_id, new_group, 0);
-                self.evidence_json(&input, omitted, &subplan)
+                self.evidence_json(&input, omitted_count, &subplan)
             }
             None => self.build_evidence(join.incident_id, EvidenceScope::Parents, &subplan),
         };
@@ -83,7 +83,7 @@ impl ChangesBuilder<'_> {
         evidence
     }
 
-    fn evidence_json(&self, input: &Input, omitted: usize, subplan: &Plan) -> Value {
-        json!({ "now": self.now, "input": input, "left_out": omitted, "plan": subplan })
+    fn evidence_json(&self, input: &Input, omitted_count: usize, subplan: &Plan) -> Value {
+        json!({ "now": self.now, "input": input, "left_out": omitted_count, "plan": subplan })
     }
 }

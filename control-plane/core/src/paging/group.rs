@@ -61,7 +61,7 @@ impl StoredGroup {
             latest_started_at: self.newest_started_at,
             interval: self.interval_ms,
             is_low_priority: self.quiet,
-            unresolved: unresolved_count,
+            unresolved_count,
             severity: None,
         }
     }

@@ -10,23 +10,23 @@ use std::collections::BTreeMap;
 impl ChangesBuilder<'_> {
     pub(super) fn create_group(
         &mut self,
-        form: &PlannedGroup,
+        planned_group: &PlannedGroup,
         new_id: &mut dyn FnMut() -> GroupId,
     ) {
         let members: Vec<&Candidate> =
-            form.member_ids().filter_map(|id| self.candidates.get(&id)).copied().collect();
+            planned_group.member_ids().filter_map(|id| self.candidates.get(&id)).copied().collect();
         let previous_id =
-            self.context.previous_groups.get(&(form.lead, form.is_low_priority)).copied();
+            self.context.previous_groups.get(&(planned_group.lead, planned_group.is_low_priority)).copied();
         let group = StoredGroup {
             // Reopen the earlier group that had the same primary incident, if there is one.
             id: previous_id.unwrap_or_else(new_id),
-            cause: form.cause.clone(),
-            summary: form.summary.clone(),
-            lead_incident_id: form.lead,
+            cause: planned_group.cause.clone(),
+            summary: planned_group.summary.clone(),
+            lead_incident_id: planned_group.lead,
             opened_at: self.now,
             resolved_at: None,
             paged: false,
-            quiet: form.is_low_priority,
+            quiet: planned_group.is_low_priority,
             newest_started_at: members
                 .iter()
                 .map(|member| member.started_at)
@@ -39,19 +39,19 @@ impl ChangesBuilder<'_> {
                 .unwrap_or(TimeDelta::ZERO),
         };
 
-        self.changes.new_groups.insert(form.lead, group.clone());
-        let incidents = form.suppressed.iter().copied().chain([form.lead]).collect();
+        self.changes.new_groups.insert(planned_group.lead, group.clone());
+        let incidents = planned_group.suppressed.iter().copied().chain([planned_group.lead]).collect();
         self.changes.memberships.push(Membership { group: group.id, incidents });
-        self.group_evidence.insert(form.lead, self.selector.group_evidence(form, self.now));
+        self.group_evidence.insert(planned_group.lead, self.selector.group_evidence(planned_group, self.now));
         self.groups.insert(group.id, group);
 
-        if self.plan.announcements.iter().all(|send| send.incident_id != form.lead) {
-            let summary = format!("Leads a group: {}", form.summary);
-            let evidence = self.lead_evidence(form.lead);
-            self.add_timeline_note(form.lead, "grouped", summary, evidence);
-            self.request_reconcile(form.lead, None);
+        if self.plan.announcements.iter().all(|announcement| announcement.incident_id != planned_group.lead) {
+            let summary = format!("Leads a group: {}", planned_group.summary);
+            let evidence = self.announcement_evidence(planned_group.lead);
+            self.add_timeline_note(planned_group.lead, "grouped", summary, evidence);
+            self.request_reconcile(planned_group.lead, None);
         }
-        for join in form.suppressed_joins() {
+        for join in planned_group.dependant_memberships() {
             self.apply_join(&join);
         }
     }
@@ -100,7 +100,7 @@ impl ChangesBuilder<'_> {
             format!("{action} a group: {summary}"),
             evidence,
         );
-        self.settle_intents(join.incident_id, &join.events, outcome, settlement);
+        self.mark_processed(join.incident_id, &join.events, outcome, settlement);
         Some(id)
     }
 }

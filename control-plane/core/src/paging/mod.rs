@@ -57,7 +57,7 @@ pub use alerts::{
 };
 pub use cause::{Cause, CauseKind, shared_causes};
 pub use changes::{
-    Membership, PagingChanges, PostponedIntent, SettledIntent, Settlement, SuppressedNotice,
+    Membership, PagingChanges, PostponedNotification, ProcessedNotification, Settlement, SuppressedNotice,
     TimelineNote,
 };
 pub use concern::{EvidenceScope, EvidenceSelector, GroupEvidence, SuppressionReason};
@@ -69,8 +69,8 @@ pub use parents::{Parent, ParentState};
 pub use parts::DeferredBatches;
 pub use recipients::{ChannelTarget, RecipientResolver};
 pub use snapshot::{
-    AlertDeliveryStatus, LastOutage, MAX_INTENT_DELAY, MonitorFacts, MonitorPopulation,
-    PagingSnapshot, ParentFacts, QueuedIntent, RECENT_WARNING_WINDOW, causes_to_count,
+    AlertDeliveryStatus, LastOutage, MAX_NOTIFICATION_DELAY, MonitorFacts, MonitorPopulation,
+    PagingSnapshot, ParentFacts, QueuedNotification, RECENT_WARNING_WINDOW, causes_to_count,
     count_population, is_certificate_related, is_recent_warning,
 };
 pub use stage::QUORUM_LOST_REASON;
@@ -124,7 +124,7 @@ pub struct Candidate {
     pub group: Option<GroupId>,
     /// The incident's pending notifications, in event order.
     #[serde(rename = "waiting")]
-    pub pending: Vec<PendingIntent>,
+    pub pending: Vec<PendingNotification>,
     #[serde(rename = "traits")]
     pub attributes: GroupingAttributes,
     pub parents: Vec<Parent>,
@@ -190,7 +190,7 @@ impl Candidate {
 
 /// A notification request that hasn't been acted on yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PendingIntent {
+pub struct PendingNotification {
     pub event_number: i64,
     pub kind: NoticeKind,
     pub due_at: Timestamp,
@@ -237,7 +237,8 @@ pub struct Group {
     pub is_low_priority: bool,
     /// Number of open incidents in the group, excluding those that are only included because they
     /// depend on a member.
-    pub unresolved: u32,
+    #[serde(rename = "unresolved")]
+pub unresolved_count: u32,
     /// The severity shared by the group's members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
@@ -253,10 +254,10 @@ pub struct Plan {
     pub announcements: Vec<PlannedAnnouncement>,
     /// Pending notifications to drop without sending a separate message.
     #[serde(rename = "folds")]
-    pub dismissals: Vec<DismissedIntents>,
+    pub dismissals: Vec<DismissedNotifications>,
     /// Pending notifications to postpone.
     #[serde(rename = "holds")]
-    pub suppressions: Vec<SuppressedIntents>,
+    pub suppressions: Vec<SuppressedNotifications>,
     /// Incidents that leave their group, because they need a notification of their own.
     #[serde(rename = "leaves")]
     pub ungrouped: Vec<IncidentId>,
@@ -333,7 +334,7 @@ pub struct PlannedAnnouncement {
 
 /// An incident's pending notifications that are dropped without being sent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DismissedIntents {
+pub struct DismissedNotifications {
     pub incident_id: IncidentId,
     pub events: Vec<i64>,
     #[serde(rename = "why")]
@@ -343,7 +344,7 @@ pub struct DismissedIntents {
 /// An incident's pending notifications that are postponed to a later time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredSuppressedIntents")]
-pub struct SuppressedIntents {
+pub struct SuppressedNotifications {
     pub incident_id: IncidentId,
     pub events: Vec<i64>,
     pub until: Timestamp,
@@ -353,7 +354,7 @@ pub struct SuppressedIntents {
     pub explanation: String,
 }
 
-/// The form of [`SuppressedIntents`] in stored evidence. Older versions didn't store `reason`.
+/// The form of [`SuppressedNotifications`] in stored evidence. Older versions didn't store `reason`.
 #[derive(Deserialize)]
 struct StoredSuppressedIntents {
     incident_id: IncidentId,
@@ -364,7 +365,7 @@ struct StoredSuppressedIntents {
     explanation: String,
 }
 
-impl From<StoredSuppressedIntents> for SuppressedIntents {
+impl From<StoredSuppressedIntents> for SuppressedNotifications {
     fn from(stored: StoredSuppressedIntents) -> Self {
         let StoredSuppressedIntents { incident_id, events, until, reason, explanation } = stored;
         let reason = reason.unwrap_or_else(|| SuppressionReason::from_legacy_text(&explanation));

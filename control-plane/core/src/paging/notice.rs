@@ -23,7 +23,7 @@ impl PagingSnapshot {
                 id: incident.subject_id.clone(),
                 name: incident.subject_name.clone(),
             },
-            labels: self.routing_facts(incident).labels,
+            labels: self.routing_attributes(incident).labels,
             target: monitor.map(|monitor| monitor.spec.target.clone()),
             verdict: incident.notice_verdict().to_owned(),
             scope: incident.scope.as_str().to_owned(),
@@ -46,7 +46,7 @@ impl PagingSnapshot {
             opening_included: false,
             incident_url: format!("{url}/#incident-{}", incident.id),
             group: None,
-            affected: (self.affected.get(&incident.id))
+            affected: (self.affected_monitors.get(&incident.id))
                 .filter(|_| incident.resolved_at.is_none())
                 .map(NoticeAffectedMonitors::from),
             digest: None,

@@ -29,7 +29,7 @@ pub struct Parent {
 /// Limits a child's grace period after its parent recovers, as a multiple of
 /// [`Candidate::recovery_window`] since the child started failing. Without this limit, a flapping parent
 /// could hide the child's failure indefinitely.
-const MAX_GRACE_RECHECKS: i64 = 3;
+const MAX_GRACE_PERIOD_MULTIPLIER: i64 = 3;
 
 /// How long a child waits for a parent that was down when its data stopped. This is long enough for
 /// the parent's agent to reconnect, or for another agent to take over and report.
@@ -75,12 +75,12 @@ pub(super) struct DependencyGraph<'a>(BTreeMap<&'a str, &'a Candidate>);
 
 impl<'a> DependencyGraph<'a> {
     pub(super) fn new(candidates: &'a [Candidate]) -> Self {
-        let mut open: Vec<_> = candidates.iter().filter(|candidate| !candidate.resolved).collect();
+        let mut open_candidates: Vec<_> = candidates.iter().filter(|candidate| !candidate.resolved).collect();
         // Sort outages last, so that they replace warnings for the same monitor in the map.
-        open.sort_by_key(|candidate| {
-            candidate.paged || candidate.pending.iter().any(|intent| !intent.is_low_priority)
+        open_candidates.sort_by_key(|candidate| {
+            candidate.paged || candidate.pending.iter().any(|notification| !notification.is_low_priority)
         });
-        Self(open.into_iter().map(|candidate| (candidate.name.as_str(), candidate)).collect())
+        Self(open_candidates.into_iter().map(|candidate| (candidate.name.as_str(), candidate)).collect())
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&'a Candidate> {
@@ -105,13 +105,13 @@ impl<'a> DependencyGraph<'a> {
         let parents = child.parents.iter();
         let mut suppressions =
             parents.filter_map(|parent| self.suppression_from_parent(child, parent, now));
-        let first = suppressions.next()?;
+        let first_suppression = suppressions.next()?;
         // Prefer a parent that is currently down, because it explains the failure better than one
         // that has recovered.
-        Some(if first.down_parent.is_some() {
-            first
+        Some(if first_suppression.down_parent.is_some() {
+            first_suppression
         } else {
-            suppressions.find(|other| other.down_parent.is_some()).unwrap_or(first)
+            suppressions.find(|other| other.down_parent.is_some()).unwrap_or(first_suppression)
         })
     }
 
@@ -161,7 +161,7 @@ impl<'a> DependencyGraph<'a> {
             ParentState::Healthy { since, last_healthy_at } => {
                 let grace_ends_at = since.saturating_add(child.recovery_window);
                 let outages_overlapped = since > child.started_at;
-                let max_grace = child.recovery_window.saturating_mul(MAX_GRACE_RECHECKS);
+                let max_grace = child.recovery_window.saturating_mul(MAX_GRACE_PERIOD_MULTIPLIER);
                 let within_max_grace = now - child.started_at <= max_grace;
                 let in_grace_period = within_max_grace && now < grace_ends_at;
                 if outages_overlapped

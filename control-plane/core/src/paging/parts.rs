@@ -20,7 +20,7 @@ pub struct DeferredBatches {
     pub batches: Vec<BTreeSet<IncidentId>>,
     /// The incidents in all batches, plus resolved incidents whose recovery notification isn't due
     /// yet.
-    pub excluded: BTreeSet<IncidentId>,
+    pub excluded_ids: BTreeSet<IncidentId>,
 }
 
 impl DeferredBatches {
@@ -38,14 +38,14 @@ impl DeferredBatches {
                 && !parents.contains(candidate.name.as_str())
                 && !candidate.is_degraded()
         };
-        let independent: BTreeMap<IncidentId, &Candidate> = input
+        let independent_candidates: BTreeMap<IncidentId, &Candidate> = input
             .candidates
             .iter()
             .filter(is_independent)
             .map(|candidate| (candidate.incident_id, candidate))
             .collect();
 
-        let mut by_group = deferrable_by_group(plan, &independent);
+        let mut by_group = deferrable_by_group(plan, &independent_candidates);
         if by_group.values().map(Vec::len).sum::<usize>() <= batch_size {
             by_group.clear();
         }
@@ -58,23 +58,23 @@ impl DeferredBatches {
             }
         }
 
-        let not_due = independent
+        let waiting_candidates = independent_candidates
             .values()
             .filter(|candidate| candidate.resolved && is_resolution_pending(candidate, now));
-        let not_due_ids = not_due.map(|candidate| candidate.incident_id);
-        Self { excluded: batches.iter().flatten().copied().chain(not_due_ids).collect(), batches }
+        let waiting_ids = waiting_candidates.map(|candidate| candidate.incident_id);
+        Self { excluded_ids: batches.iter().flatten().copied().chain(waiting_ids).collect(), batches }
     }
 
     /// Returns the input and plan for the first transaction. A group stays open if any of its
     /// incidents is excluded.
     pub fn plan_first_batch(&self, mut input: Input, now: Timestamp) -> (Input, Plan) {
-        let excluded = input
+        let excluded_candidates = input
             .candidates
-            .extract_if(.., |candidate| self.excluded.contains(&candidate.incident_id));
-        let keep_open: BTreeSet<GroupId> =
-            excluded.filter_map(|candidate| candidate.group).collect();
+            .extract_if(.., |candidate| self.excluded_ids.contains(&candidate.incident_id));
+        let groups_to_keep: BTreeSet<GroupId> =
+            excluded_candidates.filter_map(|candidate| candidate.group).collect();
         let mut plan = super::plan(&input, now);
-        plan.closed_groups.retain(|group| !keep_open.contains(group));
+        plan.closed_groups.retain(|group| !groups_to_keep.contains(group));
         (input, plan)
     }
 }
@@ -83,34 +83,34 @@ impl DeferredBatches {
 /// in or are joining.
 fn deferrable_by_group(
     plan: &Plan,
-    independent: &BTreeMap<IncidentId, &Candidate>,
+    independent_candidates: &BTreeMap<IncidentId, &Candidate>,
 ) -> BTreeMap<Option<GroupId>, Vec<IncidentId>> {
     let mut group_by_incident = BTreeMap::new();
     let updates = plan
         .announcements
         .iter()
-        .filter(|send| send.kind != NoticeKind::Opened && !send.opening_included);
+        .filter(|announcement| announcement.kind != NoticeKind::Opened && !announcement.opening_included);
     for id in updates
         .map(|decision| decision.incident_id)
         .chain(plan.dismissals.iter().map(|decision| decision.incident_id))
     {
         group_by_incident
-            .extend(independent.get(&id).and_then(|candidate| Some((id, Some(candidate.group?)))));
+            .extend(independent_candidates.get(&id).and_then(|candidate| Some((id, Some(candidate.group?)))));
     }
 
-    for suppressed in plan
+    for suppression in plan
         .suppressions
         .iter()
         .filter(|suppression| suppression.reason != SuppressionReason::Group)
     {
-        let candidate = independent.get(&suppressed.incident_id);
+        let candidate = independent_candidates.get(&suppression.incident_id);
         group_by_incident
             .extend(candidate.map(|candidate| (candidate.incident_id, candidate.group)));
     }
 
     for join in &plan.joins {
         if let GroupRef::Existing(group) = join.group
-            && independent.get(&join.incident_id).is_some_and(|candidate| !candidate.resolved)
+            && independent_candidates.get(&join.incident_id).is_some_and(|candidate| !candidate.resolved)
         {
             group_by_incident.insert(join.incident_id, Some(group));
         }

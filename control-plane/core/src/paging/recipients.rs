@@ -48,12 +48,12 @@ impl RecipientResolver {
         snapshot: &PagingSnapshot,
         incident: &Incident,
     ) -> Vec<ChannelId> {
-        let facts = snapshot.routing_facts(incident);
+        let attributes = snapshot.routing_attributes(incident);
         let is_channel = incident.subject_kind == SubjectKind::Channel;
-        if let Some(affected) = snapshot.affected.get(&incident.id).filter(|_| !is_channel) {
-            return self.channels_for_platform_incident(&facts, affected);
+        if let Some(affected) = snapshot.affected_monitors.get(&incident.id).filter(|_| !is_channel) {
+            return self.channels_for_platform_incident(&attributes, affected);
         }
-        let channels = self.resolve(snapshot.configured_channels(incident), &facts);
+        let channels = self.resolve(snapshot.configured_channels(incident), &attributes);
         if is_channel {
             self.exclude_failing_channel(&incident.subject_id, channels)
         } else {
@@ -62,8 +62,8 @@ impl RecipientResolver {
     }
 
     /// Returns the channels for a monitor or SLO, given the channel names in its `notify` list.
-    pub fn resolve(&self, notify: &[String], facts: &IncidentAttributes) -> Vec<ChannelId> {
-        match select_recipients(notify, self.active_routes(), facts) {
+    pub fn resolve(&self, notify: &[String], attributes: &IncidentAttributes) -> Vec<ChannelId> {
+        match select_recipients(notify, self.active_routes(), attributes) {
             Recipients::Channels(names) => self.channels_by_name(&names).collect(),
             Recipients::Defaults => self.default_channels().collect(),
             Recipients::Nobody { .. } => Vec::new(),
@@ -93,12 +93,12 @@ impl RecipientResolver {
     /// from that agent or region.
     fn channels_for_platform_incident(
         &self,
-        facts: &IncidentAttributes,
+        attributes: &IncidentAttributes,
         affected: &AffectedMonitors,
     ) -> Vec<ChannelId> {
-        let routes = matching_routes(self.active_routes(), facts).into_iter();
-        let routed = routes.flat_map(|route| route.channels.iter());
-        let names: Vec<String> = routed.chain(&affected.channels).cloned().collect();
+        let routes = matching_routes(self.active_routes(), attributes).into_iter();
+        let route_channels = routes.flat_map(|route| route.channels.iter());
+        let names: Vec<String> = route_channels.chain(&affected.channels).cloned().collect();
         let channels: BTreeSet<ChannelId> =
             self.channels_by_name(&names).chain(self.default_channels()).collect();
         if !channels.is_empty() {
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn only_failure_below_quorum_requires_route() {
+    fn missing_route_is_reported_only_for_failures_below_quorum() {
         assert_eq!(no_recipient_reason(Verdict::Up, Scope::Local), NO_ROUTE_REASON);
         for (verdict, scope) in [
             (Verdict::Down, Scope::Global),

@@ -4,7 +4,7 @@ use super::parents::PARENT_WAIT_TIMEOUT;
 use super::warnings::WARNING_DELAY_REASON;
 use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, GroupingAttributes, Input, Parent,
-    ParentState, PendingIntent, StoredGroup, network_prefix, shared_causes,
+    ParentState, PendingNotification, StoredGroup, network_prefix, shared_causes,
 };
 use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::confirmation::LastConfirmation;
@@ -42,7 +42,7 @@ const REASONS_WITH_RESPONSE: [&str; 6] =
 /// Maximum delay of a pending notification, slightly above the 10-minute limit on the group wait. A
 /// notification scheduled further ahead means that the clock was set back, so it becomes due
 /// immediately.
-pub const MAX_INTENT_DELAY: TimeDelta = TimeDelta::from_mins(11);
+pub const MAX_NOTIFICATION_DELAY: TimeDelta = TimeDelta::from_mins(11);
 
 /// An organisation's outages and pending notifications, with the context needed to plan them.
 #[derive(Debug, Clone, Default)]
@@ -50,7 +50,7 @@ pub struct PagingSnapshot {
     /// Incidents that have pending notifications, are down, were recently degraded or are the
     /// primary incident of an open group.
     pub incidents: BTreeMap<IncidentId, Incident>,
-    pub intents: Vec<QueuedIntent>,
+    pub pending_notifications: Vec<QueuedNotification>,
     /// The monitors that `incidents` refer to, keyed by monitor ID.
     pub monitors: BTreeMap<MonitorId, MonitorFacts>,
     /// The SLOs that `incidents` refer to, keyed by subject ID.
@@ -70,7 +70,7 @@ pub struct PagingSnapshot {
     /// Names of the regions that have an incident because they are offline.
     pub offline_regions: BTreeSet<String>,
     /// The monitors affected by each offline agent or region, keyed by incident ID.
-    pub affected: BTreeMap<IncidentId, AffectedMonitors>,
+    pub affected_monitors: BTreeMap<IncidentId, AffectedMonitors>,
     /// When an upgrade enabled notifications for monitors that are degraded or have no data.
     pub upgraded_at: Option<Timestamp>,
 }
@@ -87,9 +87,9 @@ pub enum AlertDeliveryStatus {
 
 /// A pending notification and the incident that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct QueuedIntent {
+pub struct QueuedNotification {
     pub incident_id: IncidentId,
-    pub pending: PendingIntent,
+    pub pending: PendingNotification,
     /// The reason that the notification was most recently postponed.
     pub suppression_reason: Option<String>,
 }
@@ -169,40 +169,40 @@ impl ParentFacts {
 impl PagingSnapshot {
     /// Builds the planner's input, leaving [`Input::population`] empty.
     pub fn planner_input(&self, now: Timestamp) -> Input {
-        let mut intents_by_incident: BTreeMap<IncidentId, Vec<PendingIntent>> = BTreeMap::new();
-        for intent in &self.intents {
-            let PendingIntent { due_at, .. } = intent.pending;
-            let due_at = if due_at - now > MAX_INTENT_DELAY { now } else { due_at };
-            let incident_intents = intents_by_incident.entry(intent.incident_id).or_default();
-            incident_intents.push(PendingIntent { due_at, ..intent.pending });
+        let mut notifications_by_incident: BTreeMap<IncidentId, Vec<PendingNotification>> = BTreeMap::new();
+        for notification in &self.pending_notifications {
+            let PendingNotification { due_at, .. } = notification.pending;
+            let due_at = if due_at - now > MAX_NOTIFICATION_DELAY { now } else { due_at };
+            let incident_notifications = notifications_by_incident.entry(notification.incident_id).or_default();
+            incident_notifications.push(PendingNotification { due_at, ..notification.pending });
         }
 
-        let delayed_for_grouping = (self.intents.iter())
-            .filter(|intent| intent.suppression_reason.as_deref() == Some(WARNING_DELAY_REASON));
+        let delayed_for_grouping = (self.pending_notifications.iter())
+            .filter(|notification| notification.suppression_reason.as_deref() == Some(WARNING_DELAY_REASON));
         let delayed_for_grouping: BTreeSet<IncidentId> =
-            delayed_for_grouping.map(|intent| intent.incident_id).collect();
-        let has_pending_intents =
-            intents_by_incident.keys().any(|id| self.incidents.contains_key(id));
+            delayed_for_grouping.map(|notification| notification.incident_id).collect();
+        let has_pending_notifications =
+            notifications_by_incident.keys().any(|id| self.incidents.contains_key(id));
 
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
-            let mut intents = intents_by_incident.remove(&incident.id).unwrap_or_default();
-            intents.sort_by_key(|intent| intent.event_number);
+            let mut notifications = notifications_by_incident.remove(&incident.id).unwrap_or_default();
+            notifications.sort_by_key(|notification| notification.event_number);
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
-            if is_down || !intents.is_empty() || is_recent_warning(incident, now) {
+            if is_down || !notifications.is_empty() || is_recent_warning(incident, now) {
                 let was_delayed = delayed_for_grouping.contains(&incident.id);
                 candidates.push(Candidate {
                     has_waited_for_group: was_delayed,
-                    ..self.build_candidate(incident, intents, has_pending_intents, now)
+                    ..self.build_candidate(incident, notifications, has_pending_notifications, now)
                 });
             }
         }
 
-        let groups = self.groups.values().map(|(group, unresolved)| {
-            let lead = self.incidents.get(&group.lead_incident_id);
+        let groups = self.groups.values().map(|(group, unresolved_count)| {
+            let lead_incident = self.incidents.get(&group.lead_incident_id);
             Group {
-                severity: lead.map(|lead| self.notification_severity(lead, !group.quiet)),
-                ..group.to_planner_group(*unresolved)
+                severity: lead_incident.map(|lead| self.notification_severity(lead, !group.quiet)),
+                ..group.to_planner_group(*unresolved_count)
             }
         });
         Input { candidates, groups: groups.collect(), ..Input::default() }
@@ -214,7 +214,7 @@ impl PagingSnapshot {
     }
 
     /// Returns the incident attributes that routes and suppressions are matched against.
-    pub(super) fn routing_facts(&self, incident: &Incident) -> IncidentAttributes {
+    pub(super) fn routing_attributes(&self, incident: &Incident) -> IncidentAttributes {
         let objective_labels =
             || self.objectives.get(&incident.subject_id).map(|objective| &objective.labels);
         incident.match_attributes(
@@ -246,8 +246,8 @@ impl PagingSnapshot {
     fn build_candidate(
         &self,
         incident: &Incident,
-        intents: Vec<PendingIntent>,
-        has_pending_intents: bool,
+        notifications: Vec<PendingNotification>,
+        has_pending_notifications: bool,
         now: Timestamp,
     ) -> Candidate {
         let monitor = self.monitor(incident);
@@ -256,8 +256,8 @@ impl PagingSnapshot {
             name: name.clone(),
             state: self.parents.get(name).map_or(ParentState::Unknown, ParentFacts::state),
         });
-        let facts = self.routing_facts(incident);
-        let is_outage = incident.paged || intents.iter().any(|intent| !intent.is_low_priority);
+        let attributes = self.routing_attributes(incident);
+        let is_outage = incident.paged || notifications.iter().any(|notification| !notification.is_low_priority);
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
 
         // Match suppressions at the time of the failure, so that a silence starting after an outage
@@ -285,18 +285,18 @@ impl PagingSnapshot {
             is_undelivered: self.is_alert_undelivered(incident, now),
             quorum_failed_at: monitor.and_then(|monitor| last_failed_at(monitor, incident)),
             group: incident.group_id.filter(|id| self.groups.contains_key(id)),
-            pending: intents,
+            pending: notifications,
             attributes: monitor
-                .filter(|_| has_pending_intents)
-                .map(|monitor| grouping_traits(monitor, incident))
+                .filter(|_| has_pending_notifications)
+                .map(|monitor| grouping_attributes(monitor, incident))
                 .unwrap_or_default(),
             parents: parents.collect(),
-            interval: spec.map_or(TimeDelta::ZERO, |spec| saturating_millis(spec.interval.0)),
+            interval: spec.map_or(TimeDelta::ZERO, |spec| to_time_delta(spec.interval.0)),
             recovery_window: spec.map_or(TimeDelta::ZERO, |spec| match spec.kind {
                 Kind::Heartbeat => recovery_window(spec).min(MAX_HEARTBEAT_RECHECK),
                 _ => recovery_window(spec),
             }),
-            suppression: incident_suppression(&self.suppressions, &facts, &ids, failed_at),
+            suppression: incident_suppression(&self.suppressions, &attributes, &ids, failed_at),
             others_healthy_at: self.sole_region_healthy_at(incident),
             notified_by_region: self.is_covered_by_region_alert(incident),
             detected_late: incident.resolved_at == Some(incident.opened_at),
@@ -337,11 +337,11 @@ impl PagingSnapshot {
     /// Returns `true` if the monitor has no data only because regions are offline, which is
     /// reported by the regions' own incidents.
     fn is_covered_by_region_alert(&self, incident: &Incident) -> bool {
-        let mut without_data = incident.regions.iter().filter(|region| region.state == "unknown");
+        let mut regions_without_data = incident.regions.iter().filter(|region| region.state == "unknown");
         incident.monitor_id().is_some()
             && Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData
             && incident.cause.as_deref() != Some(TOO_FEW_REGIONS)
-            && without_data.all(|region| self.offline_regions.contains(&region.region))
+            && regions_without_data.all(|region| self.offline_regions.contains(&region.region))
     }
 }
 
@@ -385,7 +385,7 @@ fn is_recovering(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) ->
         })
 }
 
-fn grouping_traits(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttributes {
+fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttributes {
     // Heartbeat monitors have nothing to group by: they run in no region, and their target is only
     // a description.
     if monitor.spec.kind == Kind::Heartbeat {
@@ -429,7 +429,7 @@ fn failing_regions(incident: &Incident) -> BTreeSet<String> {
     down_regions.map(|region| region.region.clone()).collect()
 }
 
-fn saturating_millis(duration: Duration) -> TimeDelta {
+fn to_time_delta(duration: Duration) -> TimeDelta {
     TimeDelta::from_std(duration)
 }
 
@@ -450,8 +450,8 @@ pub struct MonitorPopulation {
 /// start time.
 pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
     // Skip the counting unless an incident is opening, because nothing else can form a group.
-    let mut intents = input.candidates.iter().flat_map(|candidate| &candidate.pending);
-    if intents.any(|intent| intent.kind == NoticeKind::Opened) {
+    let mut notifications = input.candidates.iter().flat_map(|candidate| &candidate.pending);
+    if notifications.any(|notification| notification.kind == NoticeKind::Opened) {
         shared_causes(&input.candidates)
     } else {
         BTreeMap::new()
@@ -466,14 +466,14 @@ pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
 pub fn count_population(
     causes: &BTreeMap<Cause, (u32, Timestamp)>,
     monitors: &MonitorPopulation,
-    failing: &BTreeSet<MonitorId>,
+    failing_monitors: &BTreeSet<MonitorId>,
 ) -> BTreeMap<Cause, u32> {
     let mut counts: BTreeMap<Cause, u32> =
         causes.iter().map(|(cause, (count, _))| (cause.clone(), *count)).collect();
     let mut count_if_healthy = |cause: &Cause, monitor: &MonitorId| {
         let Some((_, started_at)) = causes.get(cause) else { return };
         let healthy_at =
-            monitors.last_healthy_at.get(monitor).filter(|_| !failing.contains(monitor));
+            monitors.last_healthy_at.get(monitor).filter(|_| !failing_monitors.contains(monitor));
         if healthy_at.is_some_and(|at| at >= started_at) {
             *counts.entry(cause.clone()).or_default() += monitors.sample_weight.unwrap_or(1);
         }

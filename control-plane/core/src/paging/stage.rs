@@ -2,7 +2,7 @@
 
 use super::cause::has_parent_as_cause;
 use super::parents::DependencyGraph;
-use super::{Candidate, PendingIntent, RECHECK_INTERVAL, SuppressionReason};
+use super::{Candidate, PendingNotification, RECHECK_INTERVAL, SuppressionReason};
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::notification::suppression::SuppressionKind;
@@ -63,10 +63,10 @@ pub(super) fn next_step<'a>(
     graph: &DependencyGraph<'a>,
     now: Timestamp,
 ) -> NotificationStep<'a> {
-    let find_intent = |kind, low_priority| {
-        let mut intents = candidate.pending.iter();
-        intents.find(|intent: &&PendingIntent| {
-            intent.kind == kind && intent.is_low_priority == low_priority
+    let find_notification = |kind, low_priority| {
+        let mut notifications = candidate.pending.iter();
+        notifications.find(|notification: &&PendingNotification| {
+            notification.kind == kind && notification.is_low_priority == low_priority
         })
     };
 
@@ -76,12 +76,12 @@ pub(super) fn next_step<'a>(
         return NotificationStep::Idle;
     }
 
-    let resolution = resolution_intent(candidate);
-    if let Some(opening) = find_intent(NoticeKind::Opened, false) {
-        return step_for_new_outage(candidate, *opening, resolution, graph, now);
+    let resolution = pending_resolution(candidate);
+    if let Some(opening_notification) = find_notification(NoticeKind::Opened, false) {
+        return step_for_new_outage(candidate, *opening_notification, resolution, graph, now);
     }
     if let Some(resolution) = resolution {
-        return match find_intent(NoticeKind::Opened, true) {
+        return match find_notification(NoticeKind::Opened, true) {
             Some(_) => NotificationStep::Discard {
                 explanation: "it was over before the notification was due",
             },
@@ -92,7 +92,7 @@ pub(super) fn next_step<'a>(
         };
     }
 
-    if let Some(escalation) = find_intent(NoticeKind::Widened, false) {
+    if let Some(escalation) = find_notification(NoticeKind::Widened, false) {
         return match delay_for_suppression(candidate, now) {
             _ if escalation.due_at > now => NotificationStep::Idle,
             _ if candidate.verdict == Verdict::Unknown => delay_for_stale_results(now),
@@ -105,9 +105,9 @@ pub(super) fn next_step<'a>(
         };
     }
 
-    if let Some(opening) = find_intent(NoticeKind::Opened, true) {
-        return match step_for_new_warning(candidate, *opening, graph, now) {
-            step if opening.due_at <= now => step,
+    if let Some(opening_notification) = find_notification(NoticeKind::Opened, true) {
+        return match step_for_new_warning(candidate, *opening_notification, graph, now) {
+            step if opening_notification.due_at <= now => step,
             NotificationStep::Announce { .. }
                 if candidate.is_degraded() || candidate.attributes.token_server.is_some() =>
             {
@@ -118,7 +118,7 @@ pub(super) fn next_step<'a>(
     }
 
     // Certificate incidents and subjects other than monitors can escalate without a quorum.
-    match find_intent(NoticeKind::Widened, true).filter(|escalation| escalation.due_at <= now) {
+    match find_notification(NoticeKind::Widened, true).filter(|escalation| escalation.due_at <= now) {
         Some(escalation) => {
             delay_for_suppression(candidate, now).unwrap_or(NotificationStep::Escalate {
                 event_number: escalation.event_number,
@@ -132,21 +132,21 @@ pub(super) fn next_step<'a>(
 /// Returns `true` if the incident has a recovery notification that isn't due yet, usually because
 /// it is waiting for the verdict history to be recomputed.
 pub(super) fn is_resolution_pending(candidate: &Candidate, now: Timestamp) -> bool {
-    resolution_intent(candidate).is_some_and(|resolution| resolution.due_at > now)
+    pending_resolution(candidate).is_some_and(|resolution| resolution.due_at > now)
 }
 
-fn resolution_intent(candidate: &Candidate) -> Option<&PendingIntent> {
-    candidate.pending.iter().rfind(|intent| intent.kind == NoticeKind::Resolved)
+fn pending_resolution(candidate: &Candidate) -> Option<&PendingNotification> {
+    candidate.pending.iter().rfind(|notification| notification.kind == NoticeKind::Resolved)
 }
 
 fn step_for_new_outage<'a>(
     candidate: &'a Candidate,
-    opening: PendingIntent,
-    resolution: Option<&PendingIntent>,
+    opening_notification: PendingNotification,
+    resolution: Option<&PendingNotification>,
     graph: &DependencyGraph<'a>,
     now: Timestamp,
 ) -> NotificationStep<'a> {
-    let is_due = opening.due_at <= now;
+    let is_due = opening_notification.due_at <= now;
     let is_resolved = resolution.is_some() || candidate.resolved;
     let find_suppression = || {
         delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now))
@@ -159,11 +159,11 @@ fn step_for_new_outage<'a>(
         if candidate.notify_at.is_some_and(|at| candidate.ended_at.unwrap_or(now) < at) {
             return NotificationStep::Discard { explanation: "it was shorter than `notify_after`" };
         }
-        let outage_resolution = resolution.filter(|intent| !intent.is_low_priority);
+        let outage_resolution = resolution.filter(|notification| !notification.is_low_priority);
         return match (find_suppression(), outage_resolution) {
             (None, Some(_)) if !is_due => NotificationStep::Idle,
-            (None, Some(intent)) => NotificationStep::Announce {
-                event_number: intent.event_number,
+            (None, Some(notification)) => NotificationStep::Announce {
+                event_number: notification.event_number,
                 low_priority: false,
                 resolved: true,
             },
@@ -185,14 +185,14 @@ fn step_for_new_outage<'a>(
         // Wait for the regions to recover, unless a parent may be the cause. Users already know
         // about the parent's or the group's failure in that case.
         _ if candidate.is_recovering && !has_parent_as_cause(candidate) => {
-            Some(delay_for_votes("its regions are recovering", now))
+            Some(delay_for_region_results("its regions are recovering", now))
         }
         _ => Some(NotificationStep::BelowQuorum),
     };
 
     match step {
         None if is_due => NotificationStep::Announce {
-            event_number: opening.event_number,
+            event_number: opening_notification.event_number,
             low_priority: false,
             resolved: false,
         },
@@ -204,7 +204,7 @@ fn step_for_new_outage<'a>(
 
 fn step_for_new_warning<'a>(
     candidate: &'a Candidate,
-    opening: PendingIntent,
+    opening_notification: PendingNotification,
     graph: &DependencyGraph<'a>,
     now: Timestamp,
 ) -> NotificationStep<'a> {
@@ -226,7 +226,7 @@ fn step_for_new_warning<'a>(
         delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now));
     suppression.or_else(|| delay_for_notify_after(candidate, now)).unwrap_or(
         NotificationStep::Announce {
-            event_number: opening.event_number,
+            event_number: opening_notification.event_number,
             low_priority: true,
             resolved: false,
         },
@@ -238,11 +238,11 @@ fn delay_for_parent<'a>(
     graph: &DependencyGraph<'a>,
     now: Timestamp,
 ) -> Option<NotificationStep<'a>> {
-    graph.find_suppression(candidate, now).map(|suppressed| NotificationStep::Suppressed {
-        until: suppressed.until,
+    graph.find_suppression(candidate, now).map(|suppression| NotificationStep::Suppressed {
+        until: suppression.until,
         reason: SuppressionReason::Parent,
-        explanation: suppressed.explanation,
-        down_parent: suppressed.down_parent,
+        explanation: suppression.explanation,
+        down_parent: suppression.down_parent,
     })
 }
 
@@ -271,10 +271,10 @@ fn delay_for_notify_after(
 }
 
 fn delay_for_stale_results(now: Timestamp) -> NotificationStep<'static> {
-    delay_for_votes("the results of its regions are too old", now)
+    delay_for_region_results("the results of its regions are too old", now)
 }
 
-fn delay_for_votes(explanation: &str, now: Timestamp) -> NotificationStep<'static> {
+fn delay_for_region_results(explanation: &str, now: Timestamp) -> NotificationStep<'static> {
     NotificationStep::Suppressed {
         until: now.saturating_add(TimeDelta::from_secs(1)),
         reason: SuppressionReason::Votes,

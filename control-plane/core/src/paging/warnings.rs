@@ -49,8 +49,8 @@ impl<'a> WarningIndex<'a> {
         }
         let start_and_interval = |warning: &Candidate| (warning.started_at, warning.interval);
         let causes = possible_causes(candidate);
-        let mut related = causes.iter().filter_map(|cause| self.0.get(cause)).flatten();
-        related
+        let mut related_warnings = causes.iter().filter_map(|cause| self.0.get(cause)).flatten();
+        related_warnings
             .any(|other| {
                 other.name != candidate.name
                     && started_together(start_and_interval(other), start_and_interval(candidate))

@@ -48,13 +48,13 @@ impl Claims {
     /// Parses `sources`, taking each claim from the first source that contains it. `is_complete`
     /// indicates whether all of the provider's sources were fetched.
     pub fn parse(sources: &[Value], groups_claim: &str, is_complete: bool) -> Self {
-        let is_overage = |source: &Value| {
+        let has_too_many_groups = |source: &Value| {
             source["_claim_names"].get(groups_claim).is_some()
                 || groups_claim == "groups" && parse_bool(&source["hasgroups"]) == Some(true)
         };
         let groups = match sources.iter().find_map(|source| parse_groups(source, groups_claim)) {
             Some(groups) => GroupsClaim::Listed(groups),
-            None if sources.iter().any(is_overage) => GroupsClaim::TooMany,
+            None if sources.iter().any(has_too_many_groups) => GroupsClaim::TooMany,
             None if is_complete => GroupsClaim::Absent,
             None => GroupsClaim::Unavailable,
         };
@@ -89,8 +89,8 @@ fn parse_email(sources: &[Value]) -> Option<EmailClaim> {
 /// Parses the groups in `claim`, which is a claim name or a path such as `realm_access.roles`. The
 /// literal name is tried first, because Auth0's claim names contain dots.
 fn parse_groups(source: &Value, claim: &str) -> Option<Vec<String>> {
-    let nested = || claim.split('.').try_fold(source, |value, name| value.get(name));
-    match source.get(claim).or_else(nested)? {
+    let find_nested_claim = || claim.split('.').try_fold(source, |value, name| value.get(name));
+    match source.get(claim).or_else(find_nested_claim)? {
         Value::Array(list) => Some(list.iter().filter_map(Value::as_str).map(Into::into).collect()),
         Value::String(group) => Some(vec![group.clone()]),
         // Zitadel sends an object with one key per role.
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn verification_applies_only_to_matching_email() {
+    fn email_verified_claim_applies_only_to_same_address() {
         let id_token = json!({ "email": "Ann@example.com" });
         let user_info = |email| json!({ "email": email, "email_verified": "True" });
         assert_eq!(
@@ -135,8 +135,8 @@ mod tests {
             email_verification(&[id_token, user_info("eve@example.com")]),
             Some(EmailVerification::Unspecified)
         );
-        let unverified = json!({ "email": "a@example.com", "email_verified": "false" });
-        assert_eq!(email_verification(&[unverified]), Some(EmailVerification::Unverified));
+        let unverified_claims = json!({ "email": "a@example.com", "email_verified": "false" });
+        assert_eq!(email_verification(&[unverified_claims]), Some(EmailVerification::Unverified));
         let username_only =
             json!({ "preferred_username": "a@example.com", "email_verified": true });
         assert_eq!(email_verification(&[username_only]), Some(EmailVerification::UserName));

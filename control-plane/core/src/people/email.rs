@@ -15,9 +15,9 @@ const INVALID_EMAIL_MESSAGE: &str =
 
 /// Validates an email address and returns the canonical form used for storage and comparison.
 pub fn normalise(text: &str) -> Result<String, FieldProblem> {
-    let invalid = || FieldProblem::new("email", INVALID_EMAIL_MESSAGE);
+    let invalid_email_error = || FieldProblem::new("email", INVALID_EMAIL_MESSAGE);
     let text = text.trim();
-    let (local, domain) = text.rsplit_once('@').ok_or_else(invalid)?;
+    let (local, domain) = text.rsplit_once('@').ok_or_else(invalid_email_error)?;
 
     let has_valid_chars =
         text.bytes().all(|b| b.is_ascii_graphic() && !b"\"(),:;<>[]\\".contains(&b));
@@ -34,7 +34,7 @@ pub fn normalise(text: &str) -> Result<String, FieldProblem> {
     {
         Ok(text.to_ascii_lowercase())
     } else {
-        Err(invalid())
+        Err(invalid_email_error())
     }
 }
 
@@ -54,12 +54,12 @@ mod tests {
 
     #[test]
     fn normalises_valid_addresses_and_rejects_invalid() {
-        for (text, stored) in [
+        for (text, expected) in [
             ("Ann@Example.com", "ann@example.com"),
             (" a.b+tag@sub.example.co ", "a.b+tag@sub.example.co"),
             ("root@localhost", "root@localhost"),
         ] {
-            assert_eq!(normalise(text).expect(text), stored);
+            assert_eq!(normalise(text).expect(text), expected);
         }
 
         let too_long = format!("{}@example.com", "a".repeat(65));

@@ -95,7 +95,7 @@ mod tests {
     };
 
     #[test]
-    fn linking_requires_verified_email_or_transition_period() {
+    fn sso_linking_requires_verified_email_except_for_legacy_accounts() {
         let policy = AccessPolicy {
             group_roles: vec![("dev".to_owned(), Role::Editor)],
             ..AccessPolicy::default()
@@ -104,31 +104,31 @@ mod tests {
         let keeps_role = |role| Allow(Membership { role, source: RoleSource::Admin });
         let not_linked = Deny(DenialReason::NotLinked);
         let no_role = DenialReason::NoRole;
-        let yes = json!(true);
-        let no = json!(false);
-        let dev = json!(["dev"]);
-        let other = json!(["x"]);
-        let none = Value::Null;
+        let claim_true = json!(true);
+        let claim_false = json!(false);
+        let dev_groups = json!(["dev"]);
+        let other_groups = json!(["x"]);
+        let claim_absent = Value::Null;
 
         for (verified, groups, account, expected) in [
-            (&yes, &dev, LOCAL_ACCOUNT, editor),
-            (&yes, &none, LOCAL_ACCOUNT, keeps_role(Role::Admin)),
-            (&yes, &other, LOCAL_ACCOUNT, Deny(no_role)),
+            (&claim_true, &dev_groups, LOCAL_ACCOUNT, editor),
+            (&claim_true, &claim_absent, LOCAL_ACCOUNT, keeps_role(Role::Admin)),
+            (&claim_true, &other_groups, LOCAL_ACCOUNT, Deny(no_role)),
             (
-                &yes,
-                &other,
+                &claim_true,
+                &other_groups,
                 LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT },
                 keeps_role(Role::Owner),
             ),
-            (&yes, &dev, LocalAccount { has_second_factor: true, ..LOCAL_ACCOUNT }, not_linked),
-            (&none, &dev, LOCAL_ACCOUNT, not_linked),
-            (&none, &dev, LEGACY_ACCOUNT, editor),
-            (&no, &dev, LEGACY_ACCOUNT, not_linked),
-            (&none, &dev, LocalAccount { link_until: Some(NOW), ..LOCAL_ACCOUNT }, not_linked),
-            (&none, &dev, LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT }, not_linked),
-            (&none, &dev, LocalAccount { has_second_factor: true, ..LEGACY_ACCOUNT }, not_linked),
-            (&yes, &none, LEGACY_ACCOUNT, Revoke(no_role)),
-            (&yes, &other, LocalAccount { had_password: true, ..LEGACY_ACCOUNT }, Deny(no_role)),
+            (&claim_true, &dev_groups, LocalAccount { has_second_factor: true, ..LOCAL_ACCOUNT }, not_linked),
+            (&claim_absent, &dev_groups, LOCAL_ACCOUNT, not_linked),
+            (&claim_absent, &dev_groups, LEGACY_ACCOUNT, editor),
+            (&claim_false, &dev_groups, LEGACY_ACCOUNT, not_linked),
+            (&claim_absent, &dev_groups, LocalAccount { link_until: Some(NOW), ..LOCAL_ACCOUNT }, not_linked),
+            (&claim_absent, &dev_groups, LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT }, not_linked),
+            (&claim_absent, &dev_groups, LocalAccount { has_second_factor: true, ..LEGACY_ACCOUNT }, not_linked),
+            (&claim_true, &claim_absent, LEGACY_ACCOUNT, Revoke(no_role)),
+            (&claim_true, &other_groups, LocalAccount { had_password: true, ..LEGACY_ACCOUNT }, Deny(no_role)),
         ] {
             let raw_claims =
                 json!({ "email": "a@example.com", "email_verified": verified, "groups": groups });

@@ -51,14 +51,14 @@ pub enum AccessDecision {
 
 impl AccessPolicy {
     /// Evaluates a user's claims. `current_membership` is `None` if the user has no account.
-    pub fn evaluate(&self, claims: &Claims, current: Option<Membership>) -> AccessDecision {
-        if let Some(owner) = current.filter(|membership| membership.role == Role::Owner) {
+    pub fn evaluate(&self, claims: &Claims, current_membership: Option<Membership>) -> AccessDecision {
+        if let Some(owner) = current_membership.filter(|membership| membership.role == Role::Owner) {
             return AccessDecision::Allow(owner);
         }
 
         match self.allows_domain(claims) {
             Some(false) => return AccessDecision::Revoke(DenialReason::DomainNotAllowed),
-            None if current.is_none() => {
+            None if current_membership.is_none() => {
                 return AccessDecision::Deny(DenialReason::DomainNotAllowed);
             }
             // An existing member has already proved their domain, so inconclusive claims are
@@ -76,8 +76,8 @@ impl AccessPolicy {
             GroupsClaim::Unavailable => Some(DenialReason::GroupsUnavailable),
             GroupsClaim::Listed(_) | GroupsClaim::Absent => None,
         };
-        let source = current.map(|membership| membership.source);
-        match (current, groups_error, self.default_role) {
+        let source = current_membership.map(|membership| membership.source);
+        match (current_membership, groups_error, self.default_role) {
             (Some(membership), ..) if source == Some(RoleSource::Admin) => {
                 AccessDecision::Allow(membership)
             }
@@ -136,7 +136,7 @@ mod tests {
         let [group, default, manual] =
             [RoleSource::Group, RoleSource::Default, RoleSource::Admin].map(membership_from);
         let groups = vec![("dev".to_owned(), Editor), ("ops".to_owned(), Admin)];
-        let overage = json!({ "hasgroups": true });
+        let too_many_groups_claims = json!({ "hasgroups": true });
 
         for (default_role, raw_claims, current, expected) in [
             (None, json!({ "groups": ["dev", "ops"] }), None, Allow(group(Admin))),
@@ -147,8 +147,8 @@ mod tests {
             (None, json!({}), Some(group(Owner)), Allow(group(Owner))),
             (Some(Viewer), json!({}), Some(group(Admin)), Allow(default(Viewer))),
             (Some(Viewer), json!({}), Some(manual(Editor)), Allow(manual(Editor))),
-            (Some(Viewer), overage.clone(), Some(group(Admin)), Deny(DenialReason::TooManyGroups)),
-            (None, overage, None, Deny(DenialReason::TooManyGroups)),
+            (Some(Viewer), too_many_groups_claims.clone(), Some(group(Admin)), Deny(DenialReason::TooManyGroups)),
+            (None, too_many_groups_claims, None, Deny(DenialReason::TooManyGroups)),
         ] {
             let policy = AccessPolicy {
                 group_roles: groups.clone(),

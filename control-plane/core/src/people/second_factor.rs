@@ -43,9 +43,9 @@ impl TotpSecret {
     /// Returns the TOTP time step of `code` if the code is currently valid.
     ///
     /// Codes are single-use, so the caller must only accept a step later than the last one used.
-    pub fn verify(&self, code: &str, wall: Timestamp) -> Option<i64> {
+    pub fn verify(&self, code: &str, now: Timestamp) -> Option<i64> {
         let digits: String = code.chars().filter(|c| !c.is_whitespace()).collect();
-        let seconds = u64::try_from(wall.as_secs()).ok()?;
+        let seconds = u64::try_from(now.as_secs()).ok()?;
         let step = self.totp().check(&digits, seconds)?;
         i64::try_from(step).ok()
     }
@@ -93,7 +93,7 @@ mod tests {
     fn recovery_codes_ignore_case_and_separators() {
         let codes = generate_recovery_codes(&mut StdRng::seed_from_u64(1));
         assert_eq!(codes.len(), RECOVERY_CODE_COUNT);
-        let typed = format!(" {}-{} ", codes[0][..5].to_uppercase(), &codes[0][5..]);
-        assert_eq!(hash_recovery_code(&typed), hash_recovery_code(&codes[0]));
+        let user_input = format!(" {}-{} ", codes[0][..5].to_uppercase(), &codes[0][5..]);
+        assert_eq!(hash_recovery_code(&user_input), hash_recovery_code(&codes[0]));
     }
 }

@@ -26,15 +26,15 @@ pub(super) fn describe_status(verdict: &str, scope: &str) -> String {
 /// open incident stores only its latest scope.
 pub(super) fn describe_widest_outage(events: &[Event]) -> Option<String> {
     let down_events = events.iter().filter(|event| event.verdict == "down");
-    let widest = down_events.max_by_key(|event| event.scope.parse::<Scope>().ok())?;
-    Some(describe_status(&widest.verdict, &widest.scope))
+    let widest_event = down_events.max_by_key(|event| event.scope.parse::<Scope>().ok())?;
+    Some(describe_status(&widest_event.verdict, &widest_event.scope))
 }
 
 pub(super) fn render_section(incident: &PostMortemData, now: Timestamp) -> String {
     let mut text = "## Impact\n\n".to_owned() + &table_header(["What", "Is"]);
     let duration = format_elapsed(incident.resolved_at.unwrap_or(now) - incident.started_at);
-    let ended = incident.resolved_at.map_or_else(|| "not yet".to_owned(), format_utc);
-    let acknowledged = match &incident.acknowledged {
+    let ended_at = incident.resolved_at.map_or_else(|| "not yet".to_owned(), format_utc);
+    let acknowledgement = match &incident.acknowledged {
         Some((at, user)) => format!("{}, by {}", format_utc(*at), escape_inline(user)),
         None => "by nobody".to_owned(),
     };
@@ -45,8 +45,8 @@ pub(super) fn render_section(incident: &PostMortemData, now: Timestamp) -> Strin
         ("Summary", escape_inline(&incident.summary)),
         ("Began", format_utc(incident.started_at)),
         ("Detected", format_utc(incident.opened_at)),
-        ("Acknowledged", acknowledged),
-        ("Ended", ended),
+        ("Acknowledged", acknowledgement),
+        ("Ended", ended_at),
         ("Lasted", duration),
     ] {
         text += &table_row([label, &value]);
@@ -66,8 +66,8 @@ fn render_status_changes(incident: &PostMortemData, now: Timestamp) -> String {
     for event in
         incident.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
     {
-        let previous = periods.last().map(|(_, verdict, scope)| (*verdict, *scope));
-        if previous != Some((&event.verdict, &event.scope)) {
+        let previous_status = periods.last().map(|(_, verdict, scope)| (*verdict, *scope));
+        if previous_status != Some((&event.verdict, &event.scope)) {
             periods.push((event.at, &event.verdict, &event.scope));
         }
     }

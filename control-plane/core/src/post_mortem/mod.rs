@@ -270,14 +270,14 @@ fn render_group(incident: &PostMortemData) -> String {
         format!("## Shared cause\n\nShared with others: {}\n\n", escape_inline(&group.summary));
     text += &table_header(["Incident", "State", "Scope", "Began", "Ended"]);
     for member in &group.members {
-        let ended = member.resolved_at.map(format_utc).unwrap_or_default();
+        let ended_at = member.resolved_at.map(format_utc).unwrap_or_default();
         let name = &member.name;
         let state = &member.state;
         let scope = &member.scope;
         let name = escape_inline(name);
         let state = escape_inline(state);
         let scope = escape_inline(scope);
-        text += &table_row([&name, &state, &scope, &format_utc(member.started_at), &ended]);
+        text += &table_row([&name, &state, &scope, &format_utc(member.started_at), &ended_at]);
     }
     text + "\n"
 }

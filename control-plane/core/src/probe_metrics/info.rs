@@ -30,19 +30,19 @@ impl Gauge {
         fixed_labels: &[(&str, &str)],
         user_labels: &BTreeMap<String, String>,
     ) {
-        let mut sanitised = BTreeMap::new();
+        let mut sanitised_labels = BTreeMap::new();
         for (name, value) in user_labels {
             let mut name =
                 format!("label_{}", name.replace(|c: char| !c.is_ascii_alphanumeric(), "_"));
             // Make the name unique, because Prometheus rejects the whole scrape if a series has a
             // duplicate label.
-            while sanitised.contains_key(&name) {
+            while sanitised_labels.contains_key(&name) {
                 name.push('_');
             }
-            sanitised.insert(name, value.as_str());
+            sanitised_labels.insert(name, value.as_str());
         }
 
-        let sanitised = sanitised.iter().map(|(name, value)| (name.as_str(), *value));
-        self.add(&fixed_labels.iter().copied().chain(sanitised).collect::<Vec<_>>(), 1.0);
+        let sanitised_labels = sanitised_labels.iter().map(|(name, value)| (name.as_str(), *value));
+        self.add(&fixed_labels.iter().copied().chain(sanitised_labels).collect::<Vec<_>>(), 1.0);
     }
 }

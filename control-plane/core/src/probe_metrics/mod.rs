@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn each_family_is_declared_once_across_chunks() {
+    fn metric_type_header_appears_once_across_output_chunks() {
         let sample =
             ProbeSample::new("shop", "eu-west", probe_result(Outcome::Ok)).expect("a reading");
         let text: String = encode_samples(vec![sample; 2 * CHUNK_SIZE + 1]).collect();

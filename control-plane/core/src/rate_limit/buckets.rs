@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn eviction_bounds_memory_and_keeps_empty_buckets() {
+    fn eviction_bounds_memory_but_keeps_rate_limited_clients() {
         let mut buckets = TokenBuckets::new(8);
         drain_bucket(&mut buckets, 0, Duration::ZERO);
         for client in 1..1_000 {

@@ -9,14 +9,14 @@ pub struct BudgetExhausted;
 /// Tracks the number of bytes reserved by each owner.
 #[derive(Debug)]
 pub struct MemoryBudget<K> {
-    reserved: BTreeMap<K, usize>,
-    available: usize,
+    reserved_bytes: BTreeMap<K, usize>,
+    available_bytes: usize,
 }
 
 impl<K: Ord + Copy> MemoryBudget<K> {
     /// Creates a budget of `total` bytes.
     pub fn new(total: usize) -> Self {
-        Self { reserved: BTreeMap::new(), available: total }
+        Self { reserved_bytes: BTreeMap::new(), available_bytes: total }
     }
 
     /// Reserves `bytes` for `owner`, whose total reservation may not exceed `owner_limit`.
@@ -26,21 +26,21 @@ impl<K: Ord + Copy> MemoryBudget<K> {
         bytes: usize,
         owner_limit: usize,
     ) -> Result<(), BudgetExhausted> {
-        let reserved = self.reserved.get(&owner).copied().unwrap_or(0).saturating_add(bytes);
-        if reserved > owner_limit || bytes > self.available {
+        let new_total = self.reserved_bytes.get(&owner).copied().unwrap_or(0).saturating_add(bytes);
+        if new_total > owner_limit || bytes > self.available_bytes {
             return Err(BudgetExhausted);
         }
-        self.reserved.insert(owner, reserved);
-        self.available -= bytes;
+        self.reserved_bytes.insert(owner, new_total);
+        self.available_bytes -= bytes;
         Ok(())
     }
 
     /// Releases bytes that `owner` previously reserved.
     pub fn release(&mut self, owner: K, bytes: usize) {
-        let reserved = self.reserved.remove(&owner).unwrap_or(0);
-        self.available += bytes.min(reserved);
-        if reserved > bytes {
-            self.reserved.insert(owner, reserved - bytes);
+        let reserved_bytes = self.reserved_bytes.remove(&owner).unwrap_or(0);
+        self.available_bytes += bytes.min(reserved_bytes);
+        if reserved_bytes > bytes {
+            self.reserved_bytes.insert(owner, reserved_bytes - bytes);
         }
     }
 }
@@ -61,6 +61,6 @@ mod tests {
         for (owner, bytes) in [('a', 4), ('b', 4), ('c', 2)] {
             budget.release(owner, bytes);
         }
-        assert_eq!((budget.available, budget.reserved.len()), (10, 0));
+        assert_eq!((budget.available_bytes, budget.reserved_bytes.len()), (10, 0));
     }
 }

@@ -24,32 +24,32 @@ pub struct RegionFailure {
 pub(super) struct FailureFinder {
     pub(super) failures: Vec<RegionFailure>,
     /// Regions that have failed and not yet recovered.
-    failing: BTreeSet<String>,
+    failing_regions: BTreeSet<String>,
 }
 
 impl FailureFinder {
     /// Processes an evaluation that takes effect at time `at`.
     pub(super) fn observe(&mut self, evaluation: &Evaluation, at: Timestamp) {
-        let was_failing = !self.failing.is_empty();
+        let was_failing = !self.failing_regions.is_empty();
         let is_still_assigned =
             |name: &String| evaluation.regions.iter().any(|view| view.region == *name);
-        self.failing.retain(is_still_assigned);
+        self.failing_regions.retain(is_still_assigned);
 
         let mut has_recovered = false;
         for view in &evaluation.regions {
             match view.state {
                 RegionState::Down | RegionState::Degraded => {
-                    self.failing.insert(view.region.clone());
+                    self.failing_regions.insert(view.region.clone());
                 }
-                RegionState::Up => has_recovered |= self.failing.remove(&view.region),
+                RegionState::Up => has_recovered |= self.failing_regions.remove(&view.region),
                 RegionState::Unknown => {}
             }
         }
 
-        if !was_failing && !self.failing.is_empty() {
+        if !was_failing && !self.failing_regions.is_empty() {
             self.failures.push(RegionFailure { started_at: at, ended_at: None });
-        } else if has_recovered && let Some(last) = self.failures.last_mut() {
-            last.ended_at = self.failing.is_empty().then_some(at);
+        } else if has_recovered && let Some(last_failure) = self.failures.last_mut() {
+            last_failure.ended_at = self.failing_regions.is_empty().then_some(at);
         }
     }
 }

@@ -66,7 +66,7 @@ pub struct Outage {
     /// When every region was up again, if that happened before the next outage.
     pub all_up_at: Option<Timestamp>,
     /// The evaluation at the moment when the most regions were down.
-    pub worst: Evaluation,
+    pub worst_evaluation: Evaluation,
     /// Whether all regions stayed healthy for long enough after the previous outage to resolve its
     /// incident.
     pub follows_recovery: bool,
@@ -74,7 +74,7 @@ pub struct Outage {
     /// failures overlap.
     pub is_brief: bool,
     /// How the outage ended. A deleted monitor is treated as disabled.
-    pub end: Option<ResolutionOutcome>,
+    pub outcome: Option<ResolutionOutcome>,
 }
 
 /// Minimum duration of an outage that is worth a notification. Intermittent failures overlap for
@@ -99,7 +99,7 @@ impl Outage {
 /// that aren't derived from checks (heartbeat monitors and the `agree` rule).
 pub fn compute_history(
     mut history: History,
-    stored: &[VerdictChange],
+    stored_verdicts: &[VerdictChange],
     window: &Window,
 ) -> VerdictHistory {
     let checks = region::take_checks(&mut history, &window.read_range);
@@ -107,7 +107,7 @@ pub fn compute_history(
         checks.iter().flat_map(|(id, checks)| region::proven_abilities(*id, checks)).collect();
     history.abilities.extend(proven_abilities);
 
-    let initial_verdict = verdict_at(stored, window.read_range.start);
+    let initial_verdict = verdict_at(stored_verdicts, window.read_range.start);
     let rates = rates::FailureRateTimeline::from_checks(&history, &checks);
     let states = checks.into_iter().map(|(region_id, checks)| {
         (
@@ -115,7 +115,7 @@ pub fn compute_history(
             region::compute_transitions(&history, region_id, checks, initial_verdict, window),
         )
     });
-    sweep::compute_verdicts(&history, &states.collect(), &rates, stored, window)
+    sweep::compute_verdicts(&history, &states.collect(), &rates, stored_verdicts, window)
 }
 
 /// Returns the verdict in effect at time `at`.
@@ -130,9 +130,9 @@ fn change_at(changes: &[VerdictChange], at: Timestamp) -> Option<VerdictChange> 
 /// Returns the changes within `range`, starting with the verdict at `range.start` and omitting
 /// consecutive duplicates.
 fn clip_to_range(changes: &[VerdictChange], range: &Range<Timestamp>) -> Vec<VerdictChange> {
-    let later = changes.iter().filter(|(at, _)| range.start < *at && *at < range.end);
-    let mut clipped = vec![(range.start, verdict_at(changes, range.start))];
-    clipped.extend(later);
-    clipped.dedup_by_key(|(_, verdict)| *verdict);
-    clipped
+    let later_changes = changes.iter().filter(|(at, _)| range.start < *at && *at < range.end);
+    let mut clipped_changes = vec![(range.start, verdict_at(changes, range.start))];
+    clipped_changes.extend(later_changes);
+    clipped_changes.dedup_by_key(|(_, verdict)| *verdict);
+    clipped_changes
 }

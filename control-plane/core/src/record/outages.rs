@@ -4,7 +4,7 @@ use super::Outage;
 use super::region::{TransitionsByRegion, transitions_until};
 use super::window::interval;
 use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
-use crate::recovery::{ClosureReason, FailedRegion, Proof, ResolutionOutcome};
+use crate::recovery::{IncidentCloseReason, FailedRegion, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -36,45 +36,45 @@ impl<'a> OutageFinder<'a> {
 
     /// Processes an evaluation that takes effect at time `at`. Pass `None` while the monitor isn't
     /// being checked.
-    pub(super) fn observe(&mut self, current: Option<(&MonitorSpec, Evaluation)>, at: Timestamp) {
+    pub(super) fn observe(&mut self, current_state: Option<(&MonitorSpec, Evaluation)>, at: Timestamp) {
         self.has_recovered |= self.resolves_at.is_some_and(|resolves_at| resolves_at <= at);
-        let healthy = current
+        let healthy_state = current_state
             .as_ref()
             .filter(|(_, evaluation)| evaluation.verdict == Verdict::Up && evaluation.down == 0);
-        self.resolves_at = healthy.map(|(spec, _)| {
+        self.resolves_at = healthy_state.map(|(spec, _)| {
             self.resolves_at.unwrap_or(at.saturating_add(max_recovery_time(spec)))
         });
 
         let is_up = |region: &RegionView| region.state == RegionState::Up;
-        let is_all_up = healthy.is_some_and(|(_, evaluation)| evaluation.regions.iter().all(is_up));
-        if is_all_up && let Some(last) = self.outages.last_mut() {
-            last.all_up_at.get_or_insert(at);
+        let is_all_up = healthy_state.is_some_and(|(_, evaluation)| evaluation.regions.iter().all(is_up));
+        if is_all_up && let Some(last_outage) = self.outages.last_mut() {
+            last_outage.all_up_at.get_or_insert(at);
         }
 
         let is_down =
-            current.as_ref().is_some_and(|(_, evaluation)| evaluation.verdict == Verdict::Down);
+            current_state.as_ref().is_some_and(|(_, evaluation)| evaluation.verdict == Verdict::Down);
         self.down_until = (!is_down).then(|| self.down_until.unwrap_or(at));
-        if let Some((_, evaluation)) = current.as_ref().filter(|_| is_down) {
+        if let Some((_, evaluation)) = current_state.as_ref().filter(|_| is_down) {
             self.failed_regions =
                 FailedRegion::filter_by_state(&evaluation.regions, &[RegionState::Down]);
         }
 
         let open_outage = self.outages.last_mut().filter(|outage| outage.ended_at.is_none());
-        match (open_outage, current) {
-            (None, Some((_, worst))) if worst.verdict == Verdict::Down => {
+        match (open_outage, current_state) {
+            (None, Some((_, worst_evaluation))) if worst_evaluation.verdict == Verdict::Down => {
                 self.outages.push(Outage {
                     started_at: at,
                     ended_at: None,
                     all_up_at: None,
-                    worst,
+                    worst_evaluation,
                     follows_recovery: std::mem::take(&mut self.has_recovered),
                     is_brief: false,
-                    end: None,
+                    outcome: None,
                 });
             }
             (Some(outage), Some((_, evaluation))) if evaluation.verdict == Verdict::Down => {
-                outage.worst =
-                    std::cmp::max_by_key(evaluation, outage.worst.clone(), |candidate| {
+                outage.worst_evaluation =
+                    std::cmp::max_by_key(evaluation, outage.worst_evaluation.clone(), |candidate| {
                         candidate.down
                     });
             }
@@ -88,14 +88,14 @@ impl<'a> OutageFinder<'a> {
                 outage.is_brief = end - outage.started_at < interval;
                 outage.ended_at = Some(end);
                 let proof = Proof::from_regions(&self.failed_regions, &evaluation.regions);
-                outage.end = Some(proof.map_or(
-                    ResolutionOutcome::Unrecovered(ClosureReason::QuorumRaised),
+                outage.outcome = Some(proof.map_or(
+                    ResolutionOutcome::Unrecovered(IncidentCloseReason::QuorumRaised),
                     ResolutionOutcome::Recovered,
                 ));
             }
             (Some(outage), None) => {
-                (outage.ended_at, outage.end) =
-                    (Some(at), Some(ResolutionOutcome::Unrecovered(ClosureReason::Disabled)));
+                (outage.ended_at, outage.outcome) =
+                    (Some(at), Some(ResolutionOutcome::Unrecovered(IncidentCloseReason::Disabled)));
             }
             _ => {}
         }
@@ -117,9 +117,9 @@ fn may_be_down(
 ) -> bool {
     let was_down = |region: &&RegionView| {
         let transitions = transitions_until(states, region.region_id, at);
-        let last_known =
+        let last_known_index =
             transitions.iter().rposition(|transition| transition.state != RegionState::Unknown);
-        last_known.is_some_and(|index| {
+        last_known_index.is_some_and(|index| {
             transitions[index].state == RegionState::Down
                 && transitions
                     .get(index + 1)

@@ -50,60 +50,60 @@ impl FailureRateTimeline {
         all_checks.sort_by_key(|(_, (_, check))| check.started_at);
 
         let mut change_times = history.change_times().into_iter().peekable();
-        let mut recent = RecentChecks::default();
+        let mut recent_checks = RecentChecks::default();
         let mut rule = None;
         for (region_id, (revision, check)) in all_checks {
             let at = check.started_at;
             while let Some(changed_at) = change_times.next_if(|changed_at| *changed_at <= at) {
                 rule = rule_at(history, changed_at);
-                recent.expire(rule.as_ref(), changed_at);
-                rates.update_rate(&recent, changed_at);
+                recent_checks.expire(rule.as_ref(), changed_at);
+                rates.update_rate(&recent_checks, changed_at);
             }
 
             let should_count = effective_revision(history, region_id, *revision, at).is_some()
                 && !history.is_region_distrusted(region_id, at);
             let Some(rule) = rule.as_ref().filter(|_| should_count) else { continue };
-            recent.expire(Some(rule), at);
-            recent.record(region_id, check, rule);
-            rates.update_rate(&recent, at);
-            checks.keys().for_each(|id| rates.update_outage(*id, recent.outage_since(*id), at));
+            recent_checks.expire(Some(rule), at);
+            recent_checks.record(region_id, check, rule);
+            rates.update_rate(&recent_checks, at);
+            checks.keys().for_each(|id| rates.update_outage(*id, recent_checks.outage_since(*id), at));
         }
         rates
     }
 
-    fn update_rate(&mut self, recent: &RecentChecks, at: Timestamp) {
-        let previous = self.changes.last().and_then(|(_, rate)| rate.as_ref());
-        let current = recent.active_rate();
+    fn update_rate(&mut self, recent_checks: &RecentChecks, at: Timestamp) {
+        let previous_rate = self.changes.last().and_then(|(_, rate)| rate.as_ref());
+        let current_rate = recent_checks.active_rate();
         let is_unchanged =
-            current == previous.map(|rate| (&rate.affected_regions, rate.state, rate.since));
+            current_rate == previous_rate.map(|rate| (&rate.affected_regions, rate.state, rate.since));
         if is_unchanged
-            && previous.is_none_or(|rate| rate.undecided_regions == recent.undecided_regions())
+            && previous_rate.is_none_or(|rate| rate.undecided_regions == recent_checks.undecided_regions())
         {
             return;
         }
 
-        let from = match current {
-            Some((_, _, since)) if previous.is_none() => since,
+        let from = match current_rate {
+            Some((_, _, since)) if previous_rate.is_none() => since,
             Some(_) => at,
-            None => recent.ended_at().unwrap_or(at),
+            None => recent_checks.ended_at().unwrap_or(at),
         };
         while self.changes.pop_if(|(changed_at, _)| *changed_at >= from).is_some() {}
 
         let to_period = |(regions, state, since): (&BTreeSet<RegionId>, _, _)| FailureRatePeriod {
             affected_regions: regions.clone(),
-            undecided_regions: recent.undecided_regions(),
+            undecided_regions: recent_checks.undecided_regions(),
             state,
             since,
-            message: recent.message(),
+            message: recent_checks.message(),
         };
-        self.changes.push((from, current.map(to_period)));
+        self.changes.push((from, current_rate.map(to_period)));
     }
 
     fn update_outage(&mut self, region_id: RegionId, since: Option<Timestamp>, at: Timestamp) {
         let outages = self.outages.entry(region_id).or_default();
         match (outages.last_mut().filter(|last| last.end == Timestamp::MAX), since) {
             (None, Some(since)) => outages.push(since..Timestamp::MAX),
-            (Some(open), None) => open.end = at,
+            (Some(ongoing_outage), None) => ongoing_outage.end = at,
             _ => {}
         }
     }
@@ -166,7 +166,7 @@ fn rule_at(history: &History, at: Timestamp) -> Option<FailureRateRule> {
 /// degraded. Any failure qualifies if the live verdict didn't see it in time.
 pub fn may_have_failure_rate(
     history: &History,
-    stored: &[VerdictChange],
+    stored_verdicts: &[VerdictChange],
     cause: RecomputeCause,
 ) -> bool {
     let mut checks_by_region: BTreeMap<RegionId, Vec<&CheckReport>> = BTreeMap::new();
@@ -188,6 +188,6 @@ pub fn may_have_failure_rate(
 
     let is_enabled =
         history.revisions.iter().any(|revision| revision.spec.policy.failure_rate.0.is_some());
-    let is_degraded = stored.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));
+    let is_degraded = stored_verdicts.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));
     is_enabled && (is_degraded || checks_by_region.values_mut().any(is_intermittent))
 }

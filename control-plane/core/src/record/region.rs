@@ -82,7 +82,7 @@ pub(super) fn take_checks(
 
     for checks in checks_by_region.values_mut() {
         checks.sort_by_key(|(revision, check)| {
-            (check.started_at, *revision, check.confirmation.map(|mark| mark.index))
+            (check.started_at, *revision, check.confirmation.map(|check_id| check_id.index))
         });
     }
     checks_by_region
@@ -158,19 +158,19 @@ pub(super) fn effective_revision(
     region_id: RegionId, revision_number: i64,
     at: Timestamp,
 ) -> Option<&Revision> {
-    let checked = history.revision(revision_number)?;
-    let latest = history.revisions.iter().rfind(|revision| revision.created_at <= at);
-    let Some(newer) = latest.filter(|revision| revision.number > revision_number) else {
-        return Some(checked);
+    let checked_revision = history.revision(revision_number)?;
+    let latest_revision = history.revisions.iter().rfind(|revision| revision.created_at <= at);
+    let Some(newer_revision) = latest_revision.filter(|revision| revision.number > revision_number) else {
+        return Some(checked_revision);
     };
 
-    let spec = &newer.spec;
+    let spec = &newer_revision.spec;
     let mut listed_regions =
         history.regions.iter().filter(|region| spec.regions.contains(&region.name));
     let has_region =
         spec.runs_in_all_regions() || listed_regions.any(|region| region.id == region_id);
-    let is_running = !newer.deleted && spec.enabled;
-    (is_running && has_region && spec.has_same_target(&checked.spec)).then_some(newer)
+    let is_running = !newer_revision.deleted && spec.enabled;
+    (is_running && has_region && spec.has_same_target(&checked_revision.spec)).then_some(newer_revision)
 }
 
 /// Reason code for a failure that is ignored because its agent was considered unreliable.
@@ -207,13 +207,13 @@ impl<'a> RegionTimeline<'a> {
     fn add_check(&mut self, mut revision: &'a Revision, mut check: CheckReport) {
         self.advance_to(check.started_at);
         let mut previous_check = None;
-        if let Some((last, previous_revision)) = self.last_check {
+        if let Some((last_check, previous_revision)) = self.last_check {
             // `StreakCounter` requires consecutive slot numbers and increasing start times.
             (check.slot, check.started_at) =
-                (last.slot + 1, check.started_at.max(last.started_at + TimeDelta::MILLISECOND));
-            previous_check = Some(last);
+                (last_check.slot + 1, check.started_at.max(last_check.started_at + TimeDelta::MILLISECOND));
+            previous_check = Some(last_check);
             if revision.number > previous_revision.number {
-                previous_check = self.switch_revision(revision, last, &check);
+                previous_check = self.switch_revision(revision, last_check, &check);
             } else {
                 revision = previous_revision;
             }
@@ -253,7 +253,7 @@ impl<'a> RegionTimeline<'a> {
     fn switch_revision(
         &mut self,
         revision: &Revision,
-        last: LatestCheck,
+        last_check: LatestCheck,
         check: &CheckReport,
     ) -> Option<LatestCheck> {
         let is_success = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
@@ -269,20 +269,20 @@ impl<'a> RegionTimeline<'a> {
         if let Some(row) = &mut self.row {
             (row.revision, row.observed_at) = (revision.number, Some(started_at));
         }
-        Some(LatestCheck { started_at, ..last })
+        Some(LatestCheck { started_at, ..last_check })
     }
 
     /// Advances to `now`, making the state unknown if the monitor was paused or its results went
     /// stale.
     fn advance_to(&mut self, now: Timestamp) {
-        let Some((last, revision)) = self.last_check else { return };
+        let Some((last_check, revision)) = self.last_check else { return };
         let paused_at = self.history.paused_after(revision.number).filter(|at| *at <= now);
-        let gap = paused_at.unwrap_or(now) - last.started_at;
+        let gap = paused_at.unwrap_or(now) - last_check.started_at;
         let is_stale = gap > Thresholds::from_spec(&revision.spec).stale_after;
         let missed_at = is_stale.then(|| {
-            let due = last.started_at + interval(&revision.spec).min(gap);
+            let due_at = last_check.started_at + interval(&revision.spec).min(gap);
             // A revoked agent loses its unsent results, so start the gap at the revocation instead.
-            self.first_revocation_in(due..now.min(due + MAX_SEND_DELAY)).unwrap_or(due)
+            self.first_revocation_in(due_at..now.min(due_at + MAX_SEND_DELAY)).unwrap_or(due_at)
         });
 
         let Some(at) = missed_at.or(paused_at) else { return };

@@ -57,19 +57,19 @@ pub fn plan_repairs<'a>(
 
     let mut repairs = Vec::new();
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
-        let matched = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
-        let matched: Vec<&Outage> = matched.map(|(outage, _)| outage).collect();
-        let (earlier, retained) =
-            matched.split_at(notified_outage_index(incident, &matched, window, cause));
-        repairs.extend(repairs_for_incident(incident, retained, window, cause));
-        repairs.extend(earlier.iter().copied().map(IncidentRepair::CreateMissing));
+        let matched_outages = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
+        let matched_outages: Vec<&Outage> = matched_outages.map(|(outage, _)| outage).collect();
+        let (earlier_outages, retained_outages) =
+            matched_outages.split_at(notified_outage_index(incident, &matched_outages, window, cause));
+        repairs.extend(repairs_for_incident(incident, retained_outages, window, cause));
+        repairs.extend(earlier_outages.iter().copied().map(IncidentRepair::CreateMissing));
     }
 
     let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
         // If regions only briefly failed at the same time, the low-priority incident for those
         // regions already reports it.
         let already_reported =
-            (!is_late && !outage.is_notifiable()) || outage.worst.is_failure_rate();
+            (!is_late && !outage.is_notifiable()) || outage.worst_evaluation.is_failure_rate();
         // The live verdict may have treated the outage as part of a failure rate incident.
         let covers_outage =
             |incident: &ExistingIncident| already_reported || (incident.is_rate && !is_late);
@@ -81,8 +81,8 @@ pub fn plan_repairs<'a>(
             && cause != RecomputeCause::Upgrade
     };
 
-    let missing = outages.iter().zip(&owners).filter(is_missing);
-    repairs.extend(missing.map(|(outage, _)| IncidentRepair::CreateMissing(outage)));
+    let unreported_outages = outages.iter().zip(&owners).filter(is_missing);
+    repairs.extend(unreported_outages.map(|(outage, _)| IncidentRepair::CreateMissing(outage)));
     repairs
 }
 
@@ -113,8 +113,8 @@ fn repairs_for_incident<'a>(
     window: &Window,
     cause: RecomputeCause,
 ) -> Vec<IncidentRepair<'a>> {
-    let (Some(&first), Some(&last)) = (outages.first(), outages.last()) else { return Vec::new() };
-    let (started_at, recovered_at) = observed_span(incident, first, last, window);
+    let (Some(&first_outage), Some(&last_outage)) = (outages.first(), outages.last()) else { return Vec::new() };
+    let (started_at, recovered_at) = observed_span(incident, first_outage, last_outage, window);
     let update_span = |recovered_at| IncidentRepair::UpdateSpan {
         incident_id: incident.id,
         started_at,
@@ -130,8 +130,8 @@ fn repairs_for_incident<'a>(
 
     let recovered_at = outages[first_split - 1].ended_at;
     let last_split = (1..outages.len()).rfind(follows_recovery).filter(|_| is_open);
-    let detached = &outages[first_split..last_split.unwrap_or(outages.len())];
-    let mut repairs = match last_split.zip(recovered_at).zip(outages[first_split - 1].end) {
+    let detached_outages = &outages[first_split..last_split.unwrap_or(outages.len())];
+    let mut repairs = match last_split.zip(recovered_at).zip(outages[first_split - 1].outcome) {
         Some(((index, at), end)) => {
             vec![
                 update_span(None),
@@ -144,7 +144,7 @@ fn repairs_for_incident<'a>(
     // Skip outages that continue beyond the window, because the next window creates their
     // incidents.
     repairs.extend(
-        detached
+        detached_outages
             .iter()
             .copied()
             .filter(|outage| outage.ended_at.is_some())
@@ -190,16 +190,16 @@ pub(super) fn overlaps(incident: &ExistingIncident, outage: &Outage) -> bool {
 /// include other outages before or after the window.
 fn observed_span(
     incident: &ExistingIncident,
-    first: &Outage, last: &Outage,
+    first_outage: &Outage, last: &Outage,
     window: &Window,
 ) -> (Option<Timestamp>, Option<Timestamp>) {
     let range = &window.range;
-    let is_start_known = first.started_at < incident.started_at
-        || (range.start < first.started_at && range.start <= incident.started_at);
+    let is_start_known = first_outage.started_at < incident.started_at
+        || (range.start < first_outage.started_at && range.start <= incident.started_at);
     let is_end_known = |end: &Timestamp| {
         window.is_last()
             || incident.ended_at.is_some_and(|ended_at| ended_at <= range.end)
             || (!incident.flaps && incident.last_down_at <= Some(*end))
     };
-    (is_start_known.then_some(first.started_at), last.ended_at.filter(is_end_known))
+    (is_start_known.then_some(first_outage.started_at), last.ended_at.filter(is_end_known))
 }

@@ -29,8 +29,8 @@ pub struct HistoryRewrite {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Correction {
     pub range: Range<Timestamp>,
-    pub before: Option<Verdict>,
-    pub after: Option<Verdict>,
+    pub old_verdict: Option<Verdict>,
+    pub new_verdict: Option<Verdict>,
 }
 
 impl Correction {
@@ -43,8 +43,8 @@ impl Correction {
             format_utc(corrected_at),
             format_utc(self.range.start),
             format_utc(self.range.end),
-            verdict_label(self.after),
-            verdict_label(self.before)
+            verdict_label(self.new_verdict),
+            verdict_label(self.old_verdict)
         )
     }
 }
@@ -52,49 +52,49 @@ impl Correction {
 /// Returns the changes that replace `stored_verdicts` with `computed_verdicts` within `range`.
 /// Later verdicts are preserved.
 pub fn plan_rewrite(
-    stored: &[VerdictChange],
-    computed: &[VerdictChange],
+    stored_verdicts: &[VerdictChange],
+    computed_verdicts: &[VerdictChange],
     range: &Range<Timestamp>,
 ) -> HistoryRewrite {
-    let (since, last_verdict) = computed.last().copied().unwrap_or((range.start, None));
+    let (since, last_verdict) = computed_verdicts.last().copied().unwrap_or((range.start, None));
     // Live evaluation stores nothing for a monitor that has never had a verdict, so treat that as
     // matching `Unknown`.
-    let live_verdict = verdict_at(stored, range.end)
+    let live_verdict = verdict_at(stored_verdicts, range.end)
         .or(last_verdict.filter(|verdict| *verdict == Verdict::Unknown));
 
     let mut changes = vec![(
         range.start - TimeDelta::MILLISECOND,
-        verdict_at(stored, range.start - TimeDelta::MILLISECOND),
+        verdict_at(stored_verdicts, range.start - TimeDelta::MILLISECOND),
     )];
-    changes.extend(computed.iter().copied().chain([(range.end, live_verdict)]));
+    changes.extend(computed_verdicts.iter().copied().chain([(range.end, live_verdict)]));
     changes.dedup_by_key(|(_, verdict)| *verdict);
     changes.remove(0);
 
-    let replaced = stored.iter().filter(|(at, _)| (range.start..=range.end).contains(at));
+    let replaced_verdicts = stored_verdicts.iter().filter(|(at, _)| (range.start..=range.end).contains(at));
     HistoryRewrite {
-        corrections: find_corrections(&clip_to_range(stored, range), computed, range),
+        corrections: find_corrections(&clip_to_range(stored_verdicts, range), computed_verdicts, range),
         differs_since: (last_verdict != live_verdict).then_some(since),
-        changes: (!replaced.eq(&changes)).then_some(changes),
+        changes: (!replaced_verdicts.eq(&changes)).then_some(changes),
     }
 }
 
 fn find_corrections(
-    stored: &[VerdictChange],
-    computed: &[VerdictChange],
+    stored_verdicts: &[VerdictChange],
+    computed_verdicts: &[VerdictChange],
     range: &Range<Timestamp>,
 ) -> Vec<Correction> {
-    let boundaries = stored.iter().chain(computed).map(|(at, _)| *at).chain([range.end]);
+    let boundaries = stored_verdicts.iter().chain(computed_verdicts).map(|(at, _)| *at).chain([range.end]);
     let boundaries: Vec<Timestamp> =
         boundaries.collect::<BTreeSet<Timestamp>>().into_iter().collect();
     let segments = boundaries.windows(2).map(|pair| Correction {
         range: pair[0]..pair[1],
-        before: verdict_at(stored, pair[0]),
-        after: verdict_at(computed, pair[0]),
+        old_verdict: verdict_at(stored_verdicts, pair[0]),
+        new_verdict: verdict_at(computed_verdicts, pair[0]),
     });
 
     let is_notable = |correction: &Correction| {
-        let was_checked = correction.before.is_some() || correction.after == Some(Verdict::Down);
-        correction.before != correction.after
+        let was_checked = correction.old_verdict.is_some() || correction.new_verdict == Some(Verdict::Down);
+        correction.old_verdict != correction.new_verdict
             && was_checked
             && correction.range.end - correction.range.start >= MIN_CORRECTION
     };

@@ -17,13 +17,13 @@ use std::collections::BTreeSet;
 pub(super) fn compute_verdicts(
     history: &History,
     states: &TransitionsByRegion, rates: &FailureRateTimeline,
-    stored: &[VerdictChange],
+    stored_verdicts: &[VerdictChange],
     window: &Window,
 ) -> VerdictHistory {
     let mut change_times: BTreeSet<Timestamp> = history.change_times().into_iter().collect();
     change_times.extend(states.values().flatten().map(|transition| transition.at));
     change_times.extend(rates.change_times());
-    change_times.extend(stored.iter().map(|(since, _)| *since).chain([window.read_range.start]));
+    change_times.extend(stored_verdicts.iter().map(|(since, _)| *since).chain([window.read_range.start]));
 
     let mut changes = Vec::new();
     let mut outage_finder = OutageFinder::new(states);
@@ -33,7 +33,7 @@ pub(super) fn compute_verdicts(
         let spec = revision.map(|revision| &revision.spec);
         let probed_spec = spec.filter(|spec| spec.kind != Kind::Heartbeat);
         let evaluation = probed_spec.map(|spec| evaluate_at(history, states, rates, spec, at));
-        let stored_verdict = verdict_at(stored, at);
+        let stored_verdict = verdict_at(stored_verdicts, at);
         let verdict = match (&evaluation, spec) {
             (Some(evaluation), Some(spec))
                 if regions_disagreed(spec, evaluation, stored_verdict) =>
@@ -59,10 +59,10 @@ pub(super) fn compute_verdicts(
     let start = window.range.start;
     let mut outages = outage_finder.outages;
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > start));
-    if let (Some(first), Some((since, Some(Verdict::Down)))) =
-        (outages.first_mut().filter(|first| first.started_at <= start), change_at(stored, start))
+    if let (Some(first_outage), Some((since, Some(Verdict::Down)))) =
+        (outages.first_mut().filter(|first| first.started_at <= start), change_at(stored_verdicts, start))
     {
-        first.started_at = first.started_at.min(since);
+        first_outage.started_at = first_outage.started_at.min(since);
     }
 
     let mut failures = failure_finder.failures;
@@ -121,13 +121,13 @@ fn clear_initial_unknown(changes: &mut [VerdictChange], history: &History, windo
         let (at, verdict) = changes[index];
         let enabled_revision_at =
             |at| history.revision_at(at).filter(|revision| revision.spec.enabled);
-        let Some(newly_enabled) = enabled_revision_at(at)
+        let Some(enabled_revision) = enabled_revision_at(at)
             .filter(|_| enabled_revision_at(at - TimeDelta::MILLISECOND).is_none())
         else {
             continue;
         };
         let until = changes.get(index + 1).map_or(window.complete_through, |(next, _)| *next);
-        let is_short = until - at <= Thresholds::from_spec(&newly_enabled.spec).stale_after;
+        let is_short = until - at <= Thresholds::from_spec(&enabled_revision.spec).stale_after;
         if verdict == Some(Verdict::Unknown) && is_short {
             changes[index].1 = None;
         }

@@ -20,7 +20,7 @@ const MAX_DEBOUNCE: TimeDelta = TimeDelta::from_secs(15);
 /// Maximum lag of an agent that has no backlog: the longest check timeout plus one batch interval.
 const MAX_AGENT_LAG: TimeDelta = TimeDelta::from_secs(75);
 /// Minimum and maximum delay before retrying a recomputation.
-const RETRY_DELAY_BOUNDS_MS: (TimeDelta, TimeDelta) =
+const RETRY_DELAY_BOUNDS: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(1), TimeDelta::from_mins(5));
 /// Approximate number of checks per region to process in one step.
 const CHECKS_PER_STEP: i64 = 8_000;
@@ -73,15 +73,15 @@ impl RecomputeRequest {
     /// Returns `true` if enough results have arrived to recompute. Online agents have reported all
     /// results up to `complete_through`.
     pub fn is_ready(&self, complete_through: Timestamp, now: Timestamp) -> bool {
-        let waited = now - self.marked_at;
+        let elapsed = now - self.marked_at;
         complete_through >= self.until
-            || (waited >= MAX_DEBOUNCE && now - complete_through <= MAX_AGENT_LAG)
-            || !(TimeDelta::ZERO..MAX_BACKLOG_WAIT).contains(&waited)
+            || (elapsed >= MAX_DEBOUNCE && now - complete_through <= MAX_AGENT_LAG)
+            || !(TimeDelta::ZERO..MAX_BACKLOG_WAIT).contains(&elapsed)
     }
 
     /// Returns the time of the next attempt. The delay grows with the age of the request.
     pub fn retry_at(&self, now: Timestamp) -> Timestamp {
-        now + ((now - self.marked_at) / 8).clamp(RETRY_DELAY_BOUNDS_MS.0, RETRY_DELAY_BOUNDS_MS.1)
+        now + ((now - self.marked_at) / 8).clamp(RETRY_DELAY_BOUNDS.0, RETRY_DELAY_BOUNDS.1)
     }
 
     /// Returns the next window to compute, or `None` if there is nothing to do. Inputs are only
@@ -93,17 +93,17 @@ impl RecomputeRequest {
         complete_through: Timestamp,
         now: Timestamp,
     ) -> Option<Window> {
-        let oldest = revisions.first()?;
-        let created_before = revisions.partition_point(|revision| revision.created_at <= self.from);
+        let oldest_revision = revisions.first()?;
+        let earlier_revision_count = revisions.partition_point(|revision| revision.created_at <= self.from);
         // Include the revision before the active one, because it may have produced the most recent
         // checks.
         let specs =
-            || revisions[created_before.saturating_sub(2)..].iter().map(|revision| &revision.spec);
-        let influence = specs().map(influence_span).max()?;
-        let start = self.from.saturating_sub(influence).max(earliest_computable(
-            oldest,
+            || revisions[earlier_revision_count.saturating_sub(2)..].iter().map(|revision| &revision.spec);
+        let margin = specs().map(influence_span).max()?;
+        let start = self.from.saturating_sub(margin).max(earliest_computable_time(
+            oldest_revision,
             retained_from,
-            influence,
+            margin,
         ));
         let step = specs().map(interval).min()?.saturating_mul(CHECKS_PER_STEP);
 
@@ -112,8 +112,8 @@ impl RecomputeRequest {
         let max_end =
             if self.cause == RecomputeCause::Upgrade { self.until } else { Timestamp::MAX };
         let end = start.max(self.from).saturating_add(step).min(complete_through).min(max_end);
-        let read_range = start.saturating_sub(influence)
-            ..end.saturating_add(influence).min(now + TimeDelta::MILLISECOND);
+        let read_range = start.saturating_sub(margin)
+            ..end.saturating_add(margin).min(now + TimeDelta::MILLISECOND);
         (start < end).then_some(Window { range: start..end, read_range, complete_through })
     }
 
@@ -137,9 +137,9 @@ impl RecomputeRequest {
             // Treat the remaining range as an ordinary state change, because any further late
             // results will create a new request.
             (_, None) => {
-                let rest =
+                let remaining_request =
                     Self { cause: RecomputeCause::StateChange, from: end, marked_at: end, ..*self };
-                return (end < self.until).then_some(rest);
+                return (end < self.until).then_some(remaining_request);
             }
         };
         Some(Self { from, ..*self })
@@ -156,18 +156,18 @@ impl Window {
         retained_from: Timestamp,
         now: Timestamp,
     ) -> Self {
-        let Some((oldest, latest)) = revisions.first().zip(revisions.last()) else {
+        let Some((oldest_revision, latest_revision)) = revisions.first().zip(revisions.last()) else {
             return self.clone();
         };
-        let influence = interval(&latest.spec).saturating_mul(RATE_INFLUENCE_INTERVALS);
-        let earliest = earliest_computable(oldest, retained_from, influence).min(self.range.start);
-        let start = self.range.start.saturating_sub(influence).max(earliest);
+        let margin = interval(&latest_revision.spec).saturating_mul(RATE_INFLUENCE_INTERVALS);
+        let earliest_start = earliest_computable_time(oldest_revision, retained_from, margin).min(self.range.start);
+        let start = self.range.start.saturating_sub(margin).max(earliest_start);
         let read_from =
-            start.saturating_sub(influence).max(retained_from).min(self.read_range.start);
+            start.saturating_sub(margin).max(retained_from).min(self.read_range.start);
         let read_until = self
             .range
             .end
-            .saturating_add(influence)
+            .saturating_add(margin)
             .min(now + TimeDelta::MILLISECOND)
             .max(self.read_range.end);
         Self { range: start..self.range.end, read_range: read_from..read_until, ..*self }
@@ -180,15 +180,15 @@ impl Window {
 }
 
 /// Returns the earliest time for which all inputs to the verdict are still stored.
-fn earliest_computable(
-    oldest: &Revision,
+fn earliest_computable_time(
+    oldest_revision: &Revision,
     retained_from: Timestamp,
-    influence: TimeDelta,
+    margin: TimeDelta,
 ) -> Timestamp {
-    if oldest.number == 1 && retained_from <= oldest.created_at {
-        oldest.created_at
+    if oldest_revision.number == 1 && retained_from <= oldest_revision.created_at {
+        oldest_revision.created_at
     } else {
-        retained_from.max(oldest.created_at).saturating_add(influence)
+        retained_from.max(oldest_revision.created_at).saturating_add(margin)
     }
 }
 

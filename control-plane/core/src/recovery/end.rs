@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub enum ResolutionOutcome {
     Recovered(Proof),
     /// The incident was closed even though the subject may still be failing.
-    Unrecovered(ClosureReason),
+    Unrecovered(IncidentCloseReason),
 }
 
 /// The category of an incident's resolution.
@@ -31,7 +31,7 @@ words!(
 
 /// The reason that an incident was closed without a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ClosureReason {
+pub enum IncidentCloseReason {
     /// The subject was deleted, removed or revoked.
     Deleted,
     Disabled,
@@ -55,7 +55,7 @@ pub enum ClosureReason {
 }
 words!(
     /// The reason that an incident was resolved without a recovery.
-    ClosureReason as EndReason,
+    IncidentCloseReason as EndReason,
     "reason of an end",
     Deleted = "deleted",
     Disabled = "disabled",
@@ -69,11 +69,11 @@ words!(
     SubjectChanged = "changed"
 );
 
-impl ClosureReason {
+impl IncidentCloseReason {
     /// Returns the reason that editing a monitor closes its incident, or `None` if the incident
     /// stays open.
-    pub fn from_spec_change(before: &MonitorSpec, after: &MonitorSpec) -> Option<Self> {
-        (before.enabled && !after.enabled).then_some(Self::Disabled)
+    pub fn from_spec_change(old_spec: &MonitorSpec, new_spec: &MonitorSpec) -> Option<Self> {
+        (old_spec.enabled && !new_spec.enabled).then_some(Self::Disabled)
     }
 
     pub fn kind(self) -> EndKind {
@@ -91,13 +91,13 @@ impl ClosureReason {
 pub struct StoredResolution {
     pub kind: EndKind,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reason: Option<ClosureReason>,
+    pub reason: Option<IncidentCloseReason>,
 }
 
 impl StoredResolution {
     /// Returns `true` if the incident was closed because its subject was deleted or disabled.
     pub fn is_stopped(self) -> bool {
-        matches!(self.reason, Some(ClosureReason::Deleted | ClosureReason::Disabled))
+        matches!(self.reason, Some(IncidentCloseReason::Deleted | IncidentCloseReason::Disabled))
     }
 }
 

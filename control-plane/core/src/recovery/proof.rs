@@ -41,14 +41,14 @@ impl Proof {
 
     /// Returns proof of recovery if the checks from any of `failed_regions` have improved. If that
     /// list is empty, any region that is up or degraded is sufficient.
-    pub(crate) fn from_regions(failed: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
+    pub(crate) fn from_regions(failed_regions: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
         let has_improved = |view: &RegionView| {
-            let previous = failed
+            let previous_state = failed_regions
                 .iter()
                 .find(|failure| failure.region == view.region)
                 .map(|failure| failure.state);
-            match (view.state, previous) {
-                (RegionState::Up | RegionState::Degraded, None) => failed.is_empty(),
+            match (view.state, previous_state) {
+                (RegionState::Up | RegionState::Degraded, None) => failed_regions.is_empty(),
                 (RegionState::Up, Some(_)) => true,
                 (RegionState::Degraded, Some(previous)) => previous != RegionState::Degraded,
                 (RegionState::Down | RegionState::Unknown, _) => false,
@@ -61,8 +61,8 @@ impl Proof {
 impl FailedRegion {
     /// Returns the `regions` that are in one of the given `states`.
     pub fn filter_by_state(regions: &[RegionView], states: &[RegionState]) -> Vec<Self> {
-        let failed = regions.iter().filter(|view| states.contains(&view.state));
-        failed.map(|view| Self { region: view.region.clone(), state: view.state }).collect()
+        let matching_regions = regions.iter().filter(|view| states.contains(&view.state));
+        matching_regions.map(|view| Self { region: view.region.clone(), state: view.state }).collect()
     }
 }
 
@@ -90,24 +90,24 @@ mod tests {
     use super::*;
 
     const FAILED_AT: Timestamp = Timestamp::from_secs(100);
-    const BEFORE: Timestamp = Timestamp::from_secs(99);
-    const AFTER: Timestamp = Timestamp::from_secs(101);
+    const BEFORE_FAILURE: Timestamp = Timestamp::from_secs(99);
+    const AFTER_FAILURE: Timestamp = Timestamp::from_secs(101);
 
     fn proves_recovery(observation: Observation, now: Timestamp) -> bool {
         Proof::from_observation(Some(observation), FAILED_AT, now).is_some()
     }
 
     #[test]
-    fn observation_before_failure_only_counts_after_clock_reset() {
-        assert!(!proves_recovery(Observation::AcceptedDelivery(BEFORE), AFTER));
-        assert!(proves_recovery(Observation::AcceptedDelivery(BEFORE), BEFORE));
-        assert_eq!(Proof::from_observation(None, FAILED_AT, BEFORE), None);
+    fn success_predating_failure_proves_recovery_only_after_clock_rollback() {
+        assert!(!proves_recovery(Observation::AcceptedDelivery(BEFORE_FAILURE), AFTER_FAILURE));
+        assert!(proves_recovery(Observation::AcceptedDelivery(BEFORE_FAILURE), BEFORE_FAILURE));
+        assert_eq!(Proof::from_observation(None, FAILED_AT, BEFORE_FAILURE), None);
     }
 
     #[test]
-    fn heartbeat_must_be_strictly_later_than_failure() {
-        assert!(!proves_recovery(Observation::AgentHeartbeat(FAILED_AT), AFTER));
-        assert!(proves_recovery(Observation::AgentHeartbeat(AFTER), AFTER));
-        assert!(proves_recovery(Observation::AcceptedDelivery(FAILED_AT), AFTER));
+    fn heartbeat_proves_recovery_only_if_later_than_failure() {
+        assert!(!proves_recovery(Observation::AgentHeartbeat(FAILED_AT), AFTER_FAILURE));
+        assert!(proves_recovery(Observation::AgentHeartbeat(AFTER_FAILURE), AFTER_FAILURE));
+        assert!(proves_recovery(Observation::AcceptedDelivery(FAILED_AT), AFTER_FAILURE));
     }
 }

@@ -18,10 +18,10 @@ pub fn select_group_labels<'a>(
     value_counts: &BTreeMap<&'a str, usize>,
     max_groups: usize,
 ) -> Vec<&'a str> {
-    let sorted: BTreeSet<_> = value_counts.iter().map(|(label, count)| (*count, *label)).collect();
-    let selected = sorted.into_iter().scan(0, |group_count, (count, label)| {
+    let labels_by_count: BTreeSet<_> = value_counts.iter().map(|(label, count)| (*count, *label)).collect();
+    let selected_labels = labels_by_count.into_iter().scan(0, |group_count, (count, label)| {
         *group_count += count;
         (*group_count <= max_groups).then_some(label)
     });
-    selected.collect()
+    selected_labels.collect()
 }

@@ -32,9 +32,9 @@ pub fn list_outages<'a>(
     let manual_outages =
         Timeline::from_ranges(&history.correction_ranges(CorrectionKind::Outage), State::Down);
     let timeline = history.verdicts.zip_with(&manual_outages, Ord::max);
-    let corrected = history.corrected_timeline().restrict_to(periods);
+    let corrected_timeline = history.corrected_timeline().restrict_to(periods);
 
-    let mut reported: Vec<ReportedOutage<'_>> = Vec::new();
+    let mut reported_outages: Vec<ReportedOutage<'_>> = Vec::new();
     for mut range in timeline.outages(Timestamp::MIN..Timestamp::MAX) {
         let incident =
             incidents.iter().find(|incident| !intersection(&incident.time, &range).is_empty());
@@ -42,11 +42,11 @@ pub fn list_outages<'a>(
             |outage: &ReportedOutage<'_>| incident.is_some() && outage.incident == incident;
 
         // Merge with the previous outage if only missing data separates the two.
-        let earlier = reported.pop_if(|last| {
+        let previous_outage = reported_outages.pop_if(|last| {
             has_same_incident(last)
                 && timeline.time_spent(last.range.end..range.start).known_time() == TimeDelta::ZERO
         });
-        range.start = earlier.map_or(range.start, |earlier| earlier.range.start);
+        range.start = previous_outage.map_or(range.start, |earlier| earlier.range.start);
         let is_unresolved =
             timeline.spans(range.end..Timestamp::MAX).all(|(_, state)| state == State::Unresolved);
         if is_unresolved && incident.is_some_and(|incident| incident.time.end == Timestamp::MAX) {
@@ -55,14 +55,14 @@ pub fn list_outages<'a>(
 
         // A flapping monitor has several outages in one incident. Attribute the acknowledgement to
         // the first outage only.
-        let new_incident = incident.filter(|_| !reported.last().is_some_and(has_same_incident));
+        let new_incident = incident.filter(|_| !reported_outages.last().is_some_and(has_same_incident));
         let acknowledged_at = new_incident.and_then(|incident| incident.acknowledged_at);
         let is_unrecovered = incident.is_some_and(|incident| incident.is_unrecovered);
         let has_recovered = (matches!(timeline.state_at(range.end), State::Up | State::Degraded)
             && !is_unrecovered)
             || manual_outages.state_at(range.end - TimeDelta::MILLISECOND) == State::Down;
-        reported.push(ReportedOutage {
-            downtime: corrected.time_spent(range.clone()).down,
+        reported_outages.push(ReportedOutage {
+            downtime: corrected_timeline.time_spent(range.clone()).down,
             is_manual: history.verdicts.outages(range.clone()).next().is_none(),
             recovered_after: has_recovered.then(|| range.end - range.start),
             acknowledged_after: acknowledged_at.map(|at| (at - range.start).max(TimeDelta::ZERO)),
@@ -71,8 +71,8 @@ pub fn list_outages<'a>(
         });
     }
 
-    reported.retain(|outage| {
+    reported_outages.retain(|outage| {
         periods.iter().any(|period| !intersection(period, &outage.range).is_empty())
     });
-    reported
+    reported_outages
 }

@@ -30,8 +30,8 @@ pub struct ReportTotals {
     pub monitor_count: usize,
     pub time_spent: TimeSpent,
     /// Time spent in each state before manual corrections are applied.
-    pub measured: TimeSpent,
-    pub unchecked: TimeDelta,
+    pub measured_time: TimeSpent,
+    pub unchecked_time: TimeDelta,
     pub checks: Histogram,
     /// Number of outages that count as downtime.
     pub outage_count: usize,
@@ -48,16 +48,16 @@ impl ReportTotals {
         incidents: &[OutageIncident],
         periods: &[Range<Timestamp>],
     ) {
-        let corrected = history.corrected_timeline();
-        let measured = history.measured_timeline();
+        let corrected_timeline = history.corrected_timeline();
+        let measured_timeline = history.measured_timeline();
         self.monitor_count += 1;
 
         for period in periods {
-            let spent = corrected.time_spent(period.clone());
-            let checked = spent.known_time() + spent.unknown + spent.maintenance + spent.excluded;
-            self.time_spent += spent;
-            self.measured += measured.time_spent(period.clone());
-            self.unchecked += period.end - period.start - checked;
+            let time_spent = corrected_timeline.time_spent(period.clone());
+            let checked_time = time_spent.known_time() + time_spent.unknown + time_spent.maintenance + time_spent.excluded;
+            self.time_spent += time_spent;
+            self.measured_time += measured_timeline.time_spent(period.clone());
+            self.unchecked_time += period.end - period.start - checked_time;
         }
 
         let counted_outages = list_outages(history, incidents, periods)

@@ -32,11 +32,11 @@ impl RowValidator {
         undated_boot: Option<BootId>,
         now: Timestamp,
     ) -> Self {
-        let mut by_revision: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for slots in assignments {
-            by_revision.entry((slots.monitor_id, slots.revision)).or_default().push(slots);
+        let mut assignments_by_revision: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for assignment in assignments {
+            assignments_by_revision.entry((assignment.monitor_id, assignment.revision)).or_default().push(assignment);
         }
-        Self { assignments: by_revision, confirmations, undated_boot, now }
+        Self { assignments: assignments_by_revision, confirmations, undated_boot, now }
     }
 
     /// Validates a check result and converts it for storage.
@@ -45,7 +45,7 @@ impl RowValidator {
         let confirmation = self.validate_confirmation(monitor_id, row)?;
         // Compute the due time from the schedule instead of trusting the agent's value, so that
         // each scheduled check has exactly one database key.
-        let (revision, due_us) = match confirmation {
+        let (revision, due_at) = match confirmation {
             Some(_) => (
                 self.find_assignments(monitor_id, row.revision)?.0,
                 TimestampMicros::from_micros(row.due_us),
@@ -54,26 +54,26 @@ impl RowValidator {
         };
         self.validate_times(monitor_id, revision, row)?;
 
-        let (outcome, parsed) = columns::parse_result(row)?;
-        let reason = parsed.reason.clone();
-        let message = parsed.message.clone();
-        let stored = NewResult {
+        let (outcome, parsed_result) = columns::parse_result(row)?;
+        let reason = parsed_result.reason.clone();
+        let message = parsed_result.message.clone();
+        let new_result = NewResult {
             monitor_id,
             revision,
             slot: row.slot,
             // Results without absolute times number their slots from the host's boot. Store the
             // boot ID so that rows from different boots don't collide.
             confirmation_id: confirmation
-                .map(|mark| mark.id)
+                .map(|check_id| check_id.id)
                 .or(self.undated_boot.map(|boot| ConfirmationId::from_uuid(boot.as_uuid())))
                 .unwrap_or(ConfirmationId::nil()),
-            confirmation_index: confirmation.map_or(0, |mark| i64::from(mark.index)),
+            confirmation_index: confirmation.map_or(0, |check_id| i64::from(check_id.index)),
             due: if self.undated_boot.is_some() {
                 TimestampMicros::from_micros(row.due_us)
             } else {
-                due_us
+                due_at
             },
-            ..parsed
+            ..parsed_result
         };
 
         let report = self.undated_boot.is_none().then(|| {
@@ -87,7 +87,7 @@ impl RowValidator {
                 failure: row.details.as_ref().and_then(FailureDetails::from_wire).map(Box::new),
             })
         });
-        Ok(AcceptedRow { row: stored, outcome, report })
+        Ok(AcceptedRow { row: new_result, outcome, report })
     }
 
     /// Returns the number and due time of the schedule slot that contains time `at`, for the
@@ -97,8 +97,8 @@ impl RowValidator {
             self.find_assignments(parse_monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
         let slots =
             assignments.iter().map(|assignment| (assignment, assignment.slots.first_after(at) - 1));
-        let started = slots.filter(|(assignment, slot)| *slot >= assignment.first_slot);
-        started
+        let assigned_slots = slots.filter(|(assignment, slot)| *slot >= assignment.first_slot);
+        assigned_slots
             .max_by_key(|(assignment, _)| assignment.first_slot)
             .map(|(assignment, slot)| (slot, assignment.slots.due_at(slot)))
     }
@@ -120,9 +120,9 @@ impl RowValidator {
             reason_code.map(|code| SlotReport::Missed { last_slot, reason: code.to_owned() });
         let reason = i64::from(missed.reason);
         let range = NewMissedRange { monitor_id, revision, first_slot, last_slot, reason };
-        let (_, due_us) =
+        let (_, first_due_at) =
             self.validate_slot_range(monitor_id, missed.revision, first_slot, first_slot)?;
-        let due_at = self.undated_boot.is_none().then_some(due_us.to_millis());
+        let due_at = self.undated_boot.is_none().then_some(first_due_at.to_millis());
         Ok(AcceptedRange { range, due_at, report })
     }
 
@@ -142,25 +142,25 @@ impl RowValidator {
         }
 
         let id = ConfirmationId::from_slice(&row.burst_id).ok();
-        let order = id.and_then(|id| self.confirmations.get(&id)).filter(|order| {
-            let requested = (order.monitor_id, order.revision.unsigned_abs());
+        let request = id.and_then(|id| self.confirmations.get(&id)).filter(|request| {
+            let requested = (request.monitor_id, request.revision.unsigned_abs());
             self.undated_boot.is_none() && requested == (monitor_id, row.revision)
         });
-        let Some((order, id)) = order.zip(id) else {
-            let rule = "must be of a burst that this agent was ordered for this monitor";
-            return Err(RejectedRow { field: "burst_id", rule });
+        let Some((request, id)) = request.zip(id) else {
+            let message = "must be of a burst that this agent was ordered for this monitor";
+            return Err(RejectedRow { field: "burst_id", rule: message });
         };
 
-        let valid_indices = 1..=order.max_failures;
+        let valid_indices = 1..=request.max_failures;
         ensure(
             valid_indices.contains(&row.burst_index),
             "burst_index",
             "must be 1 to the failures ordered",
         )?;
 
-        let requested_us = order.requested_at.to_micros();
+        let requested_at = request.requested_at.to_micros();
         ensure(
-            TimestampMicros::from_micros(row.started_us) >= requested_us,
+            TimestampMicros::from_micros(row.started_us) >= requested_at,
             "started_us",
             "must not be before the confirmation checks were ordered",
         )?;
@@ -177,8 +177,8 @@ impl RowValidator {
         match self.assignments.get(&(monitor_id, revision)) {
             Some(assignments) => Ok((revision, assignments)),
             None => {
-                let rule = "must be of an assignment this agent was given";
-                Err(RejectedRow { field: "monitor_id", rule })
+                let message = "must be of an assignment this agent was given";
+                Err(RejectedRow { field: "monitor_id", rule: message })
             }
         }
     }
@@ -208,13 +208,13 @@ impl RowValidator {
             return Err(RejectedRow { field: "slot", rule: "must be one this agent owned" });
         };
 
-        let due = assignment.slots.due_at(last_slot);
+        let due_at = assignment.slots.due_at(last_slot);
         ensure(
-            due <= self.now.saturating_add(MAX_CLOCK_SKEW),
+            due_at <= self.now.saturating_add(MAX_CLOCK_SKEW),
             "slot",
             "must not be in the future",
         )?;
-        Ok((revision, due.to_micros()))
+        Ok((revision, due_at.to_micros()))
     }
 
     /// Returns `true` if, at `due_at`, the agent was assigned a later revision of the monitor in
@@ -222,12 +222,12 @@ impl RowValidator {
     ///
     /// An unreachable agent doesn't learn that a monitor was edited, so it keeps checking the old
     /// revision.
-    fn has_later_assignment(&self, ended: &AssignedSlots, due: Timestamp) -> bool {
-        let later_revisions = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
+    fn has_later_assignment(&self, ended_assignment: &AssignedSlots, due_at: Timestamp) -> bool {
+        let later_revisions = (ended_assignment.monitor_id, ended_assignment.revision + 1)..=(ended_assignment.monitor_id, i64::MAX);
         let mut later_assignments =
             self.assignments.range(later_revisions).flat_map(|(_, assignments)| assignments);
         later_assignments.any(|assignment| {
-            assignment.last_slot.is_none_or(|last| due < assignment.slots.due_at(last + 1))
+            assignment.last_slot.is_none_or(|last| due_at < assignment.slots.due_at(last + 1))
         })
     }
 
@@ -249,7 +249,7 @@ impl RowValidator {
 
         let assignments =
             self.assignments.get(&(monitor_id, revision)).map_or(&[][..], Vec::as_slice);
-        let tolerance_us = MAX_CLOCK_SKEW.to_micros();
+        let tolerance = MAX_CLOCK_SKEW.to_micros();
         if row.burst_id.is_empty() {
             let matches_due_time = |assignment: &AssignedSlots| {
                 assignment
@@ -266,12 +266,12 @@ impl RowValidator {
             )?;
         } else {
             let started_in_slot = |assignment: &AssignedSlots| {
-                let from = assignment.slots.due_at(row.slot).saturating_sub(MAX_CLOCK_SKEW);
-                let to = assignment
+                let earliest_start = assignment.slots.due_at(row.slot).saturating_sub(MAX_CLOCK_SKEW);
+                let latest_start = assignment
                     .slots
                     .due_at(row.slot.saturating_add(1))
                     .saturating_add(MAX_CLOCK_SKEW);
-                (from..=to).contains(&TimestampMicros::from_micros(row.started_us).floor_millis())
+                (earliest_start..=latest_start).contains(&TimestampMicros::from_micros(row.started_us).floor_millis())
             };
             ensure(
                 assignments.iter().any(started_in_slot),
@@ -283,13 +283,13 @@ impl RowValidator {
 
         ensure(
             TimestampMicros::from_micros(row.started_us)
-                >= TimestampMicros::from_micros(row.due_us).saturating_sub(tolerance_us),
+                >= TimestampMicros::from_micros(row.due_us).saturating_sub(tolerance),
             "started_us",
             "must not be before due_us",
         )?;
-        let max_ended_us = self.now.to_micros().saturating_add(tolerance_us);
+        let latest_allowed_end = self.now.to_micros().saturating_add(tolerance);
         ensure(
-            TimestampMicros::from_micros(row.ended_us) <= max_ended_us,
+            TimestampMicros::from_micros(row.ended_us) <= latest_allowed_end,
             "ended_us",
             "must not be in the future",
         )

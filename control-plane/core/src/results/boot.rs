@@ -25,16 +25,16 @@ impl HostBoot {
     /// in progress at its due time.
     pub fn resolve_times(self, row: &ResultRow, validator: &RowValidator) -> ResultRow {
         let to_absolute =
-            |us: i64| self.booted_at.to_micros().saturating_add(Micros::from_micros(us));
-        let started_us = to_absolute(row.started_us);
-        let ended_us = to_absolute(row.ended_us);
+            |micros_since_boot: i64| self.booted_at.to_micros().saturating_add(Micros::from_micros(micros_since_boot));
+        let started_at = to_absolute(row.started_us);
+        let ended_at = to_absolute(row.ended_us);
         let due_at = to_absolute(row.due_us).floor_millis();
         let (slot, due_at) = validator.slot_at(row, due_at).unwrap_or((row.slot, due_at));
         ResultRow {
             slot,
             due_us: due_at.to_micros().as_micros(),
-            started_us: started_us.as_micros(),
-            ended_us: ended_us.as_micros(),
+            started_us: started_at.as_micros(),
+            ended_us: ended_at.as_micros(),
             ..row.clone()
         }
     }

@@ -15,9 +15,9 @@ pub(super) const MAX_CHECK_DURATION: Micros = Micros::from_secs(86_400);
 pub(super) fn ensure(
     condition: bool,
     field: &'static str,
-    rule: &'static str,
+    message: &'static str,
 ) -> Result<(), RejectedRow> {
-    if condition { Ok(()) } else { Err(RejectedRow { field, rule }) }
+    if condition { Ok(()) } else { Err(RejectedRow { field, rule: message }) }
 }
 
 /// Converts a check's outcome, timings and response data to database columns, leaving the
@@ -93,10 +93,10 @@ fn encode_details(row: &ResultRow) -> Result<Option<Vec<u8>>, RejectedRow> {
 
 fn parse_phases(row: &ResultRow) -> Result<NewResult, RejectedRow> {
     let Some(phases) = &row.phases else { return Ok(NewResult::default()) };
-    let validate = |us: Option<u64>| -> Result<Option<Micros>, RejectedRow> {
+    let validate = |duration_us: Option<u64>| -> Result<Option<Micros>, RejectedRow> {
         let max_us = MAX_CHECK_DURATION.as_micros().unsigned_abs();
-        ensure(us.is_none_or(|us| us <= max_us), "phases", "must be shorter than a day")?;
-        Ok(us.map(u64::cast_signed).map(Micros::from_micros))
+        ensure(duration_us.is_none_or(|us| us <= max_us), "phases", "must be shorter than a day")?;
+        Ok(duration_us.map(u64::cast_signed).map(Micros::from_micros))
     };
     Ok(NewResult {
         resolve: validate(phases.resolve_us)?,

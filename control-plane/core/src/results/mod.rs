@@ -103,7 +103,7 @@ pub struct NewResult {
 
 impl NewResult {
     /// Returns the phase durations in microseconds, in the field order of `Phases`.
-    pub fn phases_us(&self) -> [Option<Micros>; 5] {
+    pub fn phase_durations(&self) -> [Option<Micros>; 5] {
         [self.resolve, self.connect, self.tls, self.processing, self.transfer]
     }
 }

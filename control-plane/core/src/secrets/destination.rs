@@ -8,7 +8,7 @@ use hyperverge_protocol::probes::flow::FlowStep;
 
 /// Returns the first field in `new_spec` that changes the destination or transport security of the
 /// secrets in `stored_spec`.
-pub(super) fn first_changed_field(new: &MonitorSpec, stored: &MonitorSpec) -> Option<&'static str> {
+pub(super) fn first_changed_field(new_spec: &MonitorSpec, stored_spec: &MonitorSpec) -> Option<&'static str> {
     let proxy = |spec: &MonitorSpec| redact(spec).http.proxy;
     // Ignore the client key, which doesn't affect who receives the secrets.
     let tls = |spec: &MonitorSpec| TlsOptions { key: None, ..spec.tls.clone() };
@@ -17,18 +17,18 @@ pub(super) fn first_changed_field(new: &MonitorSpec, stored: &MonitorSpec) -> Op
     };
 
     [
-        ("kind", new.kind != stored.kind),
-        ("target", origin(new.kind, &new.target) != origin(stored.kind, &stored.target)),
-        ("network", new.network != stored.network),
-        ("http.proxy", proxy(new) != proxy(stored)),
-        ("http.verify", new.http.verify != stored.http.verify),
-        ("tls", tls(new) != tls(stored)),
-        ("tcp.tls", new.tcp.tls != stored.tcp.tls),
-        ("login.security", new.login.security != stored.login.security),
-        ("dns", dns_server(new) != dns_server(stored)),
-        ("http.auth.oauth2.token_url", has_new_token_url(&new.http.auth, &stored.http.auth)),
-        ("flow.steps", has_new_flow_destination(new, stored)),
-        ("grpc.tls", new.grpc.tls != stored.grpc.tls),
+        ("kind", new_spec.kind != stored_spec.kind),
+        ("target", origin(new_spec.kind, &new_spec.target) != origin(stored_spec.kind, &stored_spec.target)),
+        ("network", new_spec.network != stored_spec.network),
+        ("http.proxy", proxy(new_spec) != proxy(stored_spec)),
+        ("http.verify", new_spec.http.verify != stored_spec.http.verify),
+        ("tls", tls(new_spec) != tls(stored_spec)),
+        ("tcp.tls", new_spec.tcp.tls != stored_spec.tcp.tls),
+        ("login.security", new_spec.login.security != stored_spec.login.security),
+        ("dns", dns_server(new_spec) != dns_server(stored_spec)),
+        ("http.auth.oauth2.token_url", has_new_token_url(&new_spec.http.auth, &stored_spec.http.auth)),
+        ("flow.steps", has_new_flow_destination(new_spec, stored_spec)),
+        ("grpc.tls", new_spec.grpc.tls != stored_spec.grpc.tls),
     ]
     .into_iter()
     .find_map(|(field, is_changed)| is_changed.then_some(field))
@@ -36,26 +36,26 @@ pub(super) fn first_changed_field(new: &MonitorSpec, stored: &MonitorSpec) -> Op
 
 /// Returns `true` if the OAuth token URL changed. The full URL is compared, because one host may
 /// serve many tenants.
-fn has_new_token_url(new: &Option<Auth>, stored: &Option<Auth>) -> bool {
-    matches!((new, stored), (Some(Auth::Oauth2(new)), Some(Auth::Oauth2(stored)))
+fn has_new_token_url(new_auth: &Option<Auth>, stored_auth: &Option<Auth>) -> bool {
+    matches!((new_auth, stored_auth), (Some(Auth::Oauth2(new)), Some(Auth::Oauth2(stored)))
         if new.token_url != stored.token_url)
 }
 
 /// Returns `true` if a flow step moved to another host or a new host was added. That host could
 /// receive values that earlier steps obtained with a secret.
-fn has_new_flow_destination(new: &MonitorSpec, stored: &MonitorSpec) -> bool {
+fn has_new_flow_destination(new_spec: &MonitorSpec, stored_spec: &MonitorSpec) -> bool {
     let step_origin = |step: &FlowStep| {
-        origin(Kind::Http, &expand_template(&step.address(&stored.target), |_| "x".to_owned()))
+        origin(Kind::Http, &expand_template(&step.address(&stored_spec.target), |_| "x".to_owned()))
     };
-    let stored_origins: Vec<_> = stored.flow.steps.iter().map(step_origin).collect();
-    new.flow.steps.iter().any(|step| {
-        match stored.flow.steps.iter().find(|stored_step| stored_step.name == step.name) {
+    let stored_origins: Vec<_> = stored_spec.flow.steps.iter().map(step_origin).collect();
+    new_spec.flow.steps.iter().any(|step| {
+        match stored_spec.flow.steps.iter().find(|stored_step| stored_step.name == step.name) {
             Some(stored_step) => {
                 step_origin(stored_step) != step_origin(step)
                     || has_new_token_url(&step.auth, &stored_step.auth)
             }
             None => {
-                step_origin(step) != origin(Kind::Http, &stored.target)
+                step_origin(step) != origin(Kind::Http, &stored_spec.target)
                     && !stored_origins.contains(&step_origin(step))
             }
         }

@@ -45,13 +45,13 @@ pub(super) fn redact(steps: &[Step]) -> Vec<Step> {
 /// order.
 ///
 /// This prevents an edit from sending a secret in another context, such as the body of an email.
-pub(super) fn restore(steps: &mut [Step], stored: &[Step]) {
-    let redacted_steps = redact(stored);
+pub(super) fn restore(steps: &mut [Step], stored_steps: &[Step]) {
+    let redacted_steps = redact(stored_steps);
     if !outgoing_steps(steps).eq(outgoing_steps(&redacted_steps)) {
         return;
     }
 
-    let mut originals = outgoing_steps(stored).cloned();
+    let mut originals = outgoing_steps(stored_steps).cloned();
     for step in steps.iter_mut().filter(|step| is_outgoing(step)) {
         if let Some(original) = originals.next() {
             *step = original;
@@ -128,8 +128,8 @@ fn hex_contains_secret(digits: &str, login_started: &mut bool) -> bool {
     let text = decode_hex(digits);
     let is_binary =
         text.contains(|c: char| !c.is_ascii() || c.is_control() && !"\r\n\t".contains(c));
-    let mut runs = text.split(|c: char| !c.is_ascii_graphic());
-    let has_embedded_text = is_binary && runs.any(|run| run.len() >= MIN_EMBEDDED_TEXT_LEN);
+    let mut printable_runs = text.split(|c: char| !c.is_ascii_graphic());
+    let has_embedded_text = is_binary && printable_runs.any(|run| run.len() >= MIN_EMBEDDED_TEXT_LEN);
     *login_started |= has_embedded_text;
     has_embedded_text || !secret_spans(&text, login_started).is_empty()
 }
@@ -190,20 +190,20 @@ mod tests {
     }
 
     #[test]
-    fn restore_requires_unchanged_outgoing_steps() {
-        let stored =
+    fn tcp_secrets_are_not_restored_if_sent_data_changes() {
+        let stored_steps =
             parse_steps(json!([{"expect": "login:"}, {"send": "me\r\n"}, {"send": "a\r\n"}]));
-        let mut edited = redact(&stored);
+        let mut edited = redact(&stored_steps);
         edited.push(Step::Expect("welcome".into()));
-        restore(&mut edited, &stored);
-        assert_eq!(edited[..3], stored[..]);
+        restore(&mut edited, &stored_steps);
+        assert_eq!(edited[..3], stored_steps[..]);
 
         for extra_step in [Step::Send("QUIT\r\n".into()), Step::Starttls] {
-            let mut edited = redact(&stored);
+            let mut edited = redact(&stored_steps);
             edited.insert(0, extra_step);
-            let before = edited.clone();
-            restore(&mut edited, &stored);
-            assert_eq!(edited, before);
+            let steps_before_restore = edited.clone();
+            restore(&mut edited, &stored_steps);
+            assert_eq!(edited, steps_before_restore);
         }
     }
 }

@@ -57,57 +57,57 @@ pub fn redact_target(target: &str) -> String {
 /// Returns an error for each redacted field that has no stored secret, or whose secret would be
 /// sent to a different destination.
 pub fn restore(
-    new: MonitorSpec,
-    stored: Option<&MonitorSpec>,
+    new_spec: MonitorSpec,
+    stored_spec: Option<&MonitorSpec>,
 ) -> Result<MonitorSpec, Vec<FieldProblem>> {
-    let marker_fields = fields_with_marker(&new);
+    let marker_fields = fields_with_marker(&new_spec);
     if marker_fields.is_empty() {
-        return Ok(new);
+        return Ok(new_spec);
     }
 
-    let reject = |fields: Vec<String>, rule: &str| {
-        Err(fields.into_iter().map(|field| FieldProblem::new(field, rule)).collect())
+    let reject = |fields: Vec<String>, message: &str| {
+        Err(fields.into_iter().map(|field| FieldProblem::new(field, message)).collect())
     };
-    let Some(stored) = stored else {
+    let Some(stored_spec) = stored_spec else {
         return reject(
             marker_fields,
             "must be the secret itself: `__redacted__` only keeps what this monitor has",
         );
     };
 
-    let restored = restore_fields(new.clone(), stored);
-    let unresolved = self::fields_with_marker(&restored);
-    if !unresolved.is_empty() {
+    let restored_spec = restore_fields(new_spec.clone(), stored_spec);
+    let unresolved_fields = self::fields_with_marker(&restored_spec);
+    if !unresolved_fields.is_empty() {
         return reject(
-            unresolved,
+            unresolved_fields,
             "must be the value itself: the text around the marker changed, or nothing is stored there",
         );
     }
 
-    if let Some(field) = destination::first_changed_field(&restored, stored) {
-        let rule = format!(
+    if let Some(field) = destination::first_changed_field(&restored_spec, stored_spec) {
+        let message = format!(
             "must be given again, because {field} changes who receives it or how it is protected"
         );
-        return reject(marker_fields, &rule);
+        return reject(marker_fields, &message);
     }
 
     // Reject edits to the surrounding text that would stop a secret from being redacted.
-    if redact(&restored) != redact(&new) {
+    if redact(&restored_spec) != redact(&new_spec) {
         return reject(
             marker_fields,
             "must be the value itself: the text around the marker changed",
         );
     }
-    Ok(restored)
+    Ok(restored_spec)
 }
 
-fn restore_fields(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
+fn restore_fields(mut new_spec: MonitorSpec, stored_spec: &MonitorSpec) -> MonitorSpec {
     let mut secrets = BTreeMap::new();
-    places::visit_sensitive_fields(&mut stored.clone(), |field, format, text| {
+    places::visit_sensitive_fields(&mut stored_spec.clone(), |field, format, text| {
         secrets.insert(field.to_ascii_lowercase(), (format, std::mem::take(text)));
     });
 
-    places::visit_sensitive_fields(&mut new, |field, format, text| {
+    places::visit_sensitive_fields(&mut new_spec, |field, format, text| {
         let entry = secrets
             .get(&field.to_ascii_lowercase())
             .filter(|(stored_format, _)| *stored_format == format);
@@ -115,8 +115,8 @@ fn restore_fields(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
             *text = restore_text(format, text, stored_text);
         }
     });
-    dialogue::restore(&mut new.tcp.steps, &stored.tcp.steps);
-    new
+    dialogue::restore(&mut new_spec.tcp.steps, &stored_spec.tcp.steps);
+    new_spec
 }
 
 /// Replaces the redaction markers in `text` with the secrets from `stored_text`.
@@ -146,13 +146,13 @@ pub(crate) fn restore_text(format: FieldFormat, text: &str, stored_text: &str) -
     let new_ranges = ranges_by_location(&new_spans);
     let stored_ranges = ranges_by_location(&stored_spans);
     replace_spans(text, &new_spans, |span| {
-        let submitted = &text[span.range.clone()];
-        let is_marker = submitted.trim_matches(['\\', '"', '\'', '`']) == MARKER;
+        let submitted_value = &text[span.range.clone()];
+        let is_marker = submitted_value.trim_matches(['\\', '"', '\'', '`']) == MARKER;
         match (new_ranges.get(&span.place), stored_ranges.get(&span.place)) {
             (Some(Some(_)), Some(Some(secret))) if is_marker => {
                 stored_text[secret.clone()].to_owned()
             }
-            _ => submitted.to_owned(),
+            _ => submitted_value.to_owned(),
         }
     })
 }

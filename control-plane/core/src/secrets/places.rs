@@ -271,7 +271,7 @@ mod tests {
     use crate::secrets::span::redact_spans;
 
     #[test]
-    fn redacts_only_secret_part_of_each_format() {
+    fn redaction_preserves_non_secret_text_in_every_format() {
         for (format, text, expected) in [
             (
                 FieldFormat::Url,

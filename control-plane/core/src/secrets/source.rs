@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn key_selects_json_field() {
+    fn secret_source_key_selects_json_field() {
         let extract = |source: &str, text: &str| {
             source.parse::<SecretSource>().unwrap().extract_value(text.into())
         };

@@ -44,14 +44,14 @@ fn redact_hides_secrets_and_keeps_other_text() {
 
 #[test]
 fn redact_and_restore_round_trip() {
-    let stored = spec_with_all_secrets();
-    assert_eq!(restore(redact(&stored), Some(&stored)), Ok(stored.clone()));
+    let stored_spec = spec_with_all_secrets();
+    assert_eq!(restore(redact(&stored_spec), Some(&stored_spec)), Ok(stored_spec.clone()));
 
-    let mut changed = redact(&stored);
-    changed.target = changed.target.replace("q=1", "q=2");
-    changed.http.body = changed.http.body.map(|body| body.replace("me", "you"));
-    changed.http.headers.insert("Accept".into(), "text/plain".into());
-    let restored = restore(changed, Some(&stored)).expect("the same destination");
+    let mut edited_spec = redact(&stored_spec);
+    edited_spec.target = edited_spec.target.replace("q=1", "q=2");
+    edited_spec.http.body = edited_spec.http.body.map(|body| body.replace("me", "you"));
+    edited_spec.http.headers.insert("Accept".into(), "text/plain".into());
+    let restored = restore(edited_spec, Some(&stored_spec)).expect("the same destination");
     assert_eq!(restored.target, "https://a.test/x?q=2&api_key=s3cret-1");
     let body = restored.http.body.expect("a body");
     assert_eq!(body, "{\"user\": \"you\", \"password\": \"s3cret-3\", \"pin\": 12345}");
@@ -71,7 +71,7 @@ fn new_monitor_cannot_use_redaction_marker() {
 
 #[test]
 fn secret_cannot_move_to_another_field() {
-    let stored = spec_with(json!({"http": {
+    let stored_spec = spec_with(json!({"http": {
         "method": "POST", "headers": {"X-Token": "a"}, "body": "token=b&x=1",
     }}));
     for http in [
@@ -84,30 +84,30 @@ fn secret_cannot_move_to_another_field() {
         json!({"auth": {"bearer": MARKER}}),
         json!({"method": "POST", "body": format!("{{\"max token\": {MARKER}\n}}")}),
     ] {
-        let result = restore(spec_with(json!({"http": http})), Some(&stored));
+        let result = restore(spec_with(json!({"http": http})), Some(&stored_spec));
         assert_eq!(result.expect_err("refused").len(), 1, "{http}");
     }
 
     let lowercase_header = json!({"http": {"method": "POST", "headers": {"x-token": MARKER}}});
-    let restored = restore(spec_with(lowercase_header), Some(&stored)).expect("the same header");
+    let restored = restore(spec_with(lowercase_header), Some(&stored_spec)).expect("the same header");
     assert_eq!(restored.http.headers["x-token"], "a");
 }
 
 /// Each rejected change affects who receives the secret or how it is protected in transit.
 #[test]
-fn restore_fails_when_destination_changes() {
+fn stored_secret_is_not_reused_when_destination_changes() {
     let bearer_spec = |overrides: Value| {
-        let mut merged = json!({"http": {"auth": {"bearer": "s3cret"}}});
+        let mut merged_fields = json!({"http": {"auth": {"bearer": "s3cret"}}});
         for (name, value) in overrides.as_object().expect("an object") {
             match value.as_object().filter(|_| name == "http") {
-                Some(fields) => fields.iter().for_each(|(k, v)| merged["http"][k] = v.clone()),
-                None => merged[name] = value.clone(),
+                Some(fields) => fields.iter().for_each(|(k, v)| merged_fields["http"][k] = v.clone()),
+                None => merged_fields[name] = value.clone(),
             }
         }
-        spec_with(merged)
+        spec_with(merged_fields)
     };
 
-    let stored = bearer_spec(json!({}));
+    let stored_spec = bearer_spec(json!({}));
     for (change, field) in [
         (json!({"target": "http://a.test/x"}), "target"),
         (json!({"target": "https://b.test/x"}), "target"),
@@ -123,47 +123,47 @@ fn restore_fails_when_destination_changes() {
         (json!({"kind": "tcp"}), "kind"),
     ] {
         let problems =
-            restore(redact(&bearer_spec(change.clone())), Some(&stored)).expect_err("refused");
+            restore(redact(&bearer_spec(change.clone())), Some(&stored_spec)).expect_err("refused");
         assert_eq!(problems[0].field, "http.auth.bearer", "{change}");
         assert!(problems[0].rule.contains(&format!("because {field} changes")), "{problems:?}");
         // The change is allowed if the user supplies the secret again.
-        assert!(restore(bearer_spec(change), Some(&stored)).is_ok());
+        assert!(restore(bearer_spec(change), Some(&stored_spec)).is_ok());
     }
 
-    for harmless in [
+    for harmless_change in [
         json!({"target": "https://A.test:443/other?y=1"}),
         json!({"interval": "30s"}),
         json!({"http": {"redirects": 0}}),
     ] {
-        let restored = restore(redact(&bearer_spec(harmless.clone())), Some(&stored));
-        assert_eq!(restored, Ok(bearer_spec(harmless)));
+        let restored = restore(redact(&bearer_spec(harmless_change.clone())), Some(&stored_spec));
+        assert_eq!(restored, Ok(bearer_spec(harmless_change)));
     }
 }
 
 /// Each list entry keeps its own secret when the list is reordered.
 #[test]
 fn reordered_list_entries_keep_their_secrets() {
-    let body = |body: &str| spec_with(json!({"http": {"method": "POST", "body": body}}));
+    let spec_with_body = |spec_with_body: &str| spec_with(json!({"http": {"method": "POST", "body": spec_with_body}}));
     let ann = r#"{"user":"ann","password":"a"}"#;
     let bob = r#"{"user":"bob","password":"b"}"#;
-    let stored = body(&format!("[{ann},{bob}]"));
+    let stored_spec = spec_with_body(&format!("[{ann},{bob}]"));
     for entries in [bob.to_owned(), format!("[{bob}, {ann}]"), format!("[{bob}]")] {
-        let restored = restore(redact(&body(&entries)), Some(&stored));
+        let restored = restore(redact(&spec_with_body(&entries)), Some(&stored_spec));
         assert_eq!(restored.is_ok(), entries.starts_with('['), "{entries}");
-        assert!(restored.is_err() || restored == Ok(body(&entries)));
+        assert!(restored.is_err() || restored == Ok(spec_with_body(&entries)));
     }
 
     let with_query =
-        |query: &str| body(&json!({"variables": {"password": "a"}, "query": query}).to_string());
-    let stored = with_query("mutation($password: String!) { login(password: $password) }");
-    let edited = redact(&with_query("mutation($password: String!) { post(text: $password) }"));
-    assert!(restore(edited, Some(&stored)).is_err());
+        |query: &str| spec_with_body(&json!({"variables": {"password": "a"}, "query": query}).to_string());
+    let stored_spec = with_query("mutation($password: String!) { login(password: $password) }");
+    let edited_spec = redact(&with_query("mutation($password: String!) { post(text: $password) }"));
+    assert!(restore(edited_spec, Some(&stored_spec)).is_err());
 }
 
 /// Editing the text around a marker must not move the secret to a position that isn't redacted.
 #[test]
 fn editing_surrounding_text_cannot_reveal_secret() {
-    for (stored, edited) in [
+    for (stored_body, edited_body) in [
         ("{\"user\":\"me\",\"password\":\"a\"}", "{\"max password\": #\n}"),
         ("{\"user\":\"me\",\"password\":\"a\"}", "password=#"),
         ("key: |\n  a\n  b\n", "key=#"),
@@ -171,44 +171,44 @@ fn editing_surrounding_text_cannot_reveal_secret() {
         ("{\"tokens\":[\"a\", \"b\"]}", "tokens=#"),
         ("token=a&x=1", "x=1&callback=https://b.test/?token=#"),
     ] {
-        let stored = spec_with(json!({"http": {"method": "POST", "body": stored}}));
-        let edited = edited.replace('#', MARKER);
-        let edited = spec_with(json!({"http": {"method": "POST", "body": edited}}));
-        assert!(restore(edited.clone(), Some(&stored)).is_err(), "{edited:?}");
+        let stored_spec = spec_with(json!({"http": {"method": "POST", "body": stored_body}}));
+        let edited_body = edited_body.replace('#', MARKER);
+        let edited_spec = spec_with(json!({"http": {"method": "POST", "body": edited_body}}));
+        assert!(restore(edited_spec.clone(), Some(&stored_spec)).is_err(), "{edited_spec:?}");
     }
 
-    let stored = spec_with(json!({"target": "https://a.test/x?token=a"}));
+    let stored_spec = spec_with(json!({"target": "https://a.test/x?token=a"}));
     let url = format!("https://a.test/out?to=https://b.test/?token={MARKER}");
-    assert!(restore(spec_with(json!({"target": url})), Some(&stored)).is_err());
+    assert!(restore(spec_with(json!({"target": url})), Some(&stored_spec)).is_err());
 
     let login =
         json!([{"expect": "login:"}, {"send": "me\r\n"}, {"expect": "word:"}, {"send": "a\r\n"}]);
-    let stored = spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
+    let stored_spec = spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
     let redacted_steps =
         json!([{"send": format!("{MARKER}\r\n")}, {"send": format!("{MARKER}\r\n")}]);
-    let edited =
+    let edited_spec =
         spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": redacted_steps}}));
-    assert!(restore(edited, Some(&stored)).is_err());
+    assert!(restore(edited_spec, Some(&stored_spec)).is_err());
 }
 
 #[test]
-fn dialogue_secret_not_restored_after_tls_downgrade() {
+fn tcp_password_is_not_restored_after_tls_downgrade() {
     let tcp_spec = |steps: Value, tls: bool| {
         let tcp = json!({"steps": steps, "tls": tls});
         spec_with(json!({"kind": "tcp", "target": "a.test:25", "tcp": tcp}))
     };
     let login = json!({"send": "PASS s3cret\r\n"});
-    let stored = tcp_spec(json!([{"expect": "220"}, "starttls", login]), false);
+    let stored_spec = tcp_spec(json!([{"expect": "220"}, "starttls", login]), false);
     let plaintext = tcp_spec(json!([{"expect": "220"}, login]), false);
-    assert!(restore(redact(&plaintext), Some(&stored)).is_err());
+    assert!(restore(redact(&plaintext), Some(&stored_spec)).is_err());
     let late_starttls = tcp_spec(json!([login, "starttls"]), false);
-    assert!(restore(redact(&late_starttls), Some(&stored)).is_err());
+    assert!(restore(redact(&late_starttls), Some(&stored_spec)).is_err());
 
     let implicit_tls = tcp_spec(json!([login]), true);
     assert!(restore(redact(&plaintext), Some(&implicit_tls)).is_err());
     let edited_expectations =
         tcp_spec(json!([{"expect": "2.."}, "starttls", login, {"expect": "ok"}]), false);
-    assert_eq!(restore(redact(&edited_expectations), Some(&stored)), Ok(edited_expectations));
+    assert_eq!(restore(redact(&edited_expectations), Some(&stored_spec)), Ok(edited_expectations));
 }
 
 proptest! {
@@ -227,14 +227,14 @@ proptest! {
 }
 
 #[test]
-fn key_next_to_placeholder_is_redacted_and_restored() {
+fn api_key_next_to_placeholder_is_redacted_and_restored() {
     let headers = json!({"authorization": "Key s3cret:{{a}}", "x-token": "Bearer {{a}}"});
     let steps = json!([{"name": "a", "path": "/", "headers": headers}]);
-    let stored = spec_with(json!({"kind": "flow", "flow": {"steps": steps}}));
-    let redacted_spec = redact(&stored);
+    let stored_spec = spec_with(json!({"kind": "flow", "flow": {"steps": steps}}));
+    let redacted_spec = redact(&stored_spec);
     let headers = &redacted_spec.flow.steps[0].headers;
     assert_eq!((&*headers["authorization"], &*headers["x-token"]), (MARKER, "Bearer {{a}}"));
-    assert_eq!(restore(redacted_spec, Some(&stored)), Ok(stored));
+    assert_eq!(restore(redacted_spec, Some(&stored_spec)), Ok(stored_spec));
 }
 
 fn flow_with_authorization(authorization: &str) -> MonitorSpec {
@@ -251,10 +251,10 @@ fn placeholder_parameter_is_not_redacted() {
 
 #[test]
 fn legacy_redacted_header_is_restored() {
-    let stored = flow_with_authorization("Bearer SEC123456{{a}}");
+    let stored_spec = flow_with_authorization("Bearer SEC123456{{a}}");
     assert_eq!(
-        restore(flow_with_authorization("Bearer __redacted__{{a}}"), Some(&stored)),
-        Ok(stored)
+        restore(flow_with_authorization("Bearer __redacted__{{a}}"), Some(&stored_spec)),
+        Ok(stored_spec)
     );
 }
 
@@ -262,11 +262,11 @@ fn legacy_redacted_header_is_restored() {
 fn graphql_variables_are_redacted_and_restored() {
     let variables =
         json!({ "id": "7", "input": [{ "password": "s3cret" }], "key": "{{secret.A}}" });
-    let stored =
+    let stored_spec =
         spec_with(json!({ "http": { "graphql": { "query": "{ a }", "variables": variables } } }));
-    let redacted_spec = redact(&stored);
+    let redacted_spec = redact(&stored_spec);
     let expected = json!({ "id": "7", "input": [{ "password": MARKER }], "key": "{{secret.A}}" });
     assert_eq!(json!(redacted_spec)["http"]["graphql"]["variables"], expected);
-    assert_eq!(named::monitor_references(&stored).len(), 1);
-    assert_eq!(restore(redacted_spec, Some(&stored)), Ok(stored));
+    assert_eq!(named::monitor_references(&stored_spec).len(), 1);
+    assert_eq!(restore(redacted_spec, Some(&stored_spec)), Ok(stored_spec));
 }

@@ -14,12 +14,12 @@ const NOISE_FLOOR_US: f64 = 5_000.0;
 pub fn max_slowdown_ratios(regions: &[Vec<Option<Micros>>]) -> Vec<Option<f64>> {
     let mut ratios: Vec<Option<f64>> = vec![None; regions.first().map_or(0, Vec::len)];
     for durations in regions {
-        let mut sorted: Vec<Micros> = durations.iter().flatten().copied().collect();
-        sorted.sort_unstable();
-        let Some(&baseline) = sorted.get(sorted.len() / 4) else { continue };
+        let mut sorted_durations: Vec<Micros> = durations.iter().flatten().copied().collect();
+        sorted_durations.sort_unstable();
+        let Some(&baseline) = sorted_durations.get(sorted_durations.len() / 4) else { continue };
         for (max_ratio, duration) in ratios.iter_mut().zip(durations) {
-            let Some(us) = *duration else { continue };
-            let ratio = (us.as_micros() as f64 + NOISE_FLOOR_US)
+            let Some(response_time) = *duration else { continue };
+            let ratio = (response_time.as_micros() as f64 + NOISE_FLOOR_US)
                 / (baseline.as_micros() as f64 + NOISE_FLOOR_US);
             *max_ratio = Some(((ratio * 100.0).round() / 100.0).max(max_ratio.unwrap_or(0.0)));
         }

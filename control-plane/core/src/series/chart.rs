@@ -1,16 +1,16 @@
 //! Aggregates one region's results into chart points.
 
 use super::steps::Distribution;
-use super::{DAY_US, DurationBucket, QuarterDaySummary};
+use super::{UTC_DAY_LENGTH, DurationBucket, QuarterDaySummary};
 use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 
-const HALF_HOUR: Micros = Micros::from_micros(DAY_US.as_micros() / 48);
+const HALF_HOUR: Micros = Micros::from_micros(UTC_DAY_LENGTH.as_micros() / 48);
 
 /// Builds a chart from individual checks and six-hour summaries.
 #[derive(Debug, Clone)]
 pub struct Chart {
-    from: TimestampMicros,
+    start: TimestampMicros,
     step: Micros,
     points: Vec<PointAccumulator>,
 }
@@ -55,28 +55,28 @@ pub struct ChartPoint {
 
 impl Chart {
     /// Creates a chart with `points` intervals of length `step`, starting at `start`.
-    pub fn new(from: TimestampMicros, step: Micros, points: usize) -> Self {
+    pub fn new(start: TimestampMicros, step: Micros, points: usize) -> Self {
         Self {
-            from,
+            start,
             step: step.max(Micros::MICROSECOND),
             points: vec![PointAccumulator::default(); points],
         }
     }
 
     fn point_at(&mut self, time: TimestampMicros) -> Option<&mut PointAccumulator> {
-        let index = (time - self.from).div_euclid(self.step);
+        let index = (time - self.start).div_euclid(self.step);
         self.points.get_mut(usize::try_from(index).ok()?)
     }
 
     /// Adds a scheduled check. `outcome` is the numeric value of the protobuf `Outcome` enum.
     pub fn add_check(
         &mut self,
-        due: TimestampMicros,
+        due_at: TimestampMicros,
         outcome: i64,
         total: DurationBucket,
         phases: [DurationBucket; 5],
     ) {
-        let Some(point) = self.point_at(due) else { return };
+        let Some(point) = self.point_at(due_at) else { return };
         match i32::try_from(outcome).map(Outcome::try_from) {
             Ok(Ok(Outcome::Ok)) => point.ok += 1,
             Ok(Ok(Outcome::Degraded)) => point.degraded += 1,
@@ -98,14 +98,14 @@ impl Chart {
     }
 
     /// Adds the summary of a six-hour period.
-    pub fn add_quarter(&mut self, start: TimestampMicros, quarter: &QuarterDaySummary) {
+    pub fn add_six_hour_summary(&mut self, start: TimestampMicros, quarter: &QuarterDaySummary) {
         let Some(point) = self.point_at(start) else { return };
         point.ok += quarter.ok;
         point.degraded += quarter.degraded;
         point.failed += quarter.failed;
 
         let to_micros = if quarter.has_merged_buckets {
-            DurationBucket::as_merged_micros
+            DurationBucket::merged_bucket_midpoint
         } else {
             DurationBucket::as_micros
         };
@@ -142,17 +142,17 @@ impl Chart {
 
     /// Finishes the chart and returns its points in chronological order.
     pub fn into_points(self) -> Vec<ChartPoint> {
-        let from_us = self.from;
-        let step_us = self.step;
-        let to_point = |(index, mut tally): (usize, PointAccumulator)| ChartPoint {
-            at: from_us + index as i64 * step_us,
-            state: tally.state(),
-            checks: tally.ok + tally.degraded + tally.failed,
-            failed: tally.failed,
-            p50: tally.totals.median(),
-            p95: tally.totals.quantile(0.95),
-            p99: tally.totals.quantile(0.99),
-            phases: tally.phases.each_mut().map(|phase| phase.median().as_micros()),
+        let start = self.start;
+        let step = self.step;
+        let to_point = |(index, mut accumulator): (usize, PointAccumulator)| ChartPoint {
+            at: start + index as i64 * step,
+            state: accumulator.state(),
+            checks: accumulator.ok + accumulator.degraded + accumulator.failed,
+            failed: accumulator.failed,
+            p50: accumulator.totals.median(),
+            p95: accumulator.totals.quantile(0.95),
+            p99: accumulator.totals.quantile(0.99),
+            phases: accumulator.phases.each_mut().map(|phase| phase.median().as_micros()),
         };
         self.points.into_iter().enumerate().map(to_point).collect()
     }

@@ -43,9 +43,9 @@ impl Column {
 
         // Compression only fails for an invalid configuration, so the errors below are ignored.
         let config = ChunkConfig::default();
-        let narrow: Result<Vec<i32>, _> =
+        let values_i32: Result<Vec<i32>, _> =
             values.iter().map(|value| i32::try_from(*value)).collect();
-        match narrow {
+        match values_i32 {
             Ok(values) => Self {
                 narrow: simple_compress(&values, &config).unwrap_or_default(),
                 ..Self::default()
@@ -65,8 +65,8 @@ impl Column {
         let values = if !self.wide.is_empty() {
             simple_decompress::<i64>(&self.wide).map_err(UnpackError::new)?
         } else if !self.narrow.is_empty() {
-            let narrow = simple_decompress::<i32>(&self.narrow).map_err(UnpackError::new)?;
-            narrow.into_iter().map(i64::from).collect()
+            let values_i32 = simple_decompress::<i32>(&self.narrow).map_err(UnpackError::new)?;
+            values_i32.into_iter().map(i64::from).collect()
         } else {
             let value_at =
                 |index: usize| self.step.wrapping_mul(index as i64).wrapping_add(self.first);

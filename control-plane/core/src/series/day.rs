@@ -18,7 +18,7 @@ const ARRIVAL_RESOLUTION_MS: i64 = 100;
 /// Resolution of an agent's rounded reporting lag, in milliseconds.
 const LAG_RESOLUTION_MS: i64 = 1_000;
 /// Maximum time by which an agent can appear to be ahead of the control plane, in milliseconds.
-const MAX_CLOCK_LEAD_MS: i64 = 10_000;
+const MAX_CLOCK_AHEAD_MS: i64 = 10_000;
 const COLUMN_COUNT: usize = 17;
 
 /// One UTC day of checks for a monitor in one region.
@@ -31,7 +31,7 @@ pub struct DaySegment {
 /// The compact form of a check within a [`DaySegment`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PackedCheck {
-    pub due: TimestampMicros,
+    pub due_at: TimestampMicros,
     pub revision: i64,
     pub confirmation_index: i64,
     pub slot: i64,
@@ -60,11 +60,11 @@ pub(super) struct PackedSegment {
 
 impl PackedCheck {
     fn sort_key(&self) -> (TimestampMicros, i64, i64) {
-        (self.due, self.revision, self.confirmation_index)
+        (self.due_at, self.revision, self.confirmation_index)
     }
 
     fn received_at(&self) -> Timestamp {
-        self.due.floor_millis() + self.arrival_delay
+        self.due_at.floor_millis() + self.arrival_delay
     }
 
     /// Returns the check's [`duration`](crate::latency::duration). The value is rounded
@@ -85,12 +85,12 @@ impl PackedCheck {
 ///
 /// 0 means that the agent didn't report its progress, and 1 that the information was deleted. Any
 /// other value is 2 + [`MAX_CLOCK_AHEAD_MS`] + the lag in milliseconds.
-fn encode_lag(received_at: Timestamp, through: BatchWatermark) -> i64 {
-    match through {
+fn encode_lag(received_at: Timestamp, watermark: BatchWatermark) -> i64 {
+    match watermark {
         BatchWatermark::Absent => 0,
         BatchWatermark::Pruned => 1,
-        BatchWatermark::Reported(through) => {
-            2 + ((received_at - through).as_millis() + MAX_CLOCK_LEAD_MS).max(0)
+        BatchWatermark::Reported(reported_through) => {
+            2 + ((received_at - reported_through).as_millis() + MAX_CLOCK_AHEAD_MS).max(0)
         }
     }
 }
@@ -101,13 +101,13 @@ impl DaySegment {
         for check in checks {
             let StoredCheck { agent_id, received_at, complete_through, row } = check;
             self.checks.push(PackedCheck {
-                due: row.due,
+                due_at: row.due,
                 revision: row.revision,
                 confirmation_index: row.confirmation_index,
                 slot: row.slot,
                 start_delay: (row.started - row.due).floor_millis(),
                 total: DurationBucket::from_micros(Some(row.ended - row.started)),
-                phases: row.phases_us().map(DurationBucket::from_micros),
+                phases: row.phase_durations().map(DurationBucket::from_micros),
                 body_bytes: row.body_bytes,
                 arrival_delay: received_at - row.due.floor_millis(),
                 encoded_lag: encode_lag(received_at, complete_through),
@@ -128,11 +128,11 @@ impl DaySegment {
         for index in 1..self.checks.len().saturating_sub(1) {
             let [previous, current, next] = [index - 1, index, index + 1]
                 .map(|i| self.attributes.get(self.checks[i].attributes_index));
-            if let Some(stripped) = current.without_response()
+            if let Some(stripped_attributes) = current.without_response()
                 && current.has_same_result(previous)
                 && current.has_same_result(next)
             {
-                self.checks[index].attributes_index = self.attributes.intern(stripped);
+                self.checks[index].attributes_index = self.attributes.intern(stripped_attributes);
             }
         }
     }
@@ -160,7 +160,7 @@ impl DaySegment {
     /// Expands a check in this segment into a full [`StoredCheck`].
     pub fn expand_check(&self, check: &PackedCheck, monitor_id: MonitorId) -> StoredCheck {
         let attributes = self.attributes.get(check.attributes_index);
-        let started = check.due + check.start_delay.to_micros();
+        let started_at = check.due_at + check.start_delay.to_micros();
         let [resolve, connect, tls, processing, transfer] =
             check.phases.map(DurationBucket::as_micros);
         let received_at = check.received_at();
@@ -172,7 +172,7 @@ impl DaySegment {
                 0 => BatchWatermark::Absent,
                 1 => BatchWatermark::Pruned,
                 lag => BatchWatermark::Reported(
-                    received_at - TimeDelta::from_millis(lag - 2 - MAX_CLOCK_LEAD_MS),
+                    received_at - TimeDelta::from_millis(lag - 2 - MAX_CLOCK_AHEAD_MS),
                 ),
             },
             row: NewResult {
@@ -180,9 +180,9 @@ impl DaySegment {
                 revision: check.revision,
                 slot: check.slot,
                 confirmation_index: check.confirmation_index,
-                due: check.due,
-                started,
-                ended: started + check.total.as_micros().unwrap_or(Micros::ZERO),
+                due: check.due_at,
+                started: started_at,
+                ended: started_at + check.total.as_micros().unwrap_or(Micros::ZERO),
                 resolve,
                 connect,
                 tls,
@@ -202,9 +202,9 @@ impl DaySegment {
         let mut checks_since_failure = EXACT_CHECKS_AFTER_FAILURE;
 
         for check in &self.checks {
-            let is_routine = self.outcome(check) == i64::from(Outcome::Ok as i32)
+            let is_scheduled_success = self.outcome(check) == i64::from(Outcome::Ok as i32)
                 && check.confirmation_index == 0;
-            checks_since_failure = if is_routine { checks_since_failure + 1 } else { 0 };
+            checks_since_failure = if is_scheduled_success { checks_since_failure + 1 } else { 0 };
             let is_exact = checks_since_failure <= EXACT_CHECKS_AFTER_FAILURE;
             let attributes_index = *new_indices[check.attributes_index as usize]
                 .get_or_insert_with(|| {
@@ -252,7 +252,7 @@ fn encode_row(check: &PackedCheck, is_exact: bool, attributes_index: i64) -> [i6
     let mut arrival_remainder = check.arrival_delay.as_millis().rem_euclid(ARRIVAL_RESOLUTION_MS);
     let (mut lag, mut lag_remainder) = match check.encoded_lag {
         sentinel @ ..2 => (sentinel, 0),
-        ms => (2 + (ms - 2) / LAG_RESOLUTION_MS, (ms - 2) % LAG_RESOLUTION_MS),
+        encoded_lag => (2 + (encoded_lag - 2) / LAG_RESOLUTION_MS, (encoded_lag - 2) % LAG_RESOLUTION_MS),
     };
     if !is_exact {
         // Round the arrival time down and the agent's lag up, so that a check never appears to have
@@ -265,7 +265,7 @@ fn encode_row(check: &PackedCheck, is_exact: bool, attributes_index: i64) -> [i6
     let [resolve, connect, tls, processing, transfer] =
         check.phases.map(|phase| i64::from(phase.0));
     [
-        check.due.as_micros(),
+        check.due_at.as_micros(),
         check.revision,
         check.confirmation_index,
         check.slot,
@@ -308,7 +308,7 @@ fn decode_row(values: [i64; COLUMN_COUNT]) -> PackedCheck {
 
     let to_bucket = |value: i64| DurationBucket(u16::try_from(value).unwrap_or(0));
     let mut check = PackedCheck {
-        due: TimestampMicros::from_micros(due_us),
+        due_at: TimestampMicros::from_micros(due_us),
         revision,
         confirmation_index,
         slot,

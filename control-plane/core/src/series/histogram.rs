@@ -22,7 +22,7 @@ impl Histogram {
         }
     }
 
-    fn add_quarter(&mut self, quarter: &QuarterDaySummary) {
+    fn add_six_hour_summary(&mut self, quarter: &QuarterDaySummary) {
         self.failed += u64::from(quarter.failed);
         for (bucket, count) in &quarter.durations.0 {
             self.add_successes(*bucket, u64::from(*count));
@@ -89,13 +89,13 @@ impl RangeHistogram {
         for (index, quarter) in DaySummary::unpack(summary)?.quarters.iter().enumerate() {
             let [start, end] = [index, index + 1]
                 .map(|boundary| DaySummary::quarter_start(day, boundary).to_millis());
-            let covered = intersection(&(start..end), &self.range);
-            match segment.filter(|_| !covered.is_empty() && covered != (start..end)) {
-                Some(body) => unpack_timings(body, &covered)?
+            let covered_range = intersection(&(start..end), &self.range);
+            match segment.filter(|_| !covered_range.is_empty() && covered_range != (start..end)) {
+                Some(body) => unpack_timings(body, &covered_range)?
                     .iter()
                     .for_each(|timing| self.checks.add_check(timing)),
-                None if covered.contains(&(start + (end - start) / 2)) => {
-                    self.checks.add_quarter(quarter)
+                None if covered_range.contains(&(start + (end - start) / 2)) => {
+                    self.checks.add_six_hour_summary(quarter)
                 }
                 None => {}
             }

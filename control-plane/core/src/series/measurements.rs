@@ -14,20 +14,20 @@ const MAX_NAMES: usize = 64;
 /// Accumulates the mean and sample count of each named measurement in each time interval.
 #[derive(Debug)]
 pub struct MeasurementChart {
-    from: Timestamp,
+    start: Timestamp,
     step: TimeDelta,
     point_count: usize,
     series: BTreeMap<String, Vec<(f64, u32)>>,
 }
 
 impl MeasurementChart {
-    pub fn new(from: Timestamp, step: TimeDelta, point_count: usize) -> Self {
-        Self { from, step, point_count, series: BTreeMap::new() }
+    pub fn new(start: Timestamp, step: TimeDelta, point_count: usize) -> Self {
+        Self { start, step, point_count, series: BTreeMap::new() }
     }
 
     /// Adds a check's measurements, if the check was due within the chart's time range.
     pub fn add(&mut self, check: &NewResult) {
-        let index = (check.due.to_millis() - self.from).div_euclid(self.step);
+        let index = (check.due.to_millis() - self.start).div_euclid(self.step);
         let index = usize::try_from(index).ok().filter(|index| *index < self.point_count);
         let details = check.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
         let Some((index, details)) = index.zip(details) else { return };

@@ -36,7 +36,7 @@ pub use summary::{DaySummary, QUARTERS_PER_DAY, QuarterDaySummary};
 pub use timings::unpack_timings;
 
 /// Length of a UTC day in microseconds.
-pub const DAY_US: Micros = Micros::from_secs(86_400);
+pub const UTC_DAY_LENGTH: Micros = Micros::from_secs(86_400);
 
 /// A stored check result, with the agent that reported it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,6 +65,6 @@ impl StoredCheck {
 }
 
 /// Converts a Unix time in microseconds to the number of UTC days since the epoch.
-pub fn epoch_day(due: TimestampMicros) -> i64 {
-    due.div_euclid(DAY_US)
+pub fn epoch_day(timestamp: TimestampMicros) -> i64 {
+    timestamp.div_euclid(UTC_DAY_LENGTH)
 }

@@ -25,12 +25,12 @@ pub fn build_state_spans(
     let mut spans: Vec<RegionStateSpan> = Vec::new();
     let mut last_check_at = from;
     for check in checks {
-        let at = check.row.started.floor_millis().clamp(from, to);
-        if at - last_check_at > max_gap {
+        let checked_at = check.row.started.floor_millis().clamp(from, to);
+        if checked_at - last_check_at > max_gap {
             let gap_start = if spans.is_empty() { from } else { last_check_at + max_gap };
             push_span(&mut spans, unknown_span(gap_start));
         }
-        last_check_at = at;
+        last_check_at = checked_at;
 
         let row = check.row;
         let state = match i32::try_from(row.outcome).map(Outcome::try_from) {
@@ -41,15 +41,15 @@ pub fn build_state_spans(
         };
         push_span(
             &mut spans,
-            RegionStateSpan { from: at, to: at, state, reason: row.reason, message: row.message },
+            RegionStateSpan { from: checked_at, to: checked_at, state, reason: row.reason, message: row.message },
         );
     }
 
     if to - last_check_at > max_gap && !spans.is_empty() {
         push_span(&mut spans, unknown_span(last_check_at + max_gap));
     }
-    if let Some(last) = spans.last_mut() {
-        last.to = to;
+    if let Some(last_span) = spans.last_mut() {
+        last_span.to = to;
     }
     spans
 }
@@ -60,9 +60,9 @@ fn unknown_span(from: Timestamp) -> RegionStateSpan {
 
 /// Ends the last span and appends `next`, unless both have the same state and reason.
 fn push_span(spans: &mut Vec<RegionStateSpan>, next: RegionStateSpan) {
-    let Some(last) = spans.last_mut() else { return spans.push(next) };
-    if (last.state, &last.reason) != (next.state, &next.reason) {
-        last.to = next.from;
+    let Some(last_span) = spans.last_mut() else { return spans.push(next) };
+    if (last_span.state, &last_span.reason) != (next.state, &next.reason) {
+        last_span.to = next.from;
         spans.push(next);
     }
 }

@@ -41,7 +41,7 @@ impl DurationBucket {
     }
 
     /// Returns the duration in microseconds for a bucket that was merged with the bucket below it.
-    pub(super) fn as_merged_micros(self) -> Option<Micros> {
+    pub(super) fn merged_bucket_midpoint(self) -> Option<Micros> {
         let lower = Self(self.0.saturating_sub(1)).as_micros().unwrap_or(Micros::ZERO);
         // Pick a value just below the midpoint, where the relative error is the same in both
         // directions.
@@ -96,7 +96,7 @@ mod tests {
         #[test]
         fn merged_bucket_error_is_within_two_percent(us in 1_000i64..=86_400_000_000) {
             let decoded =
-                DurationBucket(DurationBucket::from_micros(Some(Micros::from_micros(us))).0 | 1).as_merged_micros().expect("a duration");
+                DurationBucket(DurationBucket::from_micros(Some(Micros::from_micros(us))).0 | 1).merged_bucket_midpoint().expect("a duration");
             prop_assert!(
                 (decoded.as_micros() - us).abs() as f64 <= 1.5 + us as f64 * 0.0199,
                 "{us} became {decoded}"

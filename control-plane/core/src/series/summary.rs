@@ -2,14 +2,14 @@
 
 use super::columns::UnpackError;
 use super::steps::Distribution;
-use super::{DAY_US, DaySegment, DurationBucket};
+use super::{UTC_DAY_LENGTH, DaySegment, DurationBucket};
 use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
 
 /// Number of six-hour periods in a day.
 pub const QUARTERS_PER_DAY: usize = 4;
-const QUARTER: Micros = Micros::from_micros(DAY_US.as_micros() / QUARTERS_PER_DAY as i64);
+const QUARTER_DAY: Micros = Micros::from_micros(UTC_DAY_LENGTH.as_micros() / QUARTERS_PER_DAY as i64);
 /// Number of half-hourly medians stored for each six-hour period.
 const HALF_HOURS_PER_QUARTER: usize = 12;
 
@@ -69,8 +69,8 @@ impl DaySummary {
             Default::default();
 
         for check in day.checks().iter().filter(|check| check.confirmation_index == 0) {
-            let time_of_day_us = check.due.rem_euclid(DAY_US);
-            let index = (time_of_day_us / QUARTER) as usize;
+            let time_of_day = check.due_at.rem_euclid(UTC_DAY_LENGTH);
+            let index = (time_of_day / QUARTER_DAY) as usize;
             let quarter = &mut summary.quarters[index];
             match i32::try_from(day.outcome(check)).map(Outcome::try_from) {
                 Ok(Ok(Outcome::Ok)) => quarter.ok += 1,
@@ -83,7 +83,7 @@ impl DaySummary {
             }
 
             quarter.durations.add(check.duration(), 1);
-            let half_hour = time_of_day_us % QUARTER * HALF_HOURS_PER_QUARTER as i64 / QUARTER;
+            let half_hour = time_of_day % QUARTER_DAY * HALF_HOURS_PER_QUARTER as i64 / QUARTER_DAY;
             half_hours[index][half_hour as usize].add(check.duration(), 1);
             for (distribution, phase) in phases[index].iter_mut().zip(check.phases) {
                 distribution.add(phase, 1);
@@ -101,7 +101,7 @@ impl DaySummary {
 
     /// Returns the start of the given quarter of `day`, in microseconds since the Unix epoch.
     pub fn quarter_start(day: i64, quarter: usize) -> TimestampMicros {
-        TimestampMicros::UNIX_EPOCH + day * DAY_US + quarter as i64 * QUARTER
+        TimestampMicros::UNIX_EPOCH + day * UTC_DAY_LENGTH + quarter as i64 * QUARTER_DAY
     }
 
     /// Encodes the summary for storage.
@@ -166,9 +166,9 @@ impl Distribution {
     /// Sorts the entries and merges those in the same bucket.
     fn compact(&mut self) {
         self.0.sort_unstable();
-        self.0.dedup_by(|next, kept| {
-            let is_duplicate = next.0 == kept.0;
-            kept.1 += if is_duplicate { next.1 } else { 0 };
+        self.0.dedup_by(|next, previous| {
+            let is_duplicate = next.0 == previous.0;
+            previous.1 += if is_duplicate { next.1 } else { 0 };
             is_duplicate
         });
     }

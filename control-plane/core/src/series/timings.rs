@@ -45,13 +45,13 @@ pub fn unpack_timings(body: &[u8], range: &Range<Timestamp>) -> Result<Vec<Timin
             phases.iter().filter_map(|phase| to_micros(phase[row])).reduce(Micros::saturating_add);
         // The total duration is stored as a difference in bucket indices, relative to the sum of
         // the check's phase durations.
-        let duration_us = phase_sum.or_else(|| {
+        let duration = phase_sum.or_else(|| {
             to_micros(totals[row] + i64::from(DurationBucket::from_micros(Some(Micros::ZERO)).0))
         });
         timings.extend(Timing::new(
             TimestampMicros::from_micros(due_times[row]),
             attributes.get(index).outcome,
-            duration_us.unwrap_or(Micros::ZERO),
+            duration.unwrap_or(Micros::ZERO),
         ));
     }
     Ok(timings)

@@ -71,16 +71,16 @@ pub(super) fn parse(
 
 /// Returns the number of payload bytes stored in the cell itself rather than in overflow pages.
 fn local_payload_len(layout: &Layout, kind: PageKind, payload_len: usize) -> usize {
-    let usable = layout.usable_size;
+    let usable_size = layout.usable_size;
     let max_local = match kind {
-        PageKind::TableLeaf => usable - 35,
-        _ => (usable - 12) * 64 / 255 - 23,
+        PageKind::TableLeaf => usable_size - 35,
+        _ => (usable_size - 12) * 64 / 255 - 23,
     };
-    let min_local = (usable - 12) * 32 / 255 - 23;
+    let min_local = (usable_size - 12) * 32 / 255 - 23;
     if payload_len <= max_local {
         return payload_len;
     }
-    let local_len = min_local + (payload_len - min_local) % (usable - 4);
+    let local_len = min_local + (payload_len - min_local) % (usable_size - 4);
     if local_len <= max_local { local_len } else { min_local }
 }
 

@@ -11,7 +11,7 @@ const HEADER_BYTES: usize = 8;
 pub struct FreelistTrunk {
     pub leaf_pages: Vec<u32>,
     /// The unused bytes after the list of leaf pages.
-    pub unused: Range<usize>,
+    pub unused_range: Range<usize>,
 }
 
 impl FreelistTrunk {
@@ -27,6 +27,6 @@ impl FreelistTrunk {
         let leaf_pages: Vec<u32> = leaves.collect::<Option<_>>()?;
         // Page 1 is never free.
         let is_valid = leaf_pages.iter().all(|leaf| *leaf > 1);
-        is_valid.then_some(Self { leaf_pages, unused: end..layout.usable_size })
+        is_valid.then_some(Self { leaf_pages, unused_range: end..layout.usable_size })
     }
 }

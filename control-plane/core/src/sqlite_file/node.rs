@@ -16,7 +16,7 @@ const FREEBLOCK_HEADER_BYTES: usize = 4;
 /// The unused bytes and the overflow pages of a b-tree page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BTreePage {
-    pub unused: Vec<Range<usize>>,
+    pub unused_ranges: Vec<Range<usize>>,
     /// The overflow chains of the page's cells.
     pub overflow_chains: Vec<OverflowChain>,
 }
@@ -43,8 +43,8 @@ impl BTreePage {
 
         let mut overflow_chains = Vec::new();
         let mut blocks = read_freeblocks(layout, page, header_start + 1, content_start)?;
-        let mut unused = vec![gap];
-        unused.extend(blocks.iter().map(|b| b.start + FREEBLOCK_HEADER_BYTES..b.end));
+        let mut unused_ranges = vec![gap];
+        unused_ranges.extend(blocks.iter().map(|b| b.start + FREEBLOCK_HEADER_BYTES..b.end));
         for index in 0..cell_count {
             let start = read_u16(page, pointers_start + 2 * index)?;
             let (cell_range, chain) = cell::parse(layout, kind, page, start)?;
@@ -58,9 +58,9 @@ impl BTreePage {
             return None;
         }
 
-        unused.extend(fragments);
-        unused.retain(|range| !range.is_empty());
-        Some(Self { unused, overflow_chains })
+        unused_ranges.extend(fragments);
+        unused_ranges.retain(|range| !range.is_empty());
+        Some(Self { unused_ranges, overflow_chains })
     }
 }
 

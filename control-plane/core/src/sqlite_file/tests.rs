@@ -48,7 +48,7 @@ impl LeafPage {
         let mut content_start = layout.usable_size;
         let mut pointers_end = start + 8;
         let mut freeblock = 0;
-        let mut fragmented = 0;
+        let mut fragmented_bytes = 0;
         let mut used_offsets: BTreeSet<usize> =
             (0..start + 8).chain(layout.usable_size..page.len()).collect();
 
@@ -56,7 +56,7 @@ impl LeafPage {
             let mut cell = [encode_varint(*payload), vec![1]].concat();
             cell.resize(cell.len() + payload, b'r');
             cell.resize(cell.len().max(4), b'r');
-            let gap = if *gap < 4 && fragmented + gap > MAX_FRAGMENTED_BYTES { 0 } else { *gap };
+            let gap = if *gap < 4 && fragmented_bytes + gap > MAX_FRAGMENTED_BYTES { 0 } else { *gap };
             if content_start < pointers_end + 2 + gap + cell.len()
                 || *payload > layout.usable_size - 35
             {
@@ -65,7 +65,7 @@ impl LeafPage {
 
             content_start -= gap;
             if gap < 4 {
-                fragmented += gap;
+                fragmented_bytes += gap;
             } else {
                 write_u16(&mut page, content_start, freeblock);
                 write_u16(&mut page, content_start + 2, gap);
@@ -86,7 +86,7 @@ impl LeafPage {
         write_u16(&mut page, start + 1, freeblock);
         write_u16(&mut page, start + 3, (pointers_end - start - 8) / 2);
         write_u16(&mut page, start + 5, content_start);
-        page[start + 7] = fragmented as u8;
+        page[start + 7] = fragmented_bytes as u8;
         Self { page, used_offsets }
     }
 }
@@ -106,13 +106,13 @@ proptest! {
         let LeafPage { page, used_offsets: used } = LeafPage::new(&layout, number, &rows);
         let node = BTreePage::parse(&layout, number, &page).unwrap();
         let mut cleared = page.clone();
-        zero_ranges(&mut cleared, &node.unused);
+        zero_ranges(&mut cleared, &node.unused_ranges);
         for offset in 0..page.len() {
             let expected = if used.contains(&offset) { page[offset] } else { 0 };
             prop_assert_eq!(cleared[offset], expected, "at {}", offset);
         }
         prop_assert_eq!(BTreePage::parse(&layout, number, &cleared).unwrap(), node.clone());
-        prop_assert!(!zero_ranges(&mut cleared, &node.unused));
+        prop_assert!(!zero_ranges(&mut cleared, &node.unused_ranges));
     }
 
     #[test]
@@ -127,7 +127,7 @@ proptest! {
             page[offset] = byte;
         }
         if let Some(node) = BTreePage::parse(&layout, 2, &page) {
-            zero_ranges(&mut page, &node.unused);
+            zero_ranges(&mut page, &node.unused_ranges);
             prop_assert_eq!(BTreePage::parse(&layout, 2, &page), Some(node));
         }
         FreelistTrunk::parse(&layout, &page);
@@ -176,7 +176,7 @@ fn page_with_invalid_offsets_is_rejected() {
 }
 
 #[test]
-fn long_row_reports_overflow_chain() {
+fn row_larger_than_page_has_overflow_pages() {
     let layout = test_layout(512, 0);
     let mut page = LeafPage::new(&layout, 2, &[]).page;
     // 1,200 bytes: 184 in the cell, then 508 on each of two pages.
@@ -192,8 +192,8 @@ fn long_row_reports_overflow_chain() {
         node.overflow_chains,
         [OverflowChain { first_page: 7, page_count: 2, last_page_len: 512 }]
     );
-    assert_eq!(node.unused.first(), Some(&(10..start)));
-    assert_eq!(node.unused.len(), 1);
+    assert_eq!(node.unused_ranges.first(), Some(&(10..start)));
+    assert_eq!(node.unused_ranges.len(), 1);
 }
 
 #[test]
@@ -202,13 +202,13 @@ fn freelist_trunk_lists_leaf_pages() {
     let mut page = vec![FILLER_BYTE; 512];
     page[..16].copy_from_slice(&[0, 0, 0, 9, 0, 0, 0, 2, 0, 0, 0, 5, 0, 0, 0, 6]);
     let trunk = FreelistTrunk::parse(&layout, &page).unwrap();
-    assert_eq!(trunk, FreelistTrunk { leaf_pages: vec![5, 6], unused: 16..512 });
+    assert_eq!(trunk, FreelistTrunk { leaf_pages: vec![5, 6], unused_range: 16..512 });
     page[7] = 127;
     assert_eq!(FreelistTrunk::parse(&layout, &page), None, "more than fit");
 }
 
 #[test]
-fn invalid_or_oversized_file_has_no_layout() {
+fn invalid_or_oversized_sqlite_file_is_rejected() {
     let page = header_page(4_096, 0);
     assert!(Layout::parse(&page, 9).is_some());
     assert_eq!(Layout::parse(&page, 1 << 25), None, "its pages cannot be told apart");

@@ -75,42 +75,42 @@ pub fn plan_changes(
     announced: &[Occurrence],
     now: Timestamp,
 ) -> Vec<AnnouncementChange> {
-    let mut upcoming = upcoming_occurrences(page, monitors, windows);
+    let mut upcoming_by_time = upcoming_occurrences(page, monitors, windows);
     let mut changes = Vec::new();
-    let mut unscheduled = Vec::new();
-    for existing in announced {
-        match upcoming.remove(&(existing.time.start, existing.time.end)) {
-            _ if existing.time.end <= now => {
-                changes.push(AnnouncementChange::Expire(existing.time.clone()))
+    let mut obsolete_announcements = Vec::new();
+    for announcement in announced {
+        match upcoming_by_time.remove(&(announcement.time.start, announcement.time.end)) {
+            _ if announcement.time.end <= now => {
+                changes.push(AnnouncementChange::Expire(announcement.time.clone()))
             }
-            None => unscheduled.push(existing),
-            Some((desired, _)) if desired != *existing => {
-                changes.push(AnnouncementChange::Revise(desired))
+            None => obsolete_announcements.push(announcement),
+            Some((scheduled_occurrence, _)) if scheduled_occurrence != *announcement => {
+                changes.push(AnnouncementChange::Revise(scheduled_occurrence))
             }
             Some(_) => {}
         }
     }
 
-    let mut unannounced: Vec<Occurrence> = upcoming
+    let mut unannounced_occurrences: Vec<Occurrence> = upcoming_by_time
         .into_values()
         .filter_map(|(occurrence, is_next)| is_next.then_some(occurrence))
         .collect();
-    for old in unscheduled {
+    for old_occurrence in obsolete_announcements {
         let successors =
-            unannounced.iter().enumerate().filter(|(_, new)| new.can_replace(old, now));
-        let nearest = successors.min_by_key(|(_, new)| new.time.start.abs_diff(old.time.start));
-        changes.push(match nearest.map(|(index, _)| index) {
+            unannounced_occurrences.iter().enumerate().filter(|(_, candidate)| candidate.can_replace(old_occurrence, now));
+        let nearest_successor = successors.min_by_key(|(_, candidate)| candidate.time.start.abs_diff(old_occurrence.time.start));
+        changes.push(match nearest_successor.map(|(index, _)| index) {
             Some(index) => {
-                AnnouncementChange::Reschedule(old.time.clone(), unannounced.remove(index))
+                AnnouncementChange::Reschedule(old_occurrence.time.clone(), unannounced_occurrences.remove(index))
             }
-            None => AnnouncementChange::Withdraw(old.time.clone()),
+            None => AnnouncementChange::Withdraw(old_occurrence.time.clone()),
         });
     }
 
     if page.published && page.maintenance != MaintenanceNotice::Hidden {
         let remaining_capacity = MAX_ANNOUNCEMENTS.saturating_sub(announced.len());
         changes.extend(
-            unannounced.into_iter().take(remaining_capacity).map(AnnouncementChange::Announce),
+            unannounced_occurrences.into_iter().take(remaining_capacity).map(AnnouncementChange::Announce),
         );
     }
     changes
@@ -141,10 +141,10 @@ fn upcoming_occurrences(
 
         for (index, time) in occurrence_times.iter().enumerate().filter(|_| !components.is_empty())
         {
-            let new =
+            let new_occurrence =
                 Occurrence { time: time.clone(), title: title.clone(), components: Vec::new() };
             let (occurrence, is_next) =
-                occurrences.entry((time.start, time.end)).or_insert((new, false));
+                occurrences.entry((time.start, time.end)).or_insert((new_occurrence, false));
             occurrence.components.extend(components.iter().map(|component| component.name.clone()));
             occurrence.components.sort();
             occurrence.components.dedup();
@@ -179,13 +179,13 @@ impl Occurrence {
         (post.starts_at, post.ends_at) = times;
         let state =
             if post.is_in_progress(now) { PostState::InProgress } else { PostState::Scheduled };
-        let at = next_update_at(post, now);
+        let posted_at = next_update_at(post, now);
         let text = "The time of this work has changed.".to_owned();
         // Stay two below the update limit, leaving room for this update and for a later
         // cancellation.
         post.updates.truncate(MAX_UPDATES - 2);
-        post.updates.push(Update { at, state, text, cancelled: false });
-        Some(at)
+        post.updates.push(Update { at: posted_at, state, text, cancelled: false });
+        Some(posted_at)
     }
 
     pub fn to_post(&self, id: StatusPostId, now: Timestamp) -> Post {
@@ -208,13 +208,13 @@ impl Occurrence {
 pub fn withdrawal_update(post: &Post, now: Timestamp) -> Option<Update> {
     let cancelled = !post.is_in_progress(now);
     let text = if cancelled { "This work will not take place." } else { "This work has ended." };
-    let at = next_update_at(post, now);
-    let update = Update { at, state: PostState::Resolved, text: text.to_owned(), cancelled };
+    let posted_at = next_update_at(post, now);
+    let update = Update { at: posted_at, state: PostState::Resolved, text: text.to_owned(), cancelled };
     post.ended_at(now).is_none().then_some(update)
 }
 
 /// Returns a timestamp later than the post's last update, because the subscriber queue identifies
 /// updates by their time.
 fn next_update_at(post: &Post, now: Timestamp) -> Timestamp {
-    now.max(post.updates.last().map_or(now, |last| last.at + TimeDelta::MILLISECOND))
+    now.max(post.updates.last().map_or(now, |last_update| last_update.at + TimeDelta::MILLISECOND))
 }

@@ -65,7 +65,7 @@ impl Appearance {
     pub(super) fn validate(&self) -> Vec<FieldProblem> {
         let logo_error = self.logo.as_deref().and_then(|text| logo::from_base64(text).err());
         let mut problems =
-            Vec::from_iter(logo_error.map(|rule| FieldProblem::new("logo", rule.to_string())));
+            Vec::from_iter(logo_error.map(|error| FieldProblem::new("logo", error.to_string())));
         if self.colour.is_some() && self.colour().is_none() {
             problems.push(FieldProblem::new("colour", "must be a colour such as #0a7c5a"));
         }
@@ -82,17 +82,17 @@ impl Appearance {
         for (index, link) in self.links.iter().enumerate().take(MAX_LINKS) {
             validate_line(&format!("links[{index}].title"), &link.title, &mut problems);
             if safe_link_url(&link.url).is_none() {
-                let rule = format!(
+                let message = format!(
                     "must be an https, http, mailto or tel URL of at most {MAX_URL_BYTES} bytes"
                 );
-                problems.push(FieldProblem::new(format!("links[{index}].url"), rule));
+                problems.push(FieldProblem::new(format!("links[{index}].url"), message));
             }
         }
 
         for (index, text) in self.embed_in.iter().enumerate().take(MAX_EMBED_ORIGINS) {
             if parse_embed_origin(text).is_none() {
-                let rule = "must be a site, such as https://example.com or https://*.example.com";
-                problems.push(FieldProblem::new(format!("embed_in[{index}]"), rule));
+                let message = "must be a site, such as https://example.com or https://*.example.com";
+                problems.push(FieldProblem::new(format!("embed_in[{index}]"), message));
             }
         }
         problems

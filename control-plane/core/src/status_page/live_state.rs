@@ -11,7 +11,7 @@ const DISRUPTION_DELAY: TimeDelta = TimeDelta::from_mins(2);
 
 /// The monitor data needed to render a status page.
 #[derive(Debug, Clone)]
-pub struct MonitorFacts {
+pub struct StatusMonitorData {
     pub verdict: Verdict,
     /// When the current verdict started.
     pub since: Timestamp,
@@ -27,7 +27,7 @@ pub struct MonitorFacts {
 /// Returns the state of a component. `has_missing_monitor` is set if the component refers to a
 /// monitor that doesn't exist.
 pub(super) fn component_state(
-    monitors: &[&MonitorFacts],
+    monitors: &[&StatusMonitorData],
     has_missing_monitor: bool,
     now: Timestamp,
 ) -> ComponentState {
@@ -43,7 +43,7 @@ pub(super) fn component_state(
     }
 }
 
-impl MonitorFacts {
+impl StatusMonitorData {
     /// Returns the state shown to visitors. `Degraded` means that some checks, addresses or regions
     /// are failing. Other warnings aren't shown publicly.
     fn public_state(&self, now: Timestamp) -> State {
@@ -61,7 +61,7 @@ impl MonitorFacts {
         };
 
         let Some(evaluation) = &self.evaluation else { return state };
-        let is_recovery_unproven = self.verdict != Verdict::Down
+        let is_recovery_unconfirmed = self.verdict != Verdict::Down
             && self.open_incidents.iter().any(|incident| {
                 incident.is_visible() && incident.recovery_proof(evaluation).is_none()
             });
@@ -69,10 +69,10 @@ impl MonitorFacts {
             |region: &RegionView| matches!(region.state, RegionState::Down | RegionState::Degraded);
         match state {
             _ if evaluation.is_partial_failure() => state.max(State::Degraded),
-            State::Up if is_recovery_unproven && evaluation.regions.iter().any(is_failing) => {
+            State::Up if is_recovery_unconfirmed && evaluation.regions.iter().any(is_failing) => {
                 State::Degraded
             }
-            _ if is_recovery_unproven => State::Unresolved,
+            _ if is_recovery_unconfirmed => State::Unresolved,
             // After a monitor is edited, its stored verdict is out of date until checks resume, so
             // prefer the fresh evaluation.
             State::Up if evaluation.verdict == Verdict::Unknown => State::Unknown,
@@ -86,14 +86,14 @@ impl MonitorFacts {
         let outages =
             self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
         let start = outages.map(|incident| incident.started_at).fold(self.since, Timestamp::min);
-        let recorded = self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
-        let start = recorded.map_or(start, |outage| outage.start);
+        let recorded_outage = self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
+        let start = recorded_outage.map_or(start, |outage| outage.start);
 
         if self.history.maintenance.iter().any(|window| (start..=now).contains(&window.end)) {
             return State::Down;
         }
         match self.history.verdicts.state_at(start - TimeDelta::MILLISECOND) {
-            previous if previous < State::Unresolved && now - start < DISRUPTION_DELAY => previous,
+            previous_state if previous_state < State::Unresolved && now - start < DISRUPTION_DELAY => previous_state,
             _ => State::Down,
         }
     }

@@ -27,7 +27,7 @@ mod subscriber;
 pub use announcement::MaintenanceNotice;
 pub use appearance::{Appearance, PageLink};
 pub use colour::Colour;
-pub use live_state::MonitorFacts;
+pub use live_state::StatusMonitorData;
 pub use page::{
     Component, ComponentGroup, ComponentStateOverride, MAX_COMPONENTS, MAX_GROUPS,
     MAX_MONITORS_PER_COMPONENT, MAX_NETWORKS, MAX_TITLE_CHARS, StatusPage,

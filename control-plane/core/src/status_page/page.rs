@@ -104,17 +104,17 @@ impl StatusPage {
     /// Returns the groups, preceded by an unnamed group for any ungrouped components. Older
     /// versions expect this representation.
     pub fn sections(&self) -> Vec<ComponentGroup> {
-        let unnamed = ComponentGroup { name: String::new(), components: self.ungrouped.clone() };
-        let unnamed = Some(unnamed).filter(|unnamed| !unnamed.components.is_empty());
-        unnamed.into_iter().chain(self.groups.iter().cloned()).collect()
+        let unnamed_group = ComponentGroup { name: String::new(), components: self.ungrouped.clone() };
+        let unnamed_group = Some(unnamed_group).filter(|unnamed_group| !unnamed_group.components.is_empty());
+        unnamed_group.into_iter().chain(self.groups.iter().cloned()).collect()
     }
 
     /// Sets the groups and ungrouped components from the output of [`Self::sections`].
     pub fn with_sections(self, sections: Vec<ComponentGroup>) -> Self {
-        let (unnamed, groups): (Vec<_>, _) =
+        let (unnamed_groups, groups): (Vec<_>, _) =
             sections.into_iter().partition(|section| section.name.is_empty());
         Self {
-            ungrouped: unnamed.into_iter().flat_map(|section| section.components).collect(),
+            ungrouped: unnamed_groups.into_iter().flat_map(|section| section.components).collect(),
             groups,
             ..self
         }
@@ -151,8 +151,8 @@ impl StatusPage {
         let mut problems = self.appearance.validate();
         validate_line("title", &self.title, &mut problems);
         if self.host.as_ref().is_some_and(|host| !is_valid_custom_domain(host)) {
-            let rule = "must be a host name, such as status.example.com";
-            problems.push(FieldProblem::new("host", rule));
+            let message = "must be a host name, such as status.example.com";
+            problems.push(FieldProblem::new("host", message));
         }
 
         if self.networks.len() > MAX_NETWORKS {
@@ -177,12 +177,12 @@ impl StatusPage {
         for (path, component) in self.components_with_paths() {
             validate_line(&format!("{path}.name"), &component.name, &mut problems);
             if !names.insert(&component.name) {
-                let rule = "is the name of another component of this page";
-                problems.push(FieldProblem::new(format!("{path}.name"), rule));
+                let message = "is the name of another component of this page";
+                problems.push(FieldProblem::new(format!("{path}.name"), message));
             }
             if component.monitors.len() > MAX_MONITORS_PER_COMPONENT {
-                let rule = format!("must be at most {MAX_MONITORS_PER_COMPONENT}");
-                problems.push(FieldProblem::new(format!("{path}.monitors"), rule));
+                let message = format!("must be at most {MAX_MONITORS_PER_COMPONENT}");
+                problems.push(FieldProblem::new(format!("{path}.monitors"), message));
             }
         }
 

@@ -175,15 +175,15 @@ impl Update {
     pub fn validate(&self, field_prefix: &str, kind: PostKind) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
         if !self.state.is_valid_for(kind) {
-            let rule = match kind {
+            let message = match kind {
                 PostKind::Incident => "must be looking, found, watching or over",
                 PostKind::Maintenance => "must be planned, under_way or over",
             };
-            problems.push(FieldProblem::new(format!("{field_prefix}state"), rule));
+            problems.push(FieldProblem::new(format!("{field_prefix}state"), message));
         }
         if self.cancelled && (kind, self.state) != (PostKind::Maintenance, PostState::Resolved) {
-            let rule = "is only for planned work, with the state over";
-            problems.push(FieldProblem::new(format!("{field_prefix}cancelled"), rule));
+            let message = "is only for planned work, with the state over";
+            problems.push(FieldProblem::new(format!("{field_prefix}cancelled"), message));
         }
 
         let is_allowed_char = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t');
@@ -192,8 +192,8 @@ impl Update {
             || length > MAX_UPDATE_CHARS
             || !self.text.chars().all(is_allowed_char)
         {
-            let rule = format!("must be 1 to {MAX_UPDATE_CHARS} characters of text");
-            problems.push(FieldProblem::new(format!("{field_prefix}text"), rule));
+            let message = format!("must be 1 to {MAX_UPDATE_CHARS} characters of text");
+            problems.push(FieldProblem::new(format!("{field_prefix}text"), message));
         }
         problems
     }

@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 /// the same position. Ambiguous cases count as renames, so that a component doesn't lose its posts
 /// and appear healthy.
 pub fn renamed_components<'a>(
-    before: &'a StatusPage,
-    after: &'a StatusPage,
+    old_page: &'a StatusPage,
+    new_page: &'a StatusPage,
 ) -> BTreeMap<&'a str, &'a str> {
-    let mut removed = components_unique_to(before, after);
-    let mut added = components_unique_to(after, before);
-    let mut renamed = BTreeMap::new();
+    let mut removed_components = components_unique_to(old_page, new_page);
+    let mut added_components = components_unique_to(new_page, old_page);
+    let mut renames = BTreeMap::new();
     let matchers: [fn(IndexedComponent<'_>, IndexedComponent<'_>) -> bool; 3] = [
         |(_, old), (_, new)| old.monitors == new.monitors,
         |(_, old), (_, new)| old.monitors.iter().any(|name| new.monitors.contains(name)),
@@ -23,15 +23,15 @@ pub fn renamed_components<'a>(
     ];
 
     for is_match in matchers {
-        removed.retain(|old| {
-            let Some(index) = added.iter().position(|new| is_match(*old, *new)) else {
+        removed_components.retain(|old| {
+            let Some(index) = added_components.iter().position(|new| is_match(*old, *new)) else {
                 return true;
             };
-            renamed.insert(old.1.name.as_str(), added.remove(index).1.name.as_str());
+            renames.insert(old.1.name.as_str(), added_components.remove(index).1.name.as_str());
             false
         });
     }
-    renamed
+    renames
 }
 
 type IndexedComponent<'a> = (usize, &'a Component);

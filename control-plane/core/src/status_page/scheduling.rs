@@ -34,13 +34,13 @@ impl DeliveryLimits {
             total_attempts += 1;
         }
 
-        let has_capacity = |extra: &usize| {
-            let (org_limit, total_limit) = match (page_attempts + extra, org_attempts + extra) {
+        let has_capacity = |new_attempts: &usize| {
+            let (org_limit, total_limit) = match (page_attempts + new_attempts, org_attempts + new_attempts) {
                 (_, 0) => (self.per_organisation, self.total),
                 (0, _) => (self.per_organisation, self.total * 3 / 4),
                 _ => (self.per_organisation / 2, self.total / 2),
             };
-            org_attempts + extra < org_limit && total_attempts + extra < total_limit
+            org_attempts + new_attempts < org_limit && total_attempts + new_attempts < total_limit
         };
         (0..self.per_page.saturating_sub(page_attempts)).take_while(has_capacity).count()
     }
@@ -72,14 +72,14 @@ mod tests {
     }
 
     #[test]
-    fn stalled_pages_do_not_starve_other_pages() {
+    fn unresponsive_subscribers_do_not_starve_other_status_pages() {
         assert_eq!(stalled_attempts(1, 1).len(), 8);
         assert_eq!(LIMITS.available_slots(page(0, 99), stalled_attempts(1, 1).into_iter()), 8);
         assert_eq!(LIMITS.available_slots(page(0, 99), stalled_attempts(1, 15).into_iter()), 1);
     }
 
     #[test]
-    fn stalled_organisations_do_not_starve_others() {
+    fn unresponsive_subscribers_do_not_starve_other_organisations() {
         assert_eq!(LIMITS.available_slots(page(99, 0), stalled_attempts(1, 1_000).into_iter()), 1);
         assert_eq!(LIMITS.available_slots(page(99, 0), stalled_attempts(15, 100).into_iter()), 1);
         assert_eq!(stalled_attempts(100, 10).len(), 64);

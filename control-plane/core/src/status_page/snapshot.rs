@@ -1,7 +1,7 @@
 //! Computes the content of a status page at a point in time.
 
 use super::live_state::component_state;
-use super::{ComponentStateOverride, MonitorFacts, Post, PostKind, StatusPage};
+use super::{ComponentStateOverride, StatusMonitorData, Post, PostKind, StatusPage};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{ManualCorrection, MonitorHistory, TimeSpent, Timeline};
 use crate::words::words;
@@ -110,7 +110,7 @@ impl PageSnapshot {
 /// treated as nonexistent.
 pub fn build_snapshot(
     page: &StatusPage,
-    monitors: &BTreeMap<String, MonitorFacts>,
+    monitors: &BTreeMap<String, StatusMonitorData>,
     posts: Vec<Post>,
     now: Timestamp,
 ) -> PageSnapshot {
@@ -122,20 +122,20 @@ pub fn build_snapshot(
         });
     past_posts.sort_by_key(|post| std::cmp::Reverse(post.starts_at));
     scheduled_posts.sort_by_key(|post| post.starts_at);
-    let component_status = |part: &super::Component| {
-        let all_monitors: Vec<&MonitorFacts> =
-            part.monitors.iter().filter_map(|name| monitors.get(name)).collect();
-        let live_monitors: Vec<&MonitorFacts> =
+    let component_status = |component: &super::Component| {
+        let all_monitors: Vec<&StatusMonitorData> =
+            component.monitors.iter().filter_map(|name| monitors.get(name)).collect();
+        let live_monitors: Vec<&StatusMonitorData> =
             all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
-        let has_missing_monitor = live_monitors.len() < part.monitors.len();
+        let has_missing_monitor = live_monitors.len() < component.monitors.len();
 
         // Ignore posts generated from maintenance windows. A window applies only to the monitors it
         // covers, so that it can't hide another monitor's outage.
         let has_active_post = |kind| {
             let mut manual_posts = active_posts.iter().filter(|post| !post.from_window);
-            manual_posts.any(|post| post.kind == kind && post.components.contains(&part.name))
+            manual_posts.any(|post| post.kind == kind && post.components.contains(&component.name))
         };
-        let state = match part.state {
+        let state = match component.state {
             ComponentStateOverride::Up => ComponentState::Up,
             ComponentStateOverride::Disrupted => ComponentState::Disrupted,
             ComponentStateOverride::Automatic if has_active_post(PostKind::Incident) => {
@@ -149,7 +149,7 @@ pub fn build_snapshot(
             }
         };
 
-        let [corrected, measured] =
+        let [corrected_timeline, measured_timeline] =
             [MonitorHistory::corrected_timeline, MonitorHistory::measured_timeline].map(
                 |timeline| {
                     Timeline::merge_worst(&Vec::from_iter(
@@ -157,15 +157,15 @@ pub fn build_snapshot(
                     ))
                 },
             );
-        let time_spent = |range| corrected.time_spent(range);
+        let time_spent = |range| corrected_timeline.time_spent(range);
         let first_day_start = now.floor(DAY) - (HISTORY_DAYS - 1) * DAY;
         let day_starts = (0..HISTORY_DAYS).map(|day| first_day_start + day * DAY);
 
         ComponentStatus {
-            name: part.name.clone(),
+            name: component.name.clone(),
             state,
             uptime: time_spent(first_day_start..now).uptime(),
-            measured_uptime: measured.time_spent(first_day_start..now).uptime(),
+            measured_uptime: measured_timeline.time_spent(first_day_start..now).uptime(),
             corrections: corrections_since(&all_monitors, first_day_start),
             days: day_starts
                 .map(|at| daily_uptime(at, time_spent(at..(at + DAY).min(now))))
@@ -191,28 +191,28 @@ pub fn build_snapshot(
 }
 
 /// Returns the monitors' corrections that end after `since`, deduplicated and sorted by start time.
-fn corrections_since(monitors: &[&MonitorFacts], since: Timestamp) -> Vec<ManualCorrection> {
-    let recent = monitors
+fn corrections_since(monitors: &[&StatusMonitorData], since: Timestamp) -> Vec<ManualCorrection> {
+    let recent_corrections = monitors
         .iter()
         .flat_map(|monitor| &monitor.history.corrections)
         .filter(|correction| correction.time.end > since);
     let sorted: BTreeMap<_, _> =
-        recent.map(|correction| ((correction.time.start, correction.id), correction)).collect();
+        recent_corrections.map(|correction| ((correction.time.start, correction.id), correction)).collect();
     sorted.into_values().cloned().collect()
 }
 
 fn daily_uptime(starts_at: Timestamp, time: TimeSpent) -> DailyUptime {
-    let known = time.known_time();
+    let known_time = time.known_time();
     let fraction = |duration: TimeDelta| {
-        if known > TimeDelta::ZERO {
-            duration.as_millis() as f64 / known.as_millis() as f64
+        if known_time > TimeDelta::ZERO {
+            duration.as_millis() as f64 / known_time.as_millis() as f64
         } else {
             0.0
         }
     };
     DailyUptime {
         starts_at,
-        is_unknown: known + time.maintenance == TimeDelta::ZERO,
+        is_unknown: known_time + time.maintenance == TimeDelta::ZERO,
         down_fraction: fraction(time.down),
         degraded_fraction: fraction(time.degraded),
     }
@@ -260,13 +260,13 @@ fn overall_status(
 
 /// Returns the state and headline when nothing is disrupted or under maintenance.
 fn status_without_disruption(components: &[&ComponentStatus]) -> (ComponentState, String) {
-    let unknown = components.iter().filter(|component| component.state == ComponentState::Unknown);
+    let unknown_components = components.iter().filter(|component| component.state == ComponentState::Unknown);
     let names =
-        match unknown.map(|component| component.name.as_str()).collect::<Vec<_>>().as_slice() {
+        match unknown_components.map(|component| component.name.as_str()).collect::<Vec<_>>().as_slice() {
             [] => return (ComponentState::Up, "Everything is up".to_owned()),
             [name] => (*name).to_owned(),
             [first, second] => format!("{first} and {second}"),
-            many => format!("{} of {} components", many.len(), components.len()),
+            unknown_names => format!("{} of {} components", unknown_names.len(), components.len()),
         };
     (ComponentState::Unknown, format!("There is no data for {names}"))
 }
@@ -282,9 +282,9 @@ mod tests {
 
     const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 
-    fn monitor_facts(verdict: Verdict, since: Timestamp) -> MonitorFacts {
+    fn monitor_with_verdict(verdict: Verdict, since: Timestamp) -> StatusMonitorData {
         let changes = [(since.min(NOW - 10 * DAY), Some(Verdict::Up)), (since, Some(verdict))];
-        MonitorFacts {
+        StatusMonitorData {
             verdict,
             since,
             is_paused: false,
@@ -313,8 +313,8 @@ mod tests {
     }
 
     #[test]
-    fn only_partial_outage_degrades_component() {
-        let slow = monitor_facts(Verdict::Degraded, NOW);
+    fn component_is_degraded_by_partial_outage_but_not_slowness() {
+        let slow_monitor = monitor_with_verdict(Verdict::Degraded, NOW);
         let region = "eu".to_owned();
         let state = RegionState::Degraded;
         let reason = Some(FAILURE_RATE.to_owned());
@@ -328,16 +328,16 @@ mod tests {
             failure: None,
         };
         let evaluation = Some(evaluate(vec![view], Quorum::Majority));
-        let partial = MonitorFacts { evaluation, ..slow.clone() };
-        let states = [&slow, &partial].map(|monitor| component_state(&[monitor], false, NOW));
+        let partly_failing_monitor = StatusMonitorData { evaluation, ..slow_monitor.clone() };
+        let states = [&slow_monitor, &partly_failing_monitor].map(|monitor| component_state(&[monitor], false, NOW));
         assert_eq!(states, [ComponentState::Up, ComponentState::Degraded]);
     }
 
-    fn snapshot_with(page: &StatusPage, monitor: MonitorFacts, posts: Vec<Post>) -> PageSnapshot {
-        let healthy = monitor_facts(Verdict::Up, NOW - 9 * DAY);
+    fn snapshot_with(page: &StatusPage, monitor: StatusMonitorData, posts: Vec<Post>) -> PageSnapshot {
+        let healthy_monitor = monitor_with_verdict(Verdict::Up, NOW - 9 * DAY);
         build_snapshot(
             page,
-            &[("a".to_owned(), monitor), ("b".to_owned(), healthy)].into(),
+            &[("a".to_owned(), monitor), ("b".to_owned(), healthy_monitor)].into(),
             posts,
             NOW,
         )
@@ -368,30 +368,30 @@ mod tests {
             [(NOW - ms(119_999), "Everything is up"), (NOW - ms(120_000), "Shop is disrupted")]
         {
             assert_eq!(
-                snapshot_with(&page, monitor_facts(Verdict::Down, since), Vec::new()).headline,
+                snapshot_with(&page, monitor_with_verdict(Verdict::Down, since), Vec::new()).headline,
                 headline
             );
         }
         assert_eq!(
-            snapshot_with(&page, monitor_facts(Verdict::Unknown, ts(0)), Vec::new()).headline,
+            snapshot_with(&page, monitor_with_verdict(Verdict::Unknown, ts(0)), Vec::new()).headline,
             "Everything is up"
         );
     }
 
     #[test]
     fn headline_reports_missing_monitors_and_missing_data() {
-        let up = || monitor_facts(Verdict::Up, NOW);
-        let unknown = || monitor_facts(Verdict::Unknown, NOW);
-        let paused = || MonitorFacts { is_paused: true, ..unknown() };
+        let up_monitor = || monitor_with_verdict(Verdict::Up, NOW);
+        let unknown_monitor = || monitor_with_verdict(Verdict::Unknown, NOW);
+        let paused_monitor = || StatusMonitorData { is_paused: true, ..unknown_monitor() };
         for (monitors, headline) in [
             (vec![], "There is no data for Shop"),
-            (vec![up()], "There is no data for Shop"),
-            (vec![paused()], "There is no data for Shop"),
-            (vec![unknown(), unknown()], "There is no data for Shop"),
-            (vec![paused(), unknown()], "There is no data for Shop"),
-            (vec![monitor_facts(Verdict::Down, NOW - DAY)], "Shop is disrupted"),
-            (vec![paused(), up()], "Everything is up"),
-            (vec![paused(), paused()], "There is no data for Shop"),
+            (vec![up_monitor()], "There is no data for Shop"),
+            (vec![paused_monitor()], "There is no data for Shop"),
+            (vec![unknown_monitor(), unknown_monitor()], "There is no data for Shop"),
+            (vec![paused_monitor(), unknown_monitor()], "There is no data for Shop"),
+            (vec![monitor_with_verdict(Verdict::Down, NOW - DAY)], "Shop is disrupted"),
+            (vec![paused_monitor(), up_monitor()], "Everything is up"),
+            (vec![paused_monitor(), paused_monitor()], "There is no data for Shop"),
         ] {
             let monitors = ["a", "b"].map(str::to_owned).into_iter().zip(monitors).collect();
             let snapshot = build_snapshot(
@@ -406,33 +406,33 @@ mod tests {
 
     #[test]
     fn manual_state_and_posts_override_monitors() {
-        let down = || monitor_facts(Verdict::Down, NOW - DAY);
+        let down_monitor = || monitor_with_verdict(Verdict::Down, NOW - DAY);
         assert_eq!(
-            snapshot_with(&test_page(ComponentStateOverride::Up), down(), Vec::new()).state,
+            snapshot_with(&test_page(ComponentStateOverride::Up), down_monitor(), Vec::new()).state,
             ComponentState::Up
         );
 
-        let up = || monitor_facts(Verdict::Up, NOW - DAY);
-        let overridden =
-            snapshot_with(&test_page(ComponentStateOverride::Disrupted), up(), Vec::new());
-        assert_eq!(overridden.headline, "Shop is disrupted");
+        let up_monitor = || monitor_with_verdict(Verdict::Up, NOW - DAY);
+        let overridden_snapshot =
+            snapshot_with(&test_page(ComponentStateOverride::Disrupted), up_monitor(), Vec::new());
+        assert_eq!(overridden_snapshot.headline, "Shop is disrupted");
 
         let page = test_page(ComponentStateOverride::Automatic);
         let incident = test_post(PostKind::Incident, &["Shop", "Mail"], PostState::Investigating);
         assert_eq!(
-            snapshot_with(&page, up(), vec![incident]).headline,
+            snapshot_with(&page, up_monitor(), vec![incident]).headline,
             "Shop and Mail are disrupted"
         );
 
-        let resolved = test_post(PostKind::Incident, &["Shop"], PostState::Resolved);
-        let snapshot = snapshot_with(&page, up(), vec![resolved]);
+        let resolved_post = test_post(PostKind::Incident, &["Shop"], PostState::Resolved);
+        let snapshot = snapshot_with(&page, up_monitor(), vec![resolved_post]);
         assert_eq!((snapshot.state, snapshot.past_posts.len()), (ComponentState::Up, 1));
 
         let unlinked_incident = test_post(PostKind::Incident, &[], PostState::Identified);
-        assert_eq!(snapshot_with(&page, up(), vec![unlinked_incident]).headline, "Payments fail");
+        assert_eq!(snapshot_with(&page, up_monitor(), vec![unlinked_incident]).headline, "Payments fail");
 
         let maintenance = test_post(PostKind::Maintenance, &["Mail"], PostState::Scheduled);
-        let snapshot = snapshot_with(&page, up(), vec![maintenance]);
+        let snapshot = snapshot_with(&page, up_monitor(), vec![maintenance]);
         assert_eq!(snapshot.headline, "Mail: planned work is under way");
     }
 
@@ -442,27 +442,27 @@ mod tests {
         let posts = vec![Post { from_window: true, ..maintenance }];
         let snapshot = snapshot_with(
             &test_page(ComponentStateOverride::Automatic),
-            monitor_facts(Verdict::Down, NOW - DAY),
+            monitor_with_verdict(Verdict::Down, NOW - DAY),
             posts,
         );
         assert_eq!(snapshot.headline, "Shop is disrupted");
     }
 
     #[test]
-    fn outage_continuing_after_maintenance_disrupts_immediately() {
+    fn outage_outlasting_maintenance_is_shown_without_delay() {
         for (end, state) in
             [(NOW - ms(1), ComponentState::Disrupted), (NOW - ms(40_000), ComponentState::Up)]
         {
-            let mut down = monitor_facts(Verdict::Down, NOW - ms(35_000));
-            down.history.maintenance.push(NOW - DAY..end);
-            assert_eq!(component_state(&[&down], false, NOW), state);
+            let mut down_monitor = monitor_with_verdict(Verdict::Down, NOW - ms(35_000));
+            down_monitor.history.maintenance.push(NOW - DAY..end);
+            assert_eq!(component_state(&[&down_monitor], false, NOW), state);
         }
     }
 
     #[test]
     fn component_uptime_follows_worst_monitor() {
         let page = test_page(ComponentStateOverride::Automatic);
-        let snapshot = snapshot_with(&page, monitor_facts(Verdict::Down, NOW - DAY), Vec::new());
+        let snapshot = snapshot_with(&page, monitor_with_verdict(Verdict::Down, NOW - DAY), Vec::new());
         let shop = &snapshot.groups[0].1[0];
         assert_eq!(shop.uptime, Some(0.9));
         assert_eq!(shop.days.len(), 90);

@@ -181,7 +181,7 @@ mod tests {
     const SECOND: TimeDelta = TimeDelta::from_secs(1);
 
     #[test]
-    fn formats_and_serialises_as_an_integer() {
+    fn time_types_format_and_serialise_as_integers() {
         let at = Timestamp::from_millis(1_500);
         assert_eq!(format!("{at} {at:?} {SECOND:>5}"), "1500 1500  1000");
         assert_eq!(serde_json::to_string(&(at, at.to_micros())).unwrap(), "[1500,1500000]");
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn conversions_truncate_and_saturate() {
+    fn time_unit_conversions_truncate_and_saturate() {
         assert_eq!(TimestampMicros::from_micros(1_999).to_millis(), Timestamp::from_millis(1));
         assert_eq!(Micros::from_micros(-1_999).to_millis(), -TimeDelta::MILLISECOND);
         assert_eq!(Timestamp::MAX.to_micros(), TimestampMicros::MAX);

@@ -16,7 +16,7 @@ fn parse_path(hops: &str, end: TraceEnd) -> NetworkPath {
 }
 
 #[test]
-fn summary_names_last_router_not_target() {
+fn traceroute_summary_reports_last_responding_router() {
     let prefix = "The last router that answered is";
     for (hops, end, expected) in [
         ("::1 * ::3", TraceEnd::NoAnswer, format!("{prefix} ::3 (hop 3)")),
@@ -33,7 +33,7 @@ fn summary_names_last_router_not_target() {
 }
 
 #[test]
-fn oversized_response_is_truncated() {
+fn oversized_traceroute_response_is_truncated() {
     assert_eq!(parse_path(&"::1 ".repeat(500), TraceEnd::NoAnswer).hops.len(), 30);
     let end = TraceEnd::NotTraced.into();
     let message = "€".repeat(9_000);
@@ -42,21 +42,21 @@ fn oversized_response_is_truncated() {
 }
 
 #[test]
-fn address_is_retraced_only_after_new_failure() {
-    let existing = |address, outcome| ExistingTrace { address, outcome };
-    let connected = existing("a", TraceOutcome::Connected);
-    let timed_out = existing("a", TraceOutcome::NoAnswer);
-    for (traces, address, is_failing, needed) in [
+fn traceroute_is_repeated_only_after_new_failure() {
+    let existing_trace = |address, outcome| ExistingTrace { address, outcome };
+    let connected_trace = existing_trace("a", TraceOutcome::Connected);
+    let timed_out_trace = existing_trace("a", TraceOutcome::NoAnswer);
+    for (traces, address, is_failing, expected) in [
         (vec![], "a", false, true),
-        (vec![connected], "b", false, false),
-        (vec![connected], "a", true, true),
-        (vec![connected, connected], "a", true, false),
-        (vec![timed_out], "a", true, false),
-        (vec![existing("a", TraceOutcome::Pending)], "a", true, false),
-        (vec![timed_out], "b", true, true),
-        (vec![timed_out; 4], "b", true, false),
+        (vec![connected_trace], "b", false, false),
+        (vec![connected_trace], "a", true, true),
+        (vec![connected_trace, connected_trace], "a", true, false),
+        (vec![timed_out_trace], "a", true, false),
+        (vec![existing_trace("a", TraceOutcome::Pending)], "a", true, false),
+        (vec![timed_out_trace], "b", true, true),
+        (vec![timed_out_trace; 4], "b", true, false),
     ] {
-        assert_eq!(needs_trace(&traces, address, is_failing), needed, "{traces:?} {address}");
+        assert_eq!(needs_trace(&traces, address, is_failing), expected, "{traces:?} {address}");
     }
     assert!(
         is_reusable(TraceOutcome::NoAnswer, true) && !is_reusable(TraceOutcome::Connected, true)

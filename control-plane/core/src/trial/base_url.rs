@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn retargeting_with_redirects_requires_agent_capability() {
+    fn base_url_override_with_redirects_requires_agent_support() {
         let needs_capability = |spec: Value| {
             let spec = serde_json::from_value::<MonitorSpec>(retarget(spec).unwrap()).unwrap();
             spec.required_capabilities().contains("http:redirects-within")
@@ -85,14 +85,14 @@ mod tests {
     }
 
     #[test]
-    fn existing_redirect_limit_is_retargeted() {
+    fn base_url_override_rewrites_allowed_redirect_prefix() {
         let http = json!({ "redirects_within": "https://a.test/app" });
         let spec = retarget(json!({ "target": "https://a.test/app/x", "http": http })).unwrap();
         assert_eq!(spec["http"]["redirects_within"], "http://canary.test:8080/v2/app");
     }
 
     #[test]
-    fn retargeting_rewrites_all_urls_of_same_service() {
+    fn base_url_override_rewrites_only_urls_on_target_host() {
         let http = retarget(json!({ "target": "https://a.test/x?q={{uuid}}", "network": { "addresses": ["192.0.2.1"] } })).unwrap();
         assert_eq!(http["target"], "http://canary.test:8080/v2/x?q={{uuid}}");
         assert_eq!(http["http"]["redirects_within"], "http://canary.test:8080/v2");

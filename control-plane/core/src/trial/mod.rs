@@ -11,18 +11,18 @@ use hyperverge_protocol::outcome::Outcome;
 /// Returns the verdict that the monitor would have if its checks kept producing the `observed`
 /// outcomes. `region_count` includes regions that didn't respond.
 pub fn predict_verdict(quorum: Quorum, region_count: u32, observed: &[Outcome]) -> Verdict {
-    let required_votes = quorum.votes(region_count);
+    let required_regions = quorum.votes(region_count);
     let count = |outcomes: &[Outcome]| {
         let matching = observed.iter().filter(|outcome| outcomes.contains(outcome));
         u32::try_from(matching.count()).unwrap_or(u32::MAX)
     };
 
-    let unhealthy = count(&[Outcome::Fail, Outcome::Degraded]);
-    if count(&[Outcome::Fail]) >= required_votes {
+    let unhealthy_count = count(&[Outcome::Fail, Outcome::Degraded]);
+    if count(&[Outcome::Fail]) >= required_regions {
         Verdict::Down
-    } else if unhealthy >= required_votes {
+    } else if unhealthy_count >= required_regions {
         Verdict::Degraded
-    } else if count(&[Outcome::Ok]) + unhealthy >= required_votes {
+    } else if count(&[Outcome::Ok]) + unhealthy_count >= required_regions {
         Verdict::Up
     } else {
         Verdict::Unknown

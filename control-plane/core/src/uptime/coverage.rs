@@ -28,9 +28,9 @@ impl HistoryCoverage {
             .iter()
             .cloned()
             .chain(self.reported_through.map(|at| at..Timestamp::MAX));
-        let stale = gaps.map(|gap| gap.start.saturating_add(self.stale_after)..gap.end);
-        let unobserved = Vec::from_iter(stale.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
-        Timeline::from_verdicts(changes).overlay(&unobserved, State::Unknown).with_unresolved()
+        let stale_periods = gaps.map(|gap| gap.start.saturating_add(self.stale_after)..gap.end);
+        let unobserved_periods = Vec::from_iter(stale_periods.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
+        Timeline::from_verdicts(changes).overlay(&unobserved_periods, State::Unknown).mark_unresolved_outages()
     }
 }
 

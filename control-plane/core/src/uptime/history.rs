@@ -65,9 +65,9 @@ impl MonitorHistory {
     pub fn corrected_timeline(&self) -> Timeline {
         let manual_outages =
             Timeline::from_ranges(&self.correction_ranges(CorrectionKind::Outage), State::Down);
-        let excluded = self.correction_ranges(CorrectionKind::Exclude);
+        let excluded_ranges = self.correction_ranges(CorrectionKind::Exclude);
         self.measured_timeline()
-            .overlay(&excluded, State::Excluded)
+            .overlay(&excluded_ranges, State::Excluded)
             .zip_with(&manual_outages, Ord::max)
     }
 

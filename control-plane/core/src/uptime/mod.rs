@@ -40,11 +40,11 @@ impl TimeSpent {
     /// Returns the fraction of known time during which the monitor was not down, rounded down to
     /// six decimal places. Returns `None` if there is no known time.
     pub fn uptime(&self) -> Option<f64> {
-        let available = self.up + self.degraded;
-        let known = self.known_time();
+        let available_time = self.up + self.degraded;
+        let known_time = self.known_time();
         // Use integer division, so that the result is exactly 1 only if there was no downtime.
-        (known > TimeDelta::ZERO).then(|| {
-            (i128::from(available.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64
+        (known_time > TimeDelta::ZERO).then(|| {
+            (i128::from(available_time.as_millis()) * 1_000_000 / i128::from(known_time.as_millis())) as f64
                 / 1e6
         })
     }
@@ -99,8 +99,8 @@ pub fn reconstruct_changes(
     let mut verdicts: Vec<(Timestamp, Verdict)> = Vec::new();
     for incident in incidents {
         // Backdate the first event's verdict to the start of the incident.
-        let first = incident.verdicts.first().map(|(_, verdict)| (incident.started_at, *verdict));
-        verdicts.extend(first.into_iter().chain(incident.verdicts.iter().skip(1).copied()));
+        let first_change = incident.verdicts.first().map(|(_, verdict)| (incident.started_at, *verdict));
+        verdicts.extend(first_change.into_iter().chain(incident.verdicts.iter().skip(1).copied()));
         verdicts.extend(incident.resolved_at.map(|at| (at, Verdict::Up)));
     }
     verdicts.sort_by_key(|(at, _)| *at);
@@ -109,10 +109,10 @@ pub fn reconstruct_changes(
     for period in monitored {
         let first_index = verdicts.partition_point(|(at, _)| *at <= period.start);
         let initial_verdict =
-            first_index.checked_sub(1).map_or(Verdict::Up, |last| verdicts[last].1);
+            first_index.checked_sub(1).map_or(Verdict::Up, |index| verdicts[index].1);
         changes.push((period.start, Some(initial_verdict)));
-        let in_period = verdicts[first_index..].iter().take_while(|(at, _)| *at < period.end);
-        changes.extend(in_period.map(|(at, verdict)| (*at, Some(*verdict))));
+        let verdicts_in_period = verdicts[first_index..].iter().take_while(|(at, _)| *at < period.end);
+        changes.extend(verdicts_in_period.map(|(at, verdict)| (*at, Some(*verdict))));
         changes.push((period.end, None));
     }
     changes.dedup_by_key(|(_, verdict)| *verdict);

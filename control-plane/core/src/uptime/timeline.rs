@@ -70,7 +70,7 @@ impl Timeline {
     }
 
     /// Marks periods without data as `Unresolved` if they directly follow an outage.
-    pub fn with_unresolved(&self) -> Self {
+    pub fn mark_unresolved_outages(&self) -> Self {
         let changes = self.0.iter().scan(State::Unchecked, |previous, &(at, state)| {
             let is_unresolved = state == State::Unknown && *previous >= State::Unresolved;
             *previous = if is_unresolved { State::Unresolved } else { state };
@@ -102,9 +102,9 @@ impl Timeline {
         }
         changes.sort_unstable();
 
-        let merged = changes.into_iter().map(|((at, after), before)| {
-            counts.0[before as usize] -= 1;
-            counts.0[after as usize] += 1;
+        let merged = changes.into_iter().map(|((at, new_state), old_state)| {
+            counts.0[old_state as usize] -= 1;
+            counts.0[new_state as usize] += 1;
             (at, combine(at, &counts))
         });
         merged.collect()
@@ -156,8 +156,8 @@ impl Timeline {
         &self,
         range: Range<Timestamp>,
     ) -> impl Iterator<Item = (Range<Timestamp>, State)> {
-        let first = self.0.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
-        let changes = &self.0[first..];
+        let first_index = self.0.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
+        let changes = &self.0[first_index..];
         let ends = changes.iter().skip(1).map(|next| next.0).chain([Timestamp::MAX]);
         let spans = changes.iter().zip(ends).map(|((start, state), end)| (*start..end, *state));
         spans.take_while(move |(span, _)| span.start.max(range.start) < range.end)
@@ -170,19 +170,19 @@ impl Timeline {
 
     /// Sums the time spent in each state within `range`.
     pub fn time_spent(&self, range: Range<Timestamp>) -> TimeSpent {
-        let mut spent = TimeSpent::default();
+        let mut totals = TimeSpent::default();
         for (span, state) in self.spans(range.clone()) {
             let total = match state {
                 State::Unchecked => continue,
-                State::Unknown | State::Unresolved => &mut spent.unknown,
-                State::Up => &mut spent.up,
-                State::Excluded => &mut spent.excluded,
-                State::Maintenance => &mut spent.maintenance,
-                State::Degraded => &mut spent.degraded,
-                State::Down => &mut spent.down,
+                State::Unknown | State::Unresolved => &mut totals.unknown,
+                State::Up => &mut totals.up,
+                State::Excluded => &mut totals.excluded,
+                State::Maintenance => &mut totals.maintenance,
+                State::Degraded => &mut totals.degraded,
+                State::Down => &mut totals.down,
             };
             *total += span.end.min(range.end) - span.start.max(range.start);
         }
-        spent
+        totals
     }
 }

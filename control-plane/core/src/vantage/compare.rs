@@ -35,21 +35,21 @@ impl<'a> ComparedResult<'a> {
             let results = peers.iter().map(|peer| classify_peer(target, observation, *peer, now));
             results.filter(|result| *result == expected).count()
         };
-        let failing = count(PeerResult::Failing);
-        let healthy = count(PeerResult::Healthy);
+        let failing_peers = count(PeerResult::Failing);
+        let healthy_peers = count(PeerResult::Healthy);
 
         // Don't blame the agent for a failure that a quorum of regions sees. A quorum of one is
         // exempt, because any failing agent would reach it alone.
         let quorum = target.quorum as usize;
-        let reaches_quorum = quorum > 1 && failing + 1 >= quorum;
-        let outvoted = healthy > failing + count(PeerResult::Pending);
+        let reaches_quorum = quorum > 1 && failing_peers + 1 >= quorum;
+        let most_peers_are_healthy = healthy_peers > failing_peers + count(PeerResult::Pending);
 
         Self {
             target,
             observation,
             has_trusted_peer: peers.iter().any(|(_, trusted)| *trusted),
-            has_peer_evidence: failing + healthy > 0,
-            is_contradicted: observation.failing_since.is_some() && outvoted && !reaches_quorum,
+            has_peer_evidence: failing_peers + healthy_peers > 0,
+            is_contradicted: observation.failing_since.is_some() && most_peers_are_healthy && !reaches_quorum,
         }
     }
 
@@ -59,9 +59,9 @@ impl<'a> ComparedResult<'a> {
     /// The result must be a failure that no other agent sees and that doesn't predate the agent's
     /// fault. An older failure has another cause, such as a target that blocks this agent.
     fn indicates_fault(&self, distrusted_at: Timestamp) -> bool {
-        let since = self.observation.failing_since;
+        let failing_since = self.observation.failing_since;
         (self.is_contradicted || !self.has_peer_evidence)
-            && since.is_some_and(|at| at >= distrusted_at - MAX_SUDDEN_FAILURE_AGE)
+            && failing_since.is_some_and(|at| at >= distrusted_at - MAX_SUDDEN_FAILURE_AGE)
     }
 }
 
@@ -78,21 +78,21 @@ enum PeerResult {
 fn classify_peer(
     target: &ObservedTarget,
     observation: &AgentObservation,
-    (peer, trusted): PeerObservation<'_>,
+    (peer, is_trusted): PeerObservation<'_>,
     now: Timestamp,
 ) -> PeerResult {
     let Some(failing_since) = observation.failing_since else {
-        return if trusted { PeerResult::Healthy } else { PeerResult::Inconclusive };
+        return if is_trusted { PeerResult::Healthy } else { PeerResult::Inconclusive };
     };
     match (peer.failing_since, peer.healthy_since) {
-        (Some(_), _) if trusted => PeerResult::Failing,
+        (Some(_), _) if is_trusted => PeerResult::Failing,
         // Even if the peer is marked as faulty, accept its failure when both failures started at
         // about the same time, because it may simply have seen the outage first. An older failure
         // is blamed on the peer.
         (Some(since), _) if (since - failing_since).abs() <= target.peer_wait => {
             PeerResult::Failing
         }
-        _ if !trusted => PeerResult::Inconclusive,
+        _ if !is_trusted => PeerResult::Inconclusive,
         // The peer's last check predates the failure, so wait for its next check. Don't wait with a
         // quorum of one, because a faulty agent would trigger notifications in the meantime.
         _ if peer.observed_at < failing_since
@@ -118,38 +118,38 @@ fn classify_peer(
 pub(super) struct AgentResults<'a>(Vec<ComparedResult<'a>>);
 
 impl<'a> AgentResults<'a> {
-    pub(super) fn comparable(&self) -> impl Iterator<Item = &ComparedResult<'a>> + Clone {
+    pub(super) fn comparable_results(&self) -> impl Iterator<Item = &ComparedResult<'a>> + Clone {
         self.0.iter().filter(|result| result.has_trusted_peer)
     }
 
     /// Returns `true` if nearly all of the agent's most recent results, however few, are failures
     /// on targets that other agents find healthy.
     fn has_sudden_fault(&self, now: Timestamp, criterion: DistinctBy) -> bool {
-        let mut unrelated = UnrelatedTargetCounter::new(criterion);
-        let mut contradicted = 0;
-        let recent = self
-            .comparable()
+        let mut unrelated_targets = UnrelatedTargetCounter::new(criterion);
+        let mut contradicted_count = 0;
+        let recent_results = self
+            .comparable_results()
             .take_while(|result| now - result.observation.observed_at <= RECENT_OBSERVATION_WINDOW);
-        let recent = recent.filter(|result| result.has_peer_evidence);
-        recent.enumerate().any(|(index, result)| {
+        let recent_results = recent_results.filter(|result| result.has_peer_evidence);
+        recent_results.enumerate().any(|(index, result)| {
             let is_new_failure = result
                 .observation
                 .failing_since
                 .is_some_and(|since| now - since <= MAX_SUDDEN_FAILURE_AGE);
             if result.is_contradicted && is_new_failure {
-                contradicted += 1;
-                unrelated.add(result.target);
+                contradicted_count += 1;
+                unrelated_targets.add(result.target);
             }
-            contradicted * 5 >= (index + 1) * 4 && unrelated.count() >= MIN_UNRELATED_TARGETS
+            contradicted_count * 5 >= (index + 1) * 4 && unrelated_targets.count() >= MIN_UNRELATED_TARGETS
         })
     }
 
     /// Returns `true` if at least half of the agent's results are failures on targets that other
     /// agents find healthy.
     fn has_widespread_failures(&self, criterion: DistinctBy) -> bool {
-        let contradicted = || self.comparable().filter(|result| result.is_contradicted);
-        contradicted().count() * 2 >= self.comparable().count()
-            && count_unrelated(contradicted().map(|result| result.target), criterion)
+        let contradicted_results = || self.comparable_results().filter(|result| result.is_contradicted);
+        contradicted_results().count() * 2 >= self.comparable_results().count()
+            && count_unrelated(contradicted_results().map(|result| result.target), criterion)
                 >= MIN_UNRELATED_TARGETS
     }
 }
@@ -165,12 +165,12 @@ pub(super) struct FleetComparison<'a> {
 }
 
 impl<'a> FleetComparison<'a> {
-    pub(super) fn new(input: &'a TrustInput, trusted: &BTreeSet<&'a str>, now: Timestamp) -> Self {
+    pub(super) fn new(input: &'a TrustInput, trusted_agents: &BTreeSet<&'a str>, now: Timestamp) -> Self {
         let mut results_by_agent: BTreeMap<&str, AgentResults<'_>> = BTreeMap::new();
-        let reference_agents = if trusted.is_empty() {
+        let reference_agents = if trusted_agents.is_empty() {
             input.agents.iter().map(|agent| agent.id.as_str()).collect()
         } else {
-            trusted.clone()
+            trusted_agents.clone()
         };
 
         for target in &input.targets {
@@ -206,9 +206,9 @@ impl<'a> FleetComparison<'a> {
             .filter(|(id, _)| **id != agent && self.reference_agents.contains(*id));
         let observations =
             peers.flat_map(|(_, results)| &results.0).map(|result| result.observation);
-        let recent = observations
+        let recent_observations = observations
             .filter(|observation| self.now - observation.observed_at <= RECENT_OBSERVATION_WINDOW);
-        let (total, failing) = recent.fold((0, 0), |(total, failing), observation| {
+        let (total, failing) = recent_observations.fold((0, 0), |(total, failing), observation| {
             (total + 1, failing + usize::from(observation.failing_since.is_some()))
         });
         failing * 2 <= total
@@ -220,18 +220,18 @@ impl<'a> FleetComparison<'a> {
         let Some(results) = self.results_by_agent.get(agent) else { return false };
         let is_newer =
             |result: &&ComparedResult<'_>| result.observation.observed_at > distrusted_at;
-        let (total, new_count, faulty_count) = match results.comparable().count() {
+        let (total, new_count, faulty_count) = match results.comparable_results().count() {
             // No other agent checks the same targets, so evaluate all of this agent's observations.
             0 => {
-                let newer = results.0.iter().filter(is_newer);
-                let faulty =
-                    newer.clone().filter(|result| result.observation.failing_since.is_some());
-                (results.0.len(), newer.count(), faulty.count())
+                let newer_results = results.0.iter().filter(is_newer);
+                let faulty_results =
+                    newer_results.clone().filter(|result| result.observation.failing_since.is_some());
+                (results.0.len(), newer_results.count(), faulty_results.count())
             }
             comparable_count => {
-                let newer = results.comparable().filter(is_newer);
-                let faulty = newer.clone().filter(|result| result.indicates_fault(distrusted_at));
-                (comparable_count, newer.count(), faulty.count())
+                let newer_results = results.comparable_results().filter(is_newer);
+                let faulty_results = newer_results.clone().filter(|result| result.indicates_fault(distrusted_at));
+                (comparable_count, newer_results.count(), faulty_results.count())
             }
         };
 

@@ -3,7 +3,7 @@
 
 use super::incidents::{distrusted_condition, trusted_condition};
 use super::{
-    Agent, AgentFault, AgentObservation, ObservedTarget, TrustInput, TrustPlan, peer_wait,
+    Agent, AgentFault, AgentObservation, ObservedTarget, TrustInput, TrustPlan, peer_check_timeout,
     plan_trust,
 };
 use crate::assignment::voting_region_names;
@@ -124,8 +124,8 @@ impl FleetSnapshot {
             if let Some(observation) =
                 observation.filter(|observation| observation.failing_since.is_none())
             {
-                let latest = last_healthy.entry(entry.monitor_id).or_insert(observation.at);
-                *latest = (*latest).max(observation.at);
+                let last_healthy_at = last_healthy.entry(entry.monitor_id).or_insert(observation.at);
+                *last_healthy_at = (*last_healthy_at).max(observation.at);
             }
         }
         last_healthy
@@ -137,12 +137,12 @@ impl FleetSnapshot {
         for entry in &self.assignments {
             let Some(monitor) = self.monitors.get(&entry.monitor_id) else { continue };
             let region = self.regions.iter().find(|(id, _)| *id == entry.region_id);
-            let stale_after_ms = Thresholds::from_spec(&monitor.spec).stale_after;
-            let observation = entry.last_observation(stale_after_ms, now);
+            let stale_after = Thresholds::from_spec(&monitor.spec).stale_after;
+            let observation = entry.last_observation(stale_after, now);
             let observation = observation.filter(|observation| observation.failing_since.is_none());
             if let (Some((_, region)), Some(observation)) = (region, observation) {
-                let latest = last_healthy.entry(region.clone()).or_insert(observation.at);
-                *latest = (*latest).max(observation.at);
+                let last_healthy_at = last_healthy.entry(region.clone()).or_insert(observation.at);
+                *last_healthy_at = (*last_healthy_at).max(observation.at);
             }
         }
         last_healthy
@@ -150,30 +150,30 @@ impl FleetSnapshot {
 
     /// Returns the names of the regions that check each monitor.
     pub fn regions_by_monitor(&self) -> BTreeMap<MonitorId, BTreeSet<String>> {
-        let mut by_monitor: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
+        let mut region_names: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
         for entry in &self.assignments {
             let region = self.regions.iter().find(|(id, _)| *id == entry.region_id);
-            by_monitor
+            region_names
                 .entry(entry.monitor_id)
                 .or_default()
                 .extend(region.map(|(_, name)| name.clone()));
         }
-        by_monitor
+        region_names
     }
 
     fn observed_targets(&self, now: Timestamp) -> Vec<ObservedTarget> {
         let to_target = |assignments: &[AssignmentState]| {
             let monitor_id = assignments.first()?.monitor_id;
             let FleetMonitor { revision, spec, host } = self.monitors.get(&monitor_id)?;
-            let current = assignments.iter().filter(|entry| entry.assignment.revision == *revision);
-            let stale_after_ms = Thresholds::from_spec(spec).stale_after;
+            let current_assignments = assignments.iter().filter(|entry| entry.assignment.revision == *revision);
+            let stale_after = Thresholds::from_spec(spec).stale_after;
             Some(ObservedTarget {
                 host: host.clone(),
                 network: self.networks.get(&monitor_id).cloned(),
                 quorum: self.quorum_size(spec),
-                peer_wait: peer_wait(spec),
-                observations: current
-                    .filter_map(|entry| entry.agent_observation(stale_after_ms, now))
+                peer_wait: peer_check_timeout(spec),
+                observations: current_assignments
+                    .filter_map(|entry| entry.agent_observation(stale_after, now))
                     .collect(),
             })
         };
@@ -185,10 +185,10 @@ impl FleetSnapshot {
 
     /// Returns the number of failing regions needed to mark the monitor as down.
     fn quorum_size(&self, spec: &MonitorSpec) -> u32 {
-        let configured = spec.regions.iter().map(String::as_str);
-        let public = self.regions.iter().filter(|(id, _)| !self.private_regions.contains(id));
+        let configured_regions = spec.regions.iter().map(String::as_str);
+        let public_regions = self.regions.iter().filter(|(id, _)| !self.private_regions.contains(id));
         let region_count =
-            voting_region_names(configured, public.map(|(_, name)| name.as_str())).len();
+            voting_region_names(configured_regions, public_regions.map(|(_, name)| name.as_str())).len();
         spec.policy.quorum.votes(u32::try_from(region_count).unwrap_or(u32::MAX))
     }
 }
@@ -201,7 +201,7 @@ pub struct TrustChanges {
     /// Monitors to re-evaluate because one of their agents gained or lost trust.
     pub affected_monitors: BTreeSet<MonitorId>,
     /// The monitor and region IDs assigned to agents that are trusted again.
-    retrusted_assignments: BTreeSet<(MonitorId, RegionId)>,
+    recovered_agent_assignments: BTreeSet<(MonitorId, RegionId)>,
     /// Agent and region names, keyed by ID.
     names: BTreeMap<String, String>,
 }
@@ -237,8 +237,8 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
         let assignments = fleet.assignments.iter().filter(|entry| agents.contains(&entry.agent_id));
         assignments.map(|entry| (entry.monitor_id, entry.region_id)).collect()
     };
-    let retrusted_assignments = assignment_keys(&plan.to_trust);
-    let affected_monitors = retrusted_assignments
+    let recovered_agent_assignments = assignment_keys(&plan.to_trust);
+    let affected_monitors = recovered_agent_assignments
         .iter()
         .copied()
         .chain(assignment_keys(&plan.to_distrust))
@@ -252,7 +252,7 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
         input,
         plan,
         affected_monitors,
-        retrusted_assignments,
+        recovered_agent_assignments,
     }
 }
 
@@ -263,8 +263,8 @@ impl TrustChanges {
     }
 
     /// Returns the monitors assigned to agents that are trusted again.
-    pub fn monitors_of_retrusted_agents(&self) -> BTreeSet<MonitorId> {
-        self.retrusted_assignments.iter().map(|(monitor_id, _)| *monitor_id).collect()
+    pub fn monitors_of_recovered_agents(&self) -> BTreeSet<MonitorId> {
+        self.recovered_agent_assignments.iter().map(|(monitor_id, _)| *monitor_id).collect()
     }
 
     /// Returns the reset state for a region whose faulty agent has recovered, or `None` if no reset
@@ -278,7 +278,7 @@ impl TrustChanges {
         row: &StateRow,
     ) -> Option<StateRow> {
         let is_steady = row.state == RegionState::Up && row.failures == 0;
-        let needs_reset = self.retrusted_assignments.contains(&key) && !is_steady;
+        let needs_reset = self.recovered_agent_assignments.contains(&key) && !is_steady;
         needs_reset.then(|| row.clone().reset_after_distrust())
     }
 

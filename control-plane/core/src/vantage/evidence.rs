@@ -32,7 +32,7 @@ impl TrustInput {
         if targets.len() > limit {
             targets.sort_by_key(|target| relevance_key(target, &subject_agents));
         }
-        let omitted = targets.len().saturating_sub(limit);
+        let omitted_count = targets.len().saturating_sub(limit);
         targets.truncate(limit);
 
         let observations = targets.iter().flat_map(|target| &target.observations);
@@ -46,7 +46,7 @@ impl TrustInput {
             targets: targets.into_iter().cloned().collect(),
             open_incidents: self.open_incidents.clone(),
         };
-        (subset, omitted)
+        (subset, omitted_count)
     }
 }
 

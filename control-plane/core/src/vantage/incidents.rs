@@ -7,7 +7,7 @@ use super::evidence::belongs_to_subject;
 use super::{AgentFault, TrustInput};
 use crate::correlation::{DISTRUSTED, Scope};
 use crate::incident::{Condition, Failure, NotifyPolicy, Resolution};
-use crate::recovery::{ClosureReason, Observation, Proof};
+use crate::recovery::{IncidentCloseReason, Observation, Proof};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_elapsed;
@@ -20,11 +20,11 @@ pub fn distrusted_condition(
     now: Timestamp,
 ) -> Condition {
     let summary = format!("{name} {}", fault.summary());
-    let since = fault.since.unwrap_or(now);
+    let failing_since = fault.since.unwrap_or(now);
     let mut failure = Failure {
         scope: Scope::Regional,
         notify: NotifyPolicy::IfNewOrWorse { delay: group_wait },
-        ..Failure::warning(DISTRUSTED, summary, since, &fault.explanation())
+        ..Failure::warning(DISTRUSTED, summary, failing_since, &fault.explanation())
     };
     failure.reasons.push("its results do not count until it agrees with the other regions".into());
     failure.into()
@@ -43,14 +43,14 @@ pub fn trusted_condition(
         let summary =
             format!("{name} was distrusted for {duration}, and was then removed or quarantined");
         return Resolution::for_warning(summary, "it was revoked, quarantined or removed")
-            .resolve_without_recovery(ClosureReason::Deleted);
+            .resolve_without_recovery(IncidentCloseReason::Deleted);
     }
 
     let is_subject_agent = |agent: &str| {
         input
             .agents
             .iter()
-            .any(|enrolled| enrolled.id == agent && belongs_to_subject(enrolled, kind, id))
+            .any(|enrolled_agent| enrolled_agent.id == agent && belongs_to_subject(enrolled_agent, kind, id))
     };
     let observations = input.targets.iter().flat_map(|target| &target.observations);
     let last_observed_at = observations
@@ -67,7 +67,7 @@ pub fn trusted_condition(
             let summary =
                 format!("{name} was distrusted for {duration}, and has no checks to compare");
             Resolution::for_warning(summary, reason)
-                .resolve_without_recovery(ClosureReason::Unobserved)
+                .resolve_without_recovery(IncidentCloseReason::Unobserved)
         }
         proof => {
             let summary = format!("{name} agrees with the other regions again after {duration}");

@@ -66,7 +66,7 @@ pub const CONFIRMATION_GRACE: TimeDelta = TimeDelta::from_secs(2);
 /// themselves.
 const DELIVERY_OVERHEAD: TimeDelta = TimeDelta::from_secs(5);
 /// Minimum time for which a faulty agent's results are ignored.
-pub const MIN_DISTRUST: TimeDelta = TimeDelta::from_mins(1);
+pub const MIN_DISTRUST_DURATION: TimeDelta = TimeDelta::from_mins(1);
 
 /// The data used to compare an organisation's agents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,12 +115,12 @@ pub struct ObservedTarget {
 ///
 /// This is twice the check timeout if confirmation checks are enabled, and otherwise the interval
 /// plus the timeout. It is capped at [`MAX_SUDDEN_FAILURE_AGE`].
-pub fn peer_wait(spec: &MonitorSpec) -> TimeDelta {
-    let to_millis = |span: Span| TimeDelta::from_std(span.0);
+pub fn peer_check_timeout(spec: &MonitorSpec) -> TimeDelta {
+    let to_time_delta = |span: Span| TimeDelta::from_std(span.0);
     let start_delay =
-        if spec.policy.confirm { to_millis(spec.timeout()) } else { to_millis(spec.interval) };
+        if spec.policy.confirm { to_time_delta(spec.timeout()) } else { to_time_delta(spec.interval) };
     start_delay
-        .saturating_add(to_millis(spec.timeout()))
+        .saturating_add(to_time_delta(spec.timeout()))
         .saturating_add(DELIVERY_OVERHEAD)
         .min(MAX_SUDDEN_FAILURE_AGE)
 }
@@ -144,8 +144,8 @@ impl AgentObservation {
     ///
     /// `confirmed_at` is the request time of the latest confirmation check that succeeded. It is
     /// needed because successes on a steadily healthy target aren't stored anywhere else.
-    pub fn new(agent: String, last: LastObservation, confirmed_at: Option<Timestamp>) -> Self {
-        let LastObservation { failing_since, healthy_since, at } = last;
+    pub fn new(agent: String, observation: LastObservation, confirmed_at: Option<Timestamp>) -> Self {
+        let LastObservation { failing_since, healthy_since, at } = observation;
         let confirmed_at = confirmed_at.filter(|_| failing_since.is_none());
         Self {
             agent,
@@ -185,12 +185,15 @@ pub struct AgentFault {
     pub subject: SubjectKind,
     pub id: String,
     /// Number of monitors that fail for this agent or region but are healthy for other agents.
-    pub contradicted: u32,
+    #[serde(rename = "contradicted")]
+pub contradicted_count: u32,
     /// Number of this agent's or region's monitors that other agents also check.
-    pub compared: u32,
+    #[serde(rename = "compared")]
+pub compared_count: u32,
     /// Number of targets that fail only for this agent or region and are unrelated to each other by
     /// name and network.
-    pub unrelated: u32,
+    #[serde(rename = "unrelated")]
+pub unrelated_count: u32,
     /// Start of the earliest failure on a target that other agents find healthy.
     pub since: Option<Timestamp>,
 }
@@ -202,7 +205,7 @@ impl AgentFault {
             SubjectKind::Region => "its agents see",
             _ => "it sees",
         };
-        let count = self.contradicted;
+        let count = self.contradicted_count;
         format!(
             "is distrusted: {observer_phrase} {count} monitors fail that other regions see healthy"
         )
@@ -212,7 +215,7 @@ impl AgentFault {
     pub fn explanation(&self) -> String {
         format!(
             "{} of {} monitors that others check too fail only for it; {} of these are unrelated",
-            self.contradicted, self.compared, self.unrelated
+            self.contradicted_count, self.compared_count, self.unrelated_count
         )
     }
 }
@@ -221,44 +224,44 @@ impl AgentFault {
 /// recovered.
 pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     let mut plan = TrustPlan::default();
-    let mut trusted: BTreeSet<&str> = input
+    let mut trusted_agents: BTreeSet<&str> = input
         .agents
         .iter()
         .filter(|agent| agent.distrusted_at.is_none())
         .map(|agent| agent.id.as_str())
         .collect();
 
-    let initial = FleetComparison::new(input, &trusted, now);
+    let initial_comparison = FleetComparison::new(input, &trusted_agents, now);
     for agent in input.agents.iter().filter(|agent| agent.distrusted_at.is_none()) {
-        if initial.is_faulty(&agent.id) {
+        if initial_comparison.is_faulty(&agent.id) {
             plan.to_distrust.push(agent.id.clone());
-            trusted.remove(agent.id.as_str());
+            trusted_agents.remove(agent.id.as_str());
         }
     }
 
     // Compare again without the agents just found to be faulty, so that their results don't affect
     // decisions about other agents.
-    let updated = FleetComparison::new(input, &trusted, now);
+    let updated_comparison = FleetComparison::new(input, &trusted_agents, now);
     for agent in &input.agents {
         let Some(distrusted_at) = agent.distrusted_at else { continue };
-        if now - distrusted_at >= MIN_DISTRUST
-            && (!agent.has_assignments || updated.has_recovered(&agent.id, distrusted_at))
+        if now - distrusted_at >= MIN_DISTRUST_DURATION
+            && (!agent.has_assignments || updated_comparison.has_recovered(&agent.id, distrusted_at))
         {
             plan.to_trust.push(agent.id.clone());
         }
     }
 
-    let faulty = input
+    let faulty_agent_ids = input
         .agents
         .iter()
         .filter(|agent| agent.distrusted_at.is_some() || plan.to_distrust.contains(&agent.id))
         .filter(|agent| !plan.to_trust.contains(&agent.id))
         .map(|agent| agent.id.as_str());
-    let desired = incident_subjects(input, &faulty.collect());
-    let missing = desired.iter().filter(|subject| !input.open_incidents.contains(*subject));
+    let faulty_subjects = incident_subjects(input, &faulty_agent_ids.collect());
+    let subjects_without_incident = faulty_subjects.iter().filter(|subject| !input.open_incidents.contains(*subject));
     plan.incidents_to_open =
-        missing.map(|subject| summarise_fault(input, subject, &initial)).collect();
-    plan.incidents_to_resolve = input.open_incidents.difference(&desired).cloned().collect();
+        subjects_without_incident.map(|subject| summarise_fault(input, subject, &initial_comparison)).collect();
+    plan.incidents_to_resolve = input.open_incidents.difference(&faulty_subjects).cloned().collect();
     plan
 }
 
@@ -267,7 +270,7 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
 /// keeps it.
 fn incident_subjects(
     input: &TrustInput,
-    faulty: &BTreeSet<&str>,
+    faulty_agent_ids: &BTreeSet<&str>,
 ) -> BTreeSet<(SubjectKind, String)> {
     let mut agents_by_region: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for agent in &input.agents {
@@ -280,11 +283,11 @@ fn incident_subjects(
             input.open_incidents.contains(&(SubjectKind::Agent, (*agent).to_owned()))
         };
         let failed_together =
-            agents.iter().all(|agent| faulty.contains(agent) && !has_incident(agent));
+            agents.iter().all(|agent| faulty_agent_ids.contains(agent) && !has_incident(agent));
         if agents.len() > 1 && failed_together {
             subjects.insert((SubjectKind::Region, region.to_owned()));
         } else {
-            let faulty_agents = agents.into_iter().filter(|agent| faulty.contains(agent));
+            let faulty_agents = agents.into_iter().filter(|agent| faulty_agent_ids.contains(agent));
             subjects.extend(faulty_agents.map(|agent| (SubjectKind::Agent, agent.to_owned())));
         }
     }
@@ -300,9 +303,9 @@ fn summarise_fault(
         input.agents.iter().filter(|agent| evidence::belongs_to_subject(agent, *subject, id));
     let agent_results: Vec<_> =
         members.filter_map(|agent| comparison.results_by_agent.get(agent.id.as_str())).collect();
-    let contradicted: Vec<&ComparedResult<'_>> = agent_results
+    let contradicted_results: Vec<&ComparedResult<'_>> = agent_results
         .iter()
-        .flat_map(|results| results.comparable())
+        .flat_map(|results| results.comparable_results())
         .filter(|result| result.is_contradicted)
         .collect();
 
@@ -310,12 +313,12 @@ fn summarise_fault(
     AgentFault {
         subject: *subject,
         id: id.clone(),
-        contradicted: to_u32(contradicted.len()),
-        compared: to_u32(agent_results.iter().map(|results| results.comparable().count()).sum()),
-        unrelated: to_u32(count_unrelated(
-            contradicted.iter().map(|result| result.target),
+        contradicted_count: to_u32(contradicted_results.len()),
+        compared_count: to_u32(agent_results.iter().map(|results| results.comparable_results().count()).sum()),
+        unrelated_count: to_u32(count_unrelated(
+            contradicted_results.iter().map(|result| result.target),
             comparison.criterion,
         )),
-        since: contradicted.iter().filter_map(|result| result.observation.failing_since).min(),
+        since: contradicted_results.iter().filter_map(|result| result.observation.failing_since).min(),
     }
 }

@@ -48,31 +48,31 @@ fn monitor(n: u128, revision: i64, interval_ms: i64, regions: &[&str]) -> Monito
 
 /// Applies `plan` to `input`, as the scheduler would apply it to the database.
 fn apply_plan(input: &mut PlannerInput, plan: &Plan) {
-    for end in &plan.to_end {
-        let key = (end.monitor_id, end.region_id);
+    for assignment_end in &plan.to_end {
+        let key = (assignment_end.monitor_id, assignment_end.region_id);
         let index = input.current.iter().position(|c| (c.monitor_id, c.region_id) == key);
-        let current = input.current.remove(index.expect("only what is current ends"));
-        assert_eq!(current.agent_id, end.agent_id);
+        let current_assignment = input.current.remove(index.expect("only what is current ends"));
+        assert_eq!(current_assignment.agent_id, assignment_end.agent_id);
         input.ended.retain(|e| (e.monitor_id, e.region_id) != key);
         input.ended.push(EndedAssignment {
-            monitor_id: current.monitor_id,
-            region_id: current.region_id,
-            revision: current.revision,
-            last_slot: end.last_slot,
-            slots: current.slots,
+            monitor_id: current_assignment.monitor_id,
+            region_id: current_assignment.region_id,
+            revision: current_assignment.revision,
+            last_slot: assignment_end.last_slot,
+            slots: current_assignment.slots,
         });
     }
-    for assign in &plan.to_start {
-        let key = (assign.monitor_id, assign.region_id);
+    for assignment in &plan.to_start {
+        let key = (assignment.monitor_id, assignment.region_id);
         assert!(!input.current.iter().any(|c| (c.monitor_id, c.region_id) == key), "two at once");
         input.current.push(CurrentAssignment {
-            monitor_id: assign.monitor_id,
-            region_id: assign.region_id,
-            agent_id: assign.agent_id.clone(),
-            revision: assign.revision,
-            first_slot: assign.first_slot,
-            slots: assign.slots,
-            predecessor_complete_through: assign.predecessor_complete_through,
+            monitor_id: assignment.monitor_id,
+            region_id: assignment.region_id,
+            agent_id: assignment.agent_id.clone(),
+            revision: assignment.revision,
+            first_slot: assignment.first_slot,
+            slots: assignment.slots,
+            predecessor_complete_through: assignment.predecessor_complete_through,
         });
     }
 }
@@ -89,24 +89,24 @@ fn three_region_input() -> PlannerInput {
 #[test]
 fn new_monitor_staggers_regions_evenly_across_interval() {
     let mut input = three_region_input();
-    let first = plan(&input, ts(1_000_000));
-    assert_eq!(first.to_start.len(), 3);
-    for assign in &first.to_start {
-        assert_eq!(assign.reason, Reason::New);
-        let due = assign.slots.due_at(assign.first_slot);
-        assert!((1_002_001..=1_032_000).contains(&due.as_millis()), "{due}");
+    let initial_plan = plan(&input, ts(1_000_000));
+    assert_eq!(initial_plan.to_start.len(), 3);
+    for assignment in &initial_plan.to_start {
+        assert_eq!(assignment.reason, Reason::New);
+        let due_at = assignment.slots.due_at(assignment.first_slot);
+        assert!((1_002_001..=1_032_000).contains(&due_at.as_millis()), "{due_at}");
     }
 
     let anchors: BTreeSet<TimeDelta> =
-        first.to_start.iter().map(|a| a.slots.anchor_ms % ms(10_000)).collect();
+        initial_plan.to_start.iter().map(|a| a.slots.anchor_ms % ms(10_000)).collect();
     assert_eq!(anchors.len(), 1, "equal but for multiples of a third");
 
-    apply_plan(&mut input, &first);
+    apply_plan(&mut input, &initial_plan);
     assert!(plan(&input, ts(1_000_001)).is_empty());
 }
 
 #[test]
-fn many_monitors_share_ticks_and_start_immediately() {
+fn check_times_align_to_50_ms_with_many_monitors() {
     let monitor = |n| Monitor { check_immediately: true, ..monitor(n, 1, 30_000, &["*"]) };
     let unaligned =
         PlannerInput { monitors: (0..200).map(monitor).collect(), ..three_region_input() };
@@ -115,10 +115,10 @@ fn many_monitors_share_ticks_and_start_immediately() {
         [unaligned, aligned].map(|input| plan(&input, ts(1_000_000)).to_start);
     assert_eq!(aligned.len(), 600);
     let first_due =
-        |assigns: &[NewAssignment]| assigns.iter().map(|a| a.slots.due_at(a.first_slot)).min();
+        |assignments: &[NewAssignment]| assignments.iter().map(|a| a.slots.due_at(a.first_slot)).min();
     for (unaligned, aligned) in unaligned.chunks(3).zip(aligned.chunks(3)) {
         assert!(
-            aligned.iter().all(|assign| assign.slots.anchor_ms % ms(50) == ms(0)),
+            aligned.iter().all(|assignment| assignment.slots.anchor_ms % ms(50) == ms(0)),
             "{aligned:?}"
         );
         assert!(
@@ -129,28 +129,28 @@ fn many_monitors_share_ticks_and_start_immediately() {
 }
 
 #[test]
-fn handover_continues_from_previous_agents_last_slot() {
+fn reassigned_monitor_continues_schedule_without_gap() {
     let mut input = three_region_input();
-    let first = plan(&input, ts(1_000_000));
-    apply_plan(&mut input, &first);
-    let original = first.to_start[0].clone();
+    let initial_plan = plan(&input, ts(1_000_000));
+    apply_plan(&mut input, &initial_plan);
+    let original_assignment = initial_plan.to_start[0].clone();
 
     for agent in &mut input.agents {
         agent.complete_through = Some(ts(1_400_000));
-        if agent.id == original.agent_id {
+        if agent.id == original_assignment.agent_id {
             agent.health = Health::Offline;
         }
     }
 
     let handover = plan(&input, ts(1_500_000));
     assert_eq!((handover.to_end.len(), handover.to_start.len()), (1, 1));
-    let end = &handover.to_end[0];
-    let next = &handover.to_start[0];
-    assert_eq!((end.reason, next.reason), (Reason::AgentSilent, Reason::AgentSilent));
-    assert_eq!(end.last_slot + 1, next.first_slot);
-    assert_eq!(next.slots, original.slots);
-    assert_ne!(next.agent_id, original.agent_id);
-    assert_eq!(next.predecessor_complete_through, Some(ts(1_400_000)));
+    let assignment_end = &handover.to_end[0];
+    let new_assignment = &handover.to_start[0];
+    assert_eq!((assignment_end.reason, new_assignment.reason), (Reason::AgentSilent, Reason::AgentSilent));
+    assert_eq!(assignment_end.last_slot + 1, new_assignment.first_slot);
+    assert_eq!(new_assignment.slots, original_assignment.slots);
+    assert_ne!(new_assignment.agent_id, original_assignment.agent_id);
+    assert_eq!(new_assignment.predecessor_complete_through, Some(ts(1_400_000)));
 
     apply_plan(&mut input, &handover);
     for agent in &mut input.agents {
@@ -160,12 +160,12 @@ fn handover_continues_from_previous_agents_last_slot() {
 }
 
 #[test]
-fn successor_ignores_results_of_distrusted_agent() {
+fn reassignment_discards_progress_of_faulty_agent() {
     for health in [Health::Offline, Health::Barred] {
         let mut input = three_region_input();
-        let first = plan(&input, ts(1_000_000));
-        apply_plan(&mut input, &first);
-        let original_agent = first.to_start[0].agent_id.clone();
+        let initial_plan = plan(&input, ts(1_000_000));
+        apply_plan(&mut input, &initial_plan);
+        let original_agent = initial_plan.to_start[0].agent_id.clone();
         for agent in &mut input.agents {
             agent.complete_through = Some(ts(1_400_000));
             if agent.id == original_agent {
@@ -179,7 +179,7 @@ fn successor_ignores_results_of_distrusted_agent() {
 }
 
 #[test]
-fn sole_agent_keeps_assignments_offline_but_not_barred() {
+fn only_capable_agent_keeps_monitors_while_offline_unless_banned() {
     let mut input = PlannerInput {
         monitors: vec![monitor(1, 1, 30_000, &["region-0", "region-7"])],
         regions: vec![region(0)],
@@ -190,36 +190,36 @@ fn sole_agent_keeps_assignments_offline_but_not_barred() {
         ],
         ..PlannerInput::default()
     };
-    let first = plan(&input, ts(0));
-    assert_eq!(first.to_start.len(), 1);
-    apply_plan(&mut input, &first);
+    let initial_plan = plan(&input, ts(0));
+    assert_eq!(initial_plan.to_start.len(), 1);
+    apply_plan(&mut input, &initial_plan);
 
     input.agents[0].health = Health::Offline;
     assert!(plan(&input, ts(100_000)).is_empty());
 
     input.monitors[0].revision = 2;
-    let revised = plan(&input, ts(100_000));
+    let plan_after_edit = plan(&input, ts(100_000));
     assert_eq!(
-        revised.to_start[0].agent_id, "agent-0",
+        plan_after_edit.to_start[0].agent_id, "agent-0",
         "it hears of the new revision when it is back"
     );
 
     input.agents[0].health = Health::Barred;
-    let barred = plan(&input, ts(100_000));
-    assert_eq!((barred.to_end.len(), barred.to_start.len()), (1, 0));
-    assert_eq!(barred.to_end[0].reason, Reason::AgentBarred);
+    let plan_after_ban = plan(&input, ts(100_000));
+    assert_eq!((plan_after_ban.to_end.len(), plan_after_ban.to_start.len()), (1, 0));
+    assert_eq!(plan_after_ban.to_end[0].reason, Reason::AgentBarred);
 }
 
 #[test]
-fn out_of_scope_assignments_are_ended() {
+fn assignments_end_when_monitor_no_longer_runs_in_region() {
     let mut input = three_region_input();
-    let first = plan(&input, ts(0));
-    apply_plan(&mut input, &first);
+    let initial_plan = plan(&input, ts(0));
+    apply_plan(&mut input, &initial_plan);
 
     input.monitors[0].regions = BTreeSet::from(["region-1".to_owned()]);
-    let rescoped = plan(&input, ts(100_000));
-    assert_eq!(rescoped.to_end.len(), 2);
-    assert!(rescoped.to_end.iter().all(|end| end.reason == Reason::OutOfScope));
+    let plan_after_region_change = plan(&input, ts(100_000));
+    assert_eq!(plan_after_region_change.to_end.len(), 2);
+    assert!(plan_after_region_change.to_end.iter().all(|end| end.reason == Reason::OutOfScope));
 
     input.monitors[0].enabled = false;
     assert_eq!(plan(&input, ts(100_000)).to_end.len(), 3);
@@ -233,43 +233,43 @@ fn assignments_restart_immediately_after_clock_set_back() {
     let future = 1_000_000_000 + 86_400_000;
     let assert_starts_now = |input: &PlannerInput, plan: &Plan| {
         assert_eq!(plan.to_start.len(), 3);
-        for assign in &plan.to_start {
-            let due = assign.slots.due_at(assign.first_slot);
-            assert!((now + 2_001..=now + 32_000).contains(&due.as_millis()), "{due}");
+        for assignment in &plan.to_start {
+            let due_at = assignment.slots.due_at(assignment.first_slot);
+            assert!((now + 2_001..=now + 32_000).contains(&due_at.as_millis()), "{due_at}");
         }
-        let mut after = input.clone();
-        apply_plan(&mut after, plan);
-        assert!(hyperverge_control_core::assignment::plan(&after, ts(now)).is_empty());
+        let mut updated_input = input.clone();
+        apply_plan(&mut updated_input, plan);
+        assert!(hyperverge_control_core::assignment::plan(&updated_input, ts(now)).is_empty());
     };
 
     // An assignment made while the clock was ahead is still active.
-    let mut active = three_region_input();
-    let first = plan(&active, ts(future));
-    apply_plan(&mut active, &first);
-    let replanned = plan(&active, ts(now));
-    assert!(replanned.to_start.iter().all(|assign| assign.reason == Reason::ClockSetBack));
-    assert_starts_now(&active, &replanned);
+    let mut active_input = three_region_input();
+    let initial_plan = plan(&active_input, ts(future));
+    apply_plan(&mut active_input, &initial_plan);
+    let new_plan = plan(&active_input, ts(now));
+    assert!(new_plan.to_start.iter().all(|assignment| assignment.reason == Reason::ClockSetBack));
+    assert_starts_now(&active_input, &new_plan);
 
     // The assignment is still active, but its agent is offline.
-    let mut offline = active.clone();
-    for agent in &mut offline.agents {
-        let is_assigned = offline.current.iter().any(|current| current.agent_id == agent.id);
+    let mut offline_agent_input = active_input.clone();
+    for agent in &mut offline_agent_input.agents {
+        let is_assigned = offline_agent_input.current.iter().any(|current| current.agent_id == agent.id);
         agent.health = if is_assigned { Health::Offline } else { Health::Healthy };
     }
-    assert_starts_now(&offline, &plan(&offline, ts(now)));
+    assert_starts_now(&offline_agent_input, &plan(&offline_agent_input, ts(now)));
 
     // The assignment ended while the clock was ahead.
-    let mut ended = active.clone();
-    ended.monitors[0].enabled = false;
-    let end = plan(&ended, ts(future + 60_000));
-    apply_plan(&mut ended, &end);
-    ended.monitors[0].enabled = true;
-    assert_starts_now(&ended, &plan(&ended, ts(now)));
+    let mut ended_input = active_input.clone();
+    ended_input.monitors[0].enabled = false;
+    let plan_after_disabling = plan(&ended_input, ts(future + 60_000));
+    apply_plan(&mut ended_input, &plan_after_disabling);
+    ended_input.monitors[0].enabled = true;
+    assert_starts_now(&ended_input, &plan(&ended_input, ts(now)));
 
     // A clock change of a second or two doesn't trigger a reassignment.
     let mut small_skew = three_region_input();
-    let first = plan(&small_skew, ts(now + 2_000));
-    apply_plan(&mut small_skew, &first);
+    let initial_plan = plan(&small_skew, ts(now + 2_000));
+    apply_plan(&mut small_skew, &initial_plan);
     assert!(plan(&small_skew, ts(now)).is_empty());
 }
 
@@ -303,7 +303,7 @@ fn arb_fleet_change() -> impl Strategy<Value = FleetChange> {
 fn updated_fleet(
     change: &FleetChange,
     revisions: &[i64; 3],
-    previous: PlannerInput,
+    previous_input: PlannerInput,
     now: i64,
 ) -> PlannerInput {
     let intervals = [1_000, 30_000, 3_600_000];
@@ -321,12 +321,12 @@ fn updated_fleet(
             monitor(n as u128, revisions[n], intervals[n], scope)
         })
         .collect();
-    PlannerInput { monitors, agents, regions: (0..2).map(region).collect(), ..previous }
+    PlannerInput { monitors, agents, regions: (0..2).map(region).collect(), ..previous_input }
 }
 
 proptest! {
     #[test]
-    fn slots_are_assigned_once_and_planning_converges(
+    fn each_check_is_assigned_once_and_replanning_is_idempotent(
         rounds in proptest::collection::vec(arb_fleet_change(), 1..12),
     ) {
         let mut input = PlannerInput::default();
@@ -347,13 +347,13 @@ proptest! {
                 let spans = assigned_ranges.get_mut(&(end.monitor_id, end.region_id, current.revision)).unwrap();
                 spans.last_mut().unwrap().1 = Some(end.last_slot);
             }
-            for assign in &current_plan.to_start {
-                prop_assert!(assign.slots.due_at(assign.first_slot) > ts(now));
-                let assignee = input.agents.iter().find(|a| a.id == assign.agent_id).unwrap();
+            for assignment in &current_plan.to_start {
+                prop_assert!(assignment.slots.due_at(assignment.first_slot) > ts(now));
+                let assignee = input.agents.iter().find(|a| a.id == assignment.agent_id).unwrap();
                 prop_assert!(assignee.health != Health::Barred);
-                prop_assert_eq!(assignee.region_id, assign.region_id);
-                assigned_ranges.entry((assign.monitor_id, assign.region_id, assign.revision)).or_default()
-                    .push((assign.first_slot, None, assign.slots.anchor_ms.as_millis()));
+                prop_assert_eq!(assignee.region_id, assignment.region_id);
+                assigned_ranges.entry((assignment.monitor_id, assignment.region_id, assignment.revision)).or_default()
+                    .push((assignment.first_slot, None, assignment.slots.anchor_ms.as_millis()));
             }
             apply_plan(&mut input, &current_plan);
             let replanned = plan(&input, ts(now));
@@ -363,8 +363,8 @@ proptest! {
         }
         for (key, spans) in assigned_ranges {
             for pair in spans.windows(2) {
-                let last = pair[0].1.expect("ended before the next began");
-                prop_assert!(last < pair[1].0, "{key:?} {spans:?}");
+                let last_slot = pair[0].1.expect("ended before the next began");
+                prop_assert!(last_slot < pair[1].0, "{key:?} {spans:?}");
                 prop_assert_eq!(pair[0].2, pair[1].2, "the anchor stays within a revision");
             }
         }
@@ -379,71 +379,71 @@ proptest! {
             agents: (0..count).map(|n| agent(n, 0, Health::Healthy, true)).collect(),
             ..PlannerInput::default()
         };
-        let first = plan(&input, ts(0));
-        apply_plan(&mut input, &first);
+        let initial_plan = plan(&input, ts(0));
+        apply_plan(&mut input, &initial_plan);
         let name = format!("agent-{lost}");
         let assigned_count = input.current.iter().filter(|c| c.agent_id == name).count();
         input.agents[lost as usize].health = Health::Offline;
-        let moved = plan(&input, ts(100_000));
-        prop_assert_eq!(moved.to_end.len(), assigned_count);
-        prop_assert!(moved.to_start.iter().all(|assign| assign.agent_id != name));
+        let failover_plan = plan(&input, ts(100_000));
+        prop_assert_eq!(failover_plan.to_end.len(), assigned_count);
+        prop_assert!(failover_plan.to_start.iter().all(|assign| assign.agent_id != name));
     }
 }
 
 #[test]
-fn monitor_lacks_votes_when_unassigned_regions_form_quorum() {
+fn monitor_is_flagged_when_too_few_regions_can_check_it() {
     let no_monitors = BTreeSet::new();
     let monitor_1 = BTreeSet::from([MonitorId::from_u128(1)]);
     let mut input = three_region_input();
     assert_eq!(monitors_without_votes(&input, &Plan::default()), monitor_1, "nobody has it yet");
-    let first = plan(&input, ts(1_000_000));
-    assert_eq!(monitors_without_votes(&input, &first), no_monitors);
-    apply_plan(&mut input, &first);
+    let initial_plan = plan(&input, ts(1_000_000));
+    assert_eq!(monitors_without_votes(&input, &initial_plan), no_monitors);
+    apply_plan(&mut input, &initial_plan);
 
-    let unreadable = PlannerInput { monitors: Vec::new(), ..input.clone() };
-    assert_eq!(monitors_without_votes(&unreadable, &plan(&unreadable, ts(1_200_000))), monitor_1);
+    let input_without_monitors = PlannerInput { monitors: Vec::new(), ..input.clone() };
+    assert_eq!(monitors_without_votes(&input_without_monitors, &plan(&input_without_monitors, ts(1_200_000))), monitor_1);
 
-    let bar_region = |input: &mut PlannerInput, region: u128| {
+    let ban_region_agents = |input: &mut PlannerInput, region: u128| {
         let region = RegionId::from_u128(100 + region);
         for agent in input.agents.iter_mut().filter(|agent| agent.region_id == region) {
             agent.health = Health::Barred;
         }
     };
-    bar_region(&mut input, 0);
-    let second = plan(&input, ts(1_500_000));
-    assert_eq!(monitors_without_votes(&input, &second), monitor_1, "it has just lost a voice");
-    apply_plan(&mut input, &second);
-    let third = plan(&input, ts(1_505_000));
+    ban_region_agents(&mut input, 0);
+    let second_plan = plan(&input, ts(1_500_000));
+    assert_eq!(monitors_without_votes(&input, &second_plan), monitor_1, "it has just lost a voice");
+    apply_plan(&mut input, &second_plan);
+    let third_plan = plan(&input, ts(1_505_000));
     assert_eq!(
-        monitors_without_votes(&input, &third),
+        monitors_without_votes(&input, &third_plan),
         no_monitors,
         "two of three can tell, so it rests"
     );
 
     // Marking the agents in one of the two remaining regions as faulty leaves too few regions for a
     // quorum.
-    let mut distrusted = input.clone();
-    for agent in &mut distrusted.agents {
+    let mut faulty_region_input = input.clone();
+    for agent in &mut faulty_region_input.agents {
         agent.distrusted = agent.region_id == RegionId::from_u128(101);
     }
-    assert_eq!(monitors_without_votes(&distrusted, &Plan::default()), monitor_1);
+    assert_eq!(monitors_without_votes(&faulty_region_input, &Plan::default()), monitor_1);
 
     // New regions without agents join the `*` wildcard and outnumber the regions that have agents.
-    let mut expanded = input.clone();
-    expanded.regions.extend([region(3), region(4)]);
-    assert_eq!(monitors_without_votes(&expanded, &plan(&expanded, ts(1_510_000))), monitor_1);
-    expanded.monitors[0].quorum = Quorum::All;
+    let mut five_region_input = input.clone();
+    five_region_input.regions.extend([region(3), region(4)]);
+    assert_eq!(monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))), monitor_1);
+    five_region_input.monitors[0].quorum = Quorum::All;
     assert_eq!(
-        monitors_without_votes(&expanded, &plan(&expanded, ts(1_510_000))),
+        monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))),
         no_monitors,
         "three of five are not all"
     );
-    expanded.monitors[0].quorum = Quorum::Any;
+    five_region_input.monitors[0].quorum = Quorum::Any;
     assert_eq!(
-        monitors_without_votes(&expanded, &plan(&expanded, ts(1_510_000))),
+        monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))),
         monitor_1,
         "one would do"
     );
-    expanded.monitors[0].enabled = false;
-    assert_eq!(monitors_without_votes(&expanded, &plan(&expanded, ts(1_510_000))), no_monitors);
+    five_region_input.monitors[0].enabled = false;
+    assert_eq!(monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))), no_monitors);
 }

@@ -75,7 +75,7 @@ fn history(arrivals: Vec<ReceivedReport>) -> History {
 
 /// Builds a region's result for a zero-based slot, arriving 100 ms after the slot was due.
 fn result_arrival(region_index: usize, slot: i64, outcome: Outcome) -> ReceivedReport {
-    let due = (FIRST_SLOT + slot) * INTERVAL_MS;
+    let due_at_ms = (FIRST_SLOT + slot) * INTERVAL_MS;
     let reason = match outcome {
         Outcome::Ok => None,
         Outcome::Degraded => Some("latency"),
@@ -83,19 +83,19 @@ fn result_arrival(region_index: usize, slot: i64, outcome: Outcome) -> ReceivedR
         Outcome::Fail | Outcome::Unsupported => Some("connect_refused"),
     };
     ReceivedReport {
-        received_at: ts(due + 100 + region_index as i64),
+        received_at: ts(due_at_ms + 100 + region_index as i64),
         region_id: region_id(region_index),
         revision: 1,
         report: SlotReport::Check(CheckReport {
             slot: FIRST_SLOT + slot,
             confirmation: None,
-            started_at: ts(due + 10),
+            started_at: ts(due_at_ms + 10),
             outcome,
             reason: reason.map(str::to_owned),
             message: None,
             failure: None,
         }),
-        watermark: BatchWatermark::Reported(ts(due)),
+        watermark: BatchWatermark::Reported(ts(due_at_ms)),
     }
 }
 
@@ -119,10 +119,10 @@ fn parse_arrivals(patterns: [&str; 3]) -> Vec<ReceivedReport> {
 }
 
 fn replay_outages(patterns: [&str; 3], policy: serde_json::Value) -> Vec<Outage> {
-    let proposed = spec_with_policy(policy);
+    let proposed_spec = spec_with_policy(policy);
     run(
         &history(parse_arrivals(patterns)),
-        ReplayPolicy::Override(&proposed),
+        ReplayPolicy::Override(&proposed_spec),
         ms(GROUP_WAIT_MS),
         Timestamp::MAX,
     )
@@ -157,21 +157,21 @@ fn outage_notifies_after_group_wait_and_on_recovery() {
 #[test]
 fn policy_determines_whether_outage_notifies() {
     let brief_outage = ["..xx.....", "..xx.....", "........."];
-    let notified = |policy| -> Vec<bool> {
+    let notified_outages = |policy| -> Vec<bool> {
         replay_outages(brief_outage, policy)
             .iter()
             .map(|outage| outage.first_notified_at().is_some())
             .collect()
     };
-    assert_eq!(notified(json!({})), [true]);
-    assert_eq!(notified(json!({ "quorum": "all" })), [false]);
-    assert_eq!(notified(json!({ "fail_after": 3 })), [] as [bool; 0]);
+    assert_eq!(notified_outages(json!({})), [true]);
+    assert_eq!(notified_outages(json!({ "quorum": "all" })), [false]);
+    assert_eq!(notified_outages(json!({ "fail_after": 3 })), [] as [bool; 0]);
     let fail_fast = replay_outages(brief_outage, json!({ "fail_after": 1 }));
     assert_eq!(fail_fast[0].first_notified_at(), Some(ts(slot_due_at(2) + 101 + GROUP_WAIT_MS)));
 }
 
 #[test]
-fn silent_regions_count_towards_quorum_without_failing() {
+fn regions_without_results_do_not_lower_quorum() {
     let outages = replay_outages(["..xxxxxxxxxx", "..          ", "..          "], json!({}));
     assert_eq!(outages.len(), 1);
     assert_eq!((outages[0].verdict, outages[0].first_notified_at()), (Verdict::Up, None));
@@ -184,78 +184,78 @@ fn late_failures_do_not_open_outages() {
     let mut arrivals = parse_arrivals(["............", "............", "............"]);
     for slot in 4..8 {
         for index in 0..3 {
-            let mut late = result_arrival(index, slot, Outcome::Fail);
-            late.received_at = ts(slot_due_at(11) + 5_000);
-            arrivals.push(late);
+            let mut late_result = result_arrival(index, slot, Outcome::Fail);
+            late_result.received_at = ts(slot_due_at(11) + 5_000);
+            arrivals.push(late_result);
         }
     }
     arrivals.sort_by_key(|arrival| arrival.received_at);
-    let proposed = spec_with_policy(json!({ "fail_after": 1 }));
+    let proposed_spec = spec_with_policy(json!({ "fail_after": 1 }));
     assert!(
-        run(&history(arrivals), ReplayPolicy::Override(&proposed), ms(0), Timestamp::MAX)
+        run(&history(arrivals), ReplayPolicy::Override(&proposed_spec), ms(0), Timestamp::MAX)
             .is_empty()
     );
 }
 
 #[test]
 fn disabling_monitor_resolves_incident() {
-    let mut stored = history(parse_arrivals(["..xxxx", "..xxxx", "..xxxx"]));
-    let mut disabled = spec_with_policy(json!({}));
-    disabled.enabled = false;
+    let mut stored_history = history(parse_arrivals(["..xxxx", "..xxxx", "..xxxx"]));
+    let mut disabled_spec = spec_with_policy(json!({}));
+    disabled_spec.enabled = false;
     let created_at = slot_due_at(5) + 5_000;
-    stored.revisions.push(Revision {
+    stored_history.revisions.push(Revision {
         number: 2,
-        spec: disabled,
+        spec: disabled_spec,
         created_at: ts(created_at),
         deleted: false,
     });
-    let current = spec_with_policy(json!({}));
-    let outages = run(&stored, ReplayPolicy::Override(&current), ms(0), Timestamp::MAX);
+    let current_spec = spec_with_policy(json!({}));
+    let outages = run(&stored_history, ReplayPolicy::Override(&current_spec), ms(0), Timestamp::MAX);
     assert_eq!(outages[0].resolved_at, Some(ts(created_at)));
     assert!(outages[0].summary.contains("disabled"), "{}", outages[0].summary);
 }
 
 #[test]
-fn comparison_classifies_same_missed_saved_and_new() {
+fn backtest_classifies_how_proposed_policy_changes_each_alert() {
     let differences = |patterns, policy| -> Vec<(Difference, String)> {
         let baseline = replay_outages(patterns, json!({}));
-        let compared = compare(&replay_outages(patterns, policy), &baseline);
-        compared.into_iter().map(|line| (line.difference, line.reason)).collect()
+        let comparisons = compare(&replay_outages(patterns, policy), &baseline);
+        comparisons.into_iter().map(|comparison| (comparison.difference, comparison.reason)).collect()
     };
 
     let all_regions = ["..xx.....", "..xx.....", "..xx....."];
     let two_regions = ["..xx.....", "..xx.....", "........."];
     assert_eq!(differences(all_regions, json!({}))[0].0, Difference::Same);
-    let missed = differences(all_regions, json!({ "fail_after": 3 }));
-    assert_eq!(missed[0].0, Difference::Missed, "{missed:?}");
-    let saved = differences(two_regions, json!({ "fail_after": 3 }));
-    assert_eq!(saved[0].0, Difference::Saved, "{saved:?}");
+    let missed_alerts = differences(all_regions, json!({ "fail_after": 3 }));
+    assert_eq!(missed_alerts[0].0, Difference::Missed, "{missed_alerts:?}");
+    let avoided_alerts = differences(two_regions, json!({ "fail_after": 3 }));
+    assert_eq!(avoided_alerts[0].0, Difference::Saved, "{avoided_alerts:?}");
     let one_region = ["..xx.....", ".........", "........."];
-    let new = differences(one_region, json!({ "quorum": "any" }));
-    assert_eq!(new[0].0, Difference::New, "{new:?}");
+    let new_alerts = differences(one_region, json!({ "quorum": "any" }));
+    assert_eq!(new_alerts[0].0, Difference::New, "{new_alerts:?}");
 }
 
 #[test]
-fn merged_outages_measure_delay_from_first_failure() {
+fn backtest_measures_alert_delay_from_first_of_merged_outages() {
     let flapping = ["..xx..xx....", "..xx..xx....", "..xx..xx...."];
     let baseline = replay_outages(flapping, json!({}));
     assert_eq!(baseline.len(), 2);
-    let proposed = replay_outages(flapping, json!({ "recover_after": 3 }));
-    assert_eq!(proposed.len(), 1);
-    let compared: Vec<OutageComparison> = compare(&proposed, &baseline);
-    assert_eq!(count_differences(&compared, Difference::Same), 1);
-    assert_eq!(count_differences(&compared, Difference::Saved), 1, "{compared:?}");
-    assert_eq!(compared[0].baseline_delay, Some(ms(INTERVAL_MS + 91 + GROUP_WAIT_MS)));
-    assert_eq!(compared[0].proposed_delay, compared[0].baseline_delay);
+    let proposed_outages = replay_outages(flapping, json!({ "recover_after": 3 }));
+    assert_eq!(proposed_outages.len(), 1);
+    let comparisons: Vec<OutageComparison> = compare(&proposed_outages, &baseline);
+    assert_eq!(count_differences(&comparisons, Difference::Same), 1);
+    assert_eq!(count_differences(&comparisons, Difference::Saved), 1, "{comparisons:?}");
+    assert_eq!(comparisons[0].baseline_delay, Some(ms(INTERVAL_MS + 91 + GROUP_WAIT_MS)));
+    assert_eq!(comparisons[0].proposed_delay, comparisons[0].baseline_delay);
 }
 
 #[test]
-fn report_lists_its_limitations() {
-    let stored = history(parse_arrivals(["....", "....", "    "]));
-    let current = spec_with_policy(json!({}));
+fn backtest_report_lists_its_limitations() {
+    let stored_history = history(parse_arrivals(["....", "....", "    "]));
+    let current_spec = spec_with_policy(json!({}));
     let request = BacktestParams {
-        proposed: current.clone(),
-        current,
+        proposed: current_spec.clone(),
+        current: current_spec,
         from: ts(START),
         until: ts(slot_due_at(10)),
         group_wait: ms(GROUP_WAIT_MS),
@@ -267,7 +267,7 @@ fn report_lists_its_limitations() {
         ..InputStats::default()
     };
 
-    let result = build_report(&request, &stored, Vec::new(), read_stats);
+    let result = build_report(&request, &stored_history, Vec::new(), read_stats);
     let caveats = result.caveats.join("\n");
     for expected in ["from us.", "confirmation", "Silences", "2 results without a known time"] {
         assert!(caveats.contains(expected), "{expected}: {caveats}");
@@ -276,21 +276,21 @@ fn report_lists_its_limitations() {
 }
 
 #[test]
-fn progress_marks_keep_agent_results_fresh() {
-    let mut stored = history(parse_arrivals(["..", "..", ".."]));
+fn agent_progress_reports_prevent_regions_from_going_stale() {
+    let mut stored_history = history(parse_arrivals(["..", "..", ".."]));
     let much_later = slot_due_at(60);
-    let marks = (0..3).map(|index| AgentWatermark {
+    let watermarks = (0..3).map(|index| AgentWatermark {
         agent_id: format!("agent-{index}"),
         received_at: ts(much_later),
         complete_through: ts(much_later),
     });
 
-    let mut replay = Replay::new(&stored, ReplayPolicy::Historical);
+    let mut replay = Replay::new(&stored_history, ReplayPolicy::Historical);
     replay.run_until(ts(much_later));
     assert_eq!(replay.evaluation().unwrap().no_data, 3);
 
-    stored.watermarks = marks.collect();
-    let mut replay = Replay::new(&stored, ReplayPolicy::Historical);
+    stored_history.watermarks = watermarks.collect();
+    let mut replay = Replay::new(&stored_history, ReplayPolicy::Historical);
     replay.run_until(ts(much_later));
     assert_eq!(replay.evaluation().unwrap().up, 3);
 }
@@ -310,19 +310,19 @@ proptest! {
         ap in arb_pattern(), eu in arb_pattern(), us in arb_pattern(), fail_after in 1u32..4, recover_after in 1u32..4,
     ) {
         let policy = json!({ "fail_after": fail_after, "recover_after": recover_after });
-        let rule = spec_with_policy(policy);
-        let stored = history(parse_arrivals([&ap, &eu, &us]));
-        let mut incremental = Replay::new(&stored, ReplayPolicy::Override(&rule));
-        let mut full = Replay::new(&stored, ReplayPolicy::Override(&rule));
-        let mut last = None;
+        let spec = spec_with_policy(policy);
+        let stored_history = history(parse_arrivals([&ap, &eu, &us]));
+        let mut incremental = Replay::new(&stored_history, ReplayPolicy::Override(&spec));
+        let mut full = Replay::new(&stored_history, ReplayPolicy::Override(&spec));
+        let mut last_evaluation = None;
         while let Some(now) = incremental.next_event_at() {
             incremental.advance_to(now);
             if let Some(evaluation) = incremental.evaluate_if_changed() {
-                last = Some((evaluation.verdict, evaluation.scope, evaluation.down));
+                last_evaluation = Some((evaluation.verdict, evaluation.scope, evaluation.down));
             }
             full.run_until(now);
             let expected = full.evaluation();
-            prop_assert_eq!(last, expected.map(|e| (e.verdict, e.scope, e.down)));
+            prop_assert_eq!(last_evaluation, expected.map(|e| (e.verdict, e.scope, e.down)));
         }
     }
 
@@ -331,12 +331,12 @@ proptest! {
     #[test]
     fn identical_policies_have_no_differences(ap in arb_pattern(), eu in arb_pattern(), us in arb_pattern()) {
         let outages = replay_outages([&ap, &eu, &us], json!({}));
-        let compared = compare(&outages, &outages);
-        prop_assert!(compared.iter().all(|line| line.difference == Difference::Same));
+        let comparisons = compare(&outages, &outages);
+        prop_assert!(comparisons.iter().all(|line| line.difference == Difference::Same));
         for outage in &outages {
             prop_assert!(outage.first_failed_at <= outage.opened_at);
-            let is_rate = outage.cause.as_deref() == Some("failure_rate");
-            prop_assert!(outage.first_notified_at().is_none() || outage.verdict == Verdict::Down || is_rate);
+            let is_failure_rate_incident = outage.cause.as_deref() == Some("failure_rate");
+            prop_assert!(outage.first_notified_at().is_none() || outage.verdict == Verdict::Down || is_failure_rate_incident);
             prop_assert!(outage.resolved_at.is_none_or(|at| at >= outage.opened_at));
         }
         for pair in outages.windows(2) {
@@ -369,7 +369,7 @@ fn flapping_target_stays_one_outage_until_stable() {
 }
 
 #[test]
-fn delayed_resolution_keeps_waiting_without_data() {
+fn flapping_outage_resolves_on_time_after_results_stop() {
     let pattern = "..xx..xx..".to_owned();
     let flap_policy = json!({ "flap": { "changes": 2, "within": "30m", "settle": "1m" } });
     let outages = replay_outages([&pattern, &pattern, &pattern], flap_policy);

@@ -36,7 +36,7 @@ struct GeneratedHistory {
     verdicts: BTreeMap<usize, Option<Verdict>>,
     /// Maintenance windows, excluded periods and manually added outages, in that order.
     spans: [Vec<Range<usize>>; 3],
-    selected: Range<usize>,
+    selected_range: Range<usize>,
 }
 
 fn any_history() -> impl Strategy<Value = GeneratedHistory> {
@@ -52,7 +52,7 @@ fn any_history() -> impl Strategy<Value = GeneratedHistory> {
         .prop_map(|(verdicts, spans, start, end)| GeneratedHistory {
             verdicts,
             spans,
-            selected: start..end,
+            selected_range: start..end,
         })
 }
 
@@ -61,18 +61,18 @@ impl GeneratedHistory {
     /// is downtime. When monitors are combined, the highest code wins.
     fn state_per_second(&self, counts_maintenance: bool) -> Vec<u8> {
         let mut states = Vec::new();
-        let mut current = 0;
+        let mut current_state = 0;
         for (at, verdict) in &self.verdicts {
-            states.resize(*at, current);
-            current = verdict.map_or(0, |verdict| match verdict {
-                Verdict::Unknown if current >= 5 => 5,
+            states.resize(*at, current_state);
+            current_state = verdict.map_or(0, |verdict| match verdict {
+                Verdict::Unknown if current_state >= 5 => 5,
                 Verdict::Unknown => 1,
                 Verdict::Up => 3,
                 Verdict::Degraded => 4,
                 Verdict::Down => 6,
             });
         }
-        states.resize(HISTORY_SECS, current);
+        states.resize(HISTORY_SECS, current_state);
 
         let [maintenance, excluded, manual_outages] = &self.spans;
         for span in maintenance.iter().filter(|_| !counts_maintenance).chain(excluded) {
@@ -82,16 +82,16 @@ impl GeneratedHistory {
                 .for_each(|state| *state = 2);
         }
         manual_outages.iter().for_each(|span| states[span.clone()].fill(6));
-        states[..self.selected.start].fill(0);
-        states[self.selected.end..].fill(0);
+        states[..self.selected_range.start].fill(0);
+        states[self.selected_range.end..].fill(0);
         states
     }
 
     fn to_member_history(&self, origin: i64) -> MemberHistory {
-        let to_millis = |second: usize| ts(origin + second as i64 * 1_000);
-        let to_range = |span: &Range<usize>| to_millis(span.start)..to_millis(span.end);
+        let to_timestamp = |second: usize| ts(origin + second as i64 * 1_000);
+        let to_range = |span: &Range<usize>| to_timestamp(span.start)..to_timestamp(span.end);
         let changes =
-            Vec::from_iter(self.verdicts.iter().map(|(at, verdict)| (to_millis(*at), *verdict)));
+            Vec::from_iter(self.verdicts.iter().map(|(at, verdict)| (to_timestamp(*at), *verdict)));
         let kinds =
             [CorrectionKind::Exclude, CorrectionKind::Outage].into_iter().zip(&self.spans[1..]);
         let corrections = kinds.flat_map(|(kind, spans)| {
@@ -104,13 +104,13 @@ impl GeneratedHistory {
         });
 
         let history = MonitorHistory {
-            verdicts: Timeline::from_verdicts(&changes).with_unresolved(),
+            verdicts: Timeline::from_verdicts(&changes).mark_unresolved_outages(),
             maintenance: self.spans[0].iter().map(to_range).collect(),
             corrections: corrections.collect(),
         };
         MemberHistory {
             history,
-            selected: vec![to_range(&self.selected)],
+            included_periods: vec![to_range(&self.selected_range)],
             ..MemberHistory::default()
         }
     }
@@ -120,7 +120,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
-    fn budget_matches_per_second_model(
+    fn error_budget_matches_per_second_reference_model(
         histories in vec(any_history(), 1..3),
         (zone, start, minutes) in prop::sample::select(&MONTHS[..]),
         before_end in prop_oneof![Just(1), 1..20 * DAY_SECS],
@@ -134,7 +134,7 @@ proptest! {
         let members = Vec::from_iter(
             histories.iter().map(|history| ObjectiveHistory::from_member(&spec, history.to_member_history(origin), ts(now))),
         );
-        let timeline = ObjectiveHistory::merge_worst(&members).corrected;
+        let timeline = ObjectiveHistory::merge_worst(&members).corrected_timeline;
         let budget = Budget::from_timeline(&timeline, spec.target, &spec.range(ts(now)), ts(now));
 
         let states = Vec::from_iter(histories.iter().map(|history| history.state_per_second(counts_maintenance)));

@@ -26,8 +26,8 @@ fn slow_minutes(regions: &[&str]) -> (i64, i64, i64) {
     )
     .expect("a rule");
     let region_timeline = |pattern: &&str| {
-        let performed = pattern.chars().zip(0..).filter(|(check, _)| *check != ' ');
-        let timings = performed.map(|(check, minute)| {
+        let performed_checks = pattern.chars().zip(0..).filter(|(check, _)| *check != ' ');
+        let timings = performed_checks.map(|(check, minute)| {
             let duration_us = (check != 'x').then_some(300_000 + i64::from(check == 's'));
             Timing { due_at: ts(0) + minute * MINUTE, duration: duration_us.map(us) }
         });
@@ -41,7 +41,7 @@ fn slow_minutes(regions: &[&str]) -> (i64, i64, i64) {
 }
 
 #[test]
-fn slow_time_requires_quorum_and_includes_isolated_checks() {
+fn latency_slo_counts_time_when_most_regions_are_slow() {
     for (regions, expected) in [
         (&["..s..s."][..], (0, 2, 5)),
         (&["..sss.."], (3, 0, 4)),
@@ -68,14 +68,14 @@ fn isolated_slow_checks_consume_budget_without_alerting() {
         );
         let timeline = Timeline::from_iter([(ts(0), State::Up)]);
         let mut member = MemberHistory {
-            slow: Some(timeline.overlay(&slow_ranges, State::Degraded)),
+            slow_timeline: Some(timeline.overlay(&slow_ranges, State::Degraded)),
             ..MemberHistory::default()
         };
-        member.selected.push(ts(0)..NOW);
+        member.included_periods.push(ts(0)..NOW);
         member.history.verdicts = timeline;
 
         let history = ObjectiveHistory::from_member(&spec, member, NOW);
-        assert_eq!(history.corrected.time_spent(ts(0)..NOW).down, slow_checks * MINUTE);
+        assert_eq!(history.corrected_timeline.time_spent(ts(0)..NOW).down, slow_checks * MINUTE);
         assert_eq!(
             history.recent.find_alert(spec.target, NOW).map(|burn| burn.rule.severity),
             expected
@@ -105,10 +105,10 @@ fn burn_severity(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -
         incidents: ranges.iter().map(incident).collect(),
         ..MemberHistory::default()
     };
-    member.selected.push(ts(0)..NOW);
+    member.included_periods.push(ts(0)..NOW);
     member.history.verdicts =
         Timeline::from_iter([(ts(0), State::Up)]).overlay(&ranges, State::Down);
-    member.suppressed.extend(ranges.into_iter().filter(|_| is_silenced));
+    member.suppressed_periods.extend(ranges.into_iter().filter(|_| is_silenced));
 
     ObjectiveHistory::from_member(&spec, member, NOW)
         .recent
@@ -117,7 +117,7 @@ fn burn_severity(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -
 }
 
 #[test]
-fn burn_alert_requires_short_and_long_windows() {
+fn burn_rate_alert_fires_only_when_both_windows_exceed_threshold() {
     assert_eq!(burn_severity(&[(1, 51)], false, false), None);
     assert_eq!(burn_severity(&[(1, 52)], false, false), Some(Critical));
     assert_eq!(burn_severity(&[(5, 52)], false, false), None);
@@ -126,7 +126,7 @@ fn burn_alert_requires_short_and_long_windows() {
 }
 
 #[test]
-fn notified_outages_warn_only_when_repeated() {
+fn single_outage_that_already_alerted_raises_no_burn_rate_alert() {
     assert_eq!(burn_severity(&[(1, 3_600)], true, false), None);
     assert_eq!(burn_severity(&[(30, 600), (1, 600)], true, false), Some(Warning));
     assert_eq!(burn_severity(&[(30, 600), (1, 600)], false, true), None);

@@ -10,7 +10,7 @@ fn adjusted_luminance(Colour(channels): Colour) -> f64 {
 }
 
 #[test]
-fn readable_shade_meets_contrast_and_preserves_readable_colours() {
+fn link_colour_is_adjusted_only_when_contrast_is_too_low() {
     for background in [Colour([246, 247, 249]), Colour([20, 23, 27])] {
         let contrast = |foreground| {
             (adjusted_luminance(foreground) / adjusted_luminance(background)).ln().abs().exp()

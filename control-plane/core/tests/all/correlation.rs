@@ -40,8 +40,8 @@ fn check_report(slot: i64, outcome: Outcome) -> SlotReport {
 /// Feeds `outcomes` to a healthy region in consecutive slots, and returns the region's state after
 /// each.
 fn states_after(outcomes: &[Outcome]) -> Vec<RegionState> {
-    let latest = LatestCheck { slot: 99, started_at: ts(99 * INTERVAL_MS) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let latest_check = LatestCheck { slot: 99, started_at: ts(99 * INTERVAL_MS) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     (100..)
         .zip(outcomes)
         .map(|(slot, outcome)| {
@@ -55,7 +55,7 @@ fn states_after(outcomes: &[Outcome]) -> Vec<RegionState> {
 }
 
 #[test]
-fn region_state_changes_only_after_unbroken_streak() {
+fn region_state_changes_only_after_consecutive_matching_results() {
     use Outcome::{Degraded as G, Fail as F, Ok as O, Policy as P, Unsupported as N};
     use RegionState::{Degraded as Slow, Down, Unknown, Up};
     for (outcomes, expected) in [
@@ -75,7 +75,7 @@ fn region_state_changes_only_after_unbroken_streak() {
 }
 
 #[test]
-fn new_monitor_needs_one_success_or_failure_streak() {
+fn new_monitor_is_up_after_one_success_and_down_after_two_failures() {
     let mut counter = StreakCounter::new(1, THRESHOLDS, None, None);
     counter.record(&check_report(5, Outcome::Fail), ts(50_000));
     let row = counter.clone().into_row().unwrap();
@@ -93,8 +93,8 @@ fn new_monitor_needs_one_success_or_failure_streak() {
 
 #[test]
 fn late_and_out_of_order_reports_are_ignored() {
-    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let latest_check = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     assert_eq!(
         counter.record(&check_report(10, Outcome::Fail), ts(100_000)),
         ReportDisposition::HistoryOnly
@@ -115,14 +115,14 @@ fn late_and_out_of_order_reports_are_ignored() {
 }
 
 #[test]
-fn confirmation_checks_count_once_without_advancing_slot() {
+fn confirmation_checks_count_once_and_do_not_replace_scheduled_checks() {
     let confirmation = |id: u128, index, started_at, outcome| {
         let SlotReport::Check(base) = check_report(10, outcome) else { unreachable!() };
         let confirmation = Some(ConfirmationCheckId { id: ConfirmationId::from_u128(id), index });
         SlotReport::Check(CheckReport { confirmation, started_at, ..base })
     };
-    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let latest_check = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     let step = |counter: &mut StreakCounter, step: SlotReport| counter.record(&step, ts(115_000));
     let fail = Outcome::Fail;
 
@@ -158,35 +158,35 @@ fn confirmation_checks_count_once_without_advancing_slot() {
     assert_eq!(step(&mut counter, check_report(11, Outcome::Ok)), ReportDisposition::Counted);
     assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
 
-    let mut steady = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let mut healthy_counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     assert_eq!(
-        step(&mut steady, confirmation(1, 1, ts(102_000), Outcome::Ok)),
+        step(&mut healthy_counter, confirmation(1, 1, ts(102_000), Outcome::Ok)),
         ReportDisposition::Counted
     );
-    assert_eq!(steady.into_row(), None, "steady success writes no row");
+    assert_eq!(healthy_counter.into_row(), None, "steady success writes no row");
 }
 
 #[test]
 fn batched_reports_are_counted_in_start_order() {
-    let SlotReport::Check(scheduled) = check_report(11, Outcome::Ok) else { unreachable!() };
-    let scheduled = CheckReport { started_at: ts(110_400), ..scheduled };
+    let SlotReport::Check(scheduled_check) = check_report(11, Outcome::Ok) else { unreachable!() };
+    let scheduled_check = CheckReport { started_at: ts(110_400), ..scheduled_check };
     let confirmation = Some(ConfirmationCheckId { id: ConfirmationId::from_u128(1), index: 2 });
     let confirmation_check =
-        CheckReport { confirmation, started_at: ts(110_300), ..scheduled.clone() };
+        CheckReport { confirmation, started_at: ts(110_300), ..scheduled_check.clone() };
     // Both checks belong to the same slot, and the scheduled check started after the confirmation
     // check.
-    let mut reports = [SlotReport::Check(scheduled), SlotReport::Check(confirmation_check)];
+    let mut reports = [SlotReport::Check(scheduled_check), SlotReport::Check(confirmation_check)];
     reports.sort_by_key(SlotReport::sort_key);
 
-    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let latest_check = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     let results: Vec<_> =
         reports.iter().map(|report| counter.record(report, ts(111_000))).collect();
     assert_eq!(results, [ReportDisposition::Counted; 2]);
 }
 
 #[test]
-fn gap_or_new_revision_resets_streak() {
+fn long_gap_or_monitor_edit_resets_consecutive_failure_count() {
     let row = StateRow {
         revision: 1,
         state: RegionState::Up,
@@ -219,9 +219,9 @@ fn gap_or_new_revision_resets_streak() {
 }
 
 #[test]
-fn recovered_region_keeps_row_until_next_success() {
-    let latest = LatestCheck { slot: 1, started_at: ts(10_000) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+fn recovery_time_is_stored_until_next_successful_check() {
+    let latest_check = LatestCheck { slot: 1, started_at: ts(10_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     for (slot, outcome) in (2..).zip([Outcome::Fail, Outcome::Fail, Outcome::Ok, Outcome::Ok]) {
         counter.record(&check_report(slot, outcome), ts(slot * INTERVAL_MS));
     }
@@ -258,8 +258,8 @@ fn state_and_reason(region: &MonitorRegion, now: i64) -> (RegionState, Option<St
 #[test]
 fn region_without_fresh_results_is_unknown() {
     let unknown = |reason: &str| (RegionState::Unknown, Some(reason.to_owned()));
-    let unassigned = MonitorRegion { assignment: None, ..assigned_region(None, None) };
-    assert_eq!(state_and_reason(&unassigned, 0), unknown("unassigned"));
+    let unassigned_region = MonitorRegion { assignment: None, ..assigned_region(None, None) };
+    assert_eq!(state_and_reason(&unassigned_region, 0), unknown("unassigned"));
     assert_eq!(state_and_reason(&assigned_region(None, None), 100_000), unknown("pending"));
     assert_eq!(state_and_reason(&assigned_region(Some(99_999), None), 100_000), unknown("pending"));
     assert_eq!(
@@ -270,10 +270,10 @@ fn region_without_fresh_results_is_unknown() {
 
     // After a reassignment, the previous agent's results apply until the new agent's first check is
     // due.
-    let mut handed_over = assigned_region(Some(99_999), None);
-    handed_over.assignment.as_mut().unwrap().predecessor_complete_through = Some(ts(95_000));
-    assert_eq!(state_and_reason(&handed_over, 100_000), (RegionState::Up, None));
-    assert_eq!(state_and_reason(&handed_over, 185_001), unknown("silent"));
+    let mut reassigned_region = assigned_region(Some(99_999), None);
+    reassigned_region.assignment.as_mut().unwrap().predecessor_complete_through = Some(ts(95_000));
+    assert_eq!(state_and_reason(&reassigned_region, 100_000), (RegionState::Up, None));
+    assert_eq!(state_and_reason(&reassigned_region, 185_001), unknown("silent"));
 }
 
 #[test]
@@ -284,9 +284,9 @@ fn future_results_are_ignored_after_clock_set_back() {
 }
 
 #[test]
-fn missed_slots_make_region_unknown_once_stale() {
-    let latest = LatestCheck { slot: 10, started_at: ts(100_000) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+fn region_becomes_unknown_after_missing_checks_for_too_long() {
+    let latest_check = LatestCheck { slot: 10, started_at: ts(100_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     counter.record(
         &SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() },
         ts(250_000),
@@ -302,11 +302,11 @@ fn missed_slots_make_region_unknown_once_stale() {
 }
 
 #[test]
-fn voting_regions_follow_spec_and_expand_wildcard() {
-    let existing = ["b", "a"];
-    let explicit = voting_region_names(["z", "a"].into_iter(), existing.into_iter());
+fn wildcard_expands_to_all_regions_and_explicit_list_is_kept() {
+    let existing_regions = ["b", "a"];
+    let explicit = voting_region_names(["z", "a"].into_iter(), existing_regions.into_iter());
     assert_eq!(explicit.into_iter().collect::<Vec<_>>(), ["a", "z"]);
-    let wildcard = voting_region_names(["*"].into_iter(), existing.into_iter());
+    let wildcard = voting_region_names(["*"].into_iter(), existing_regions.into_iter());
     assert_eq!(wildcard.into_iter().collect::<Vec<_>>(), ["a", "b"]);
 }
 
@@ -324,7 +324,7 @@ fn region_view(state: RegionState, since: Option<i64>) -> RegionView {
 }
 
 #[test]
-fn evaluation_derives_verdict_scope_and_start_time() {
+fn region_states_determine_monitor_state_and_outage_extent() {
     use RegionState::{Degraded as G, Down as D, Unknown as U, Up as O};
     for (states, verdict, scope) in [
         (vec![O, O, O], Verdict::Up, None),
@@ -358,45 +358,45 @@ fn evaluation_derives_verdict_scope_and_start_time() {
         "two silent and one down of 3"
     );
 
-    let recovered = [region_view(D, Some(5)), region_view(O, Some(70)), region_view(O, None)];
-    assert_eq!(evaluate(recovered.to_vec(), Quorum::Majority).since, Some(ts(70)));
+    let recovered_regions = [region_view(D, Some(5)), region_view(O, Some(70)), region_view(O, None)];
+    assert_eq!(evaluate(recovered_regions.to_vec(), Quorum::Majority).since, Some(ts(70)));
 }
 
 #[test]
-fn each_quorum_type_requires_expected_vote_count() {
+fn each_quorum_type_requires_expected_number_of_failing_regions() {
     use RegionState::{Down as D, Unknown as U, Up as O};
-    for (quorum, needed) in [
+    for (quorum, required_count) in [
         (Quorum::Any, 1),
         (Quorum::Majority, 3),
         (Quorum::All, 4),
         (Quorum::Count(2), 2),
         (Quorum::Count(0), 1),
     ] {
-        for down in 0..=4u32 {
-            let state = |index: u32| region_view(if index < down { D } else { O }, None);
+        for down_count in 0..=4u32 {
+            let state = |index: u32| region_view(if index < down_count { D } else { O }, None);
             let evaluation = evaluate((0..4).map(state).collect(), quorum);
-            let verdict = if down >= needed { Verdict::Down } else { Verdict::Up };
+            let verdict = if down_count >= required_count { Verdict::Down } else { Verdict::Up };
             assert_eq!(
                 (evaluation.quorum, evaluation.verdict),
-                (needed, verdict),
-                "{quorum:?}, {down} down"
+                (required_count, verdict),
+                "{quorum:?}, {down_count} down"
             );
 
             // A region without data doesn't count as down, but the verdict is unknown if one more
             // failing region would reach the quorum.
             let mut missing_data: Vec<RegionView> = (0..4).map(state).collect();
             missing_data[3].state = U;
-            let votes = down.min(3);
+            let known_down_count = down_count.min(3);
             let evaluation = evaluate(missing_data, quorum);
-            let verdict = match (votes >= needed, votes + 1 >= needed) {
+            let verdict = match (known_down_count >= required_count, known_down_count + 1 >= required_count) {
                 (true, _) => Verdict::Down,
                 (false, true) => Verdict::Unknown,
                 (false, false) => Verdict::Up,
             };
             assert_eq!(
                 (evaluation.down, evaluation.verdict),
-                (votes, verdict),
-                "{quorum:?}, {down} down"
+                (known_down_count, verdict),
+                "{quorum:?}, {down_count} down"
             );
         }
     }
@@ -410,18 +410,18 @@ fn quorum_larger_than_region_count_is_not_lowered() {
 }
 
 #[test]
-fn policy_result_is_not_reported_as_failure_reason() {
+fn check_blocked_by_policy_is_not_shown_as_outage_reason() {
     use Outcome::{Fail, Policy};
-    let latest = LatestCheck { slot: 99, started_at: ts(99 * INTERVAL_MS) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    let latest_check = LatestCheck { slot: 99, started_at: ts(99 * INTERVAL_MS) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     for (slot, outcome) in (100..).zip([Fail, Fail, Policy]) {
         counter.record(&check_report(slot, outcome), ts(slot * INTERVAL_MS));
     }
 
     let now = 102 * INTERVAL_MS;
-    let mut assigned = assigned_region(Some(now), counter.into_row());
-    assigned.assignment.as_mut().unwrap().first_slot = 90;
-    let actual = view(&assigned, THRESHOLDS.stale_after, ts(now));
+    let mut region = assigned_region(Some(now), counter.into_row());
+    region.assignment.as_mut().unwrap().first_slot = 90;
+    let actual = view(&region, THRESHOLDS.stale_after, ts(now));
     assert_eq!((actual.state, actual.reason, actual.message), (RegionState::Down, None, None));
 }
 
@@ -471,7 +471,7 @@ proptest! {
     }
 
     #[test]
-    fn state_changes_require_full_streak(
+    fn region_state_changes_only_at_consecutive_result_threshold(
         outcomes in proptest::collection::vec(any_outcome(), 1..60), fail_after in 1u32..5, recover_after in 1u32..5,
     ) {
         let policy = Thresholds { fail_after, recover_after, stale_after: ms(90_000) };
@@ -486,9 +486,9 @@ proptest! {
                 let processed = &outcomes[..usize::try_from(slot).unwrap()];
                 processed.iter().rev().take_while(|outcome| predicate(outcome)).count()
             };
-            let failing = streak_len(|outcome| *outcome == Outcome::Fail);
-            if state == RegionState::Down && previous != state { prop_assert!(failing >= fail_after as usize); }
-            if failing >= fail_after as usize { prop_assert_eq!(state, RegionState::Down); }
+            let consecutive_failures = streak_len(|outcome| *outcome == Outcome::Fail);
+            if state == RegionState::Down && previous != state { prop_assert!(consecutive_failures >= fail_after as usize); }
+            if consecutive_failures >= fail_after as usize { prop_assert_eq!(state, RegionState::Down); }
             if previous == RegionState::Down && state == RegionState::Up {
                 let successes = streak_len(|outcome| matches!(outcome, Outcome::Ok | Outcome::Degraded));
                 prop_assert!(successes >= recover_after as usize);

@@ -22,7 +22,7 @@ fn names(names: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn label_matches_only_while_monitor_has_it() {
+fn maintenance_covers_monitor_only_while_it_has_matching_label() {
     let matchers = Matchers { labels: identity(0, "", "b4").labels, monitors: Vec::new() };
     let coverage = Coverage::from_suppression(
         &matchers,
@@ -37,7 +37,7 @@ fn label_matches_only_while_monitor_has_it() {
 }
 
 #[test]
-fn rename_deduplicates_names() {
+fn renaming_monitor_to_listed_name_leaves_no_duplicate() {
     let mut list = names(&["a", "b", "c"]);
     replace_name(&mut list, "a", "c");
     replace_name(&mut list, "b", "d");
@@ -45,7 +45,7 @@ fn rename_deduplicates_names() {
 }
 
 #[test]
-fn successor_follows_chained_renames() {
+fn current_name_lookup_follows_chained_renames() {
     let mut changes = NameChanges::default();
     changes.record(&names(&["a", "x"]), &names(&["b", "x"]), ts(1));
     changes.record(&names(&["b", "x"]), &names(&["c", "x"]), ts(2));
@@ -56,7 +56,7 @@ proptest! {
     /// Randomly renames three monitors to unused names, sometimes several times per millisecond,
     /// and compares the computed coverage with what matched at each millisecond.
     #[test]
-    fn coverage_agrees_with_live_matching(
+    fn past_maintenance_periods_stay_correct_across_monitor_renames(
         listed in prop::sample::subsequence(NAMES.to_vec(), 1..4),
         steps in prop::collection::vec(prop::collection::vec((0..3_usize, 0..5_usize), 0..3), 20),
         (from, to) in (0..10_i64, 10..21_i64),
@@ -71,9 +71,9 @@ proptest! {
                 if current_names.contains(&NAMES[name]) {
                     continue;
                 }
-                let before = matchers.monitors.clone();
+                let previous_names = matchers.monitors.clone();
                 replace_name(&mut matchers.monitors, current_names[monitor], NAMES[name]);
-                changes.record(&before, &matchers.monitors, ts(now));
+                changes.record(&previous_names, &matchers.monitors, ts(now));
                 current_names[monitor] = NAMES[name];
                 identities[monitor].push(identity(now, NAMES[name], ""));
             }

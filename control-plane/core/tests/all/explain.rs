@@ -13,7 +13,7 @@ use hyperverge_control_core::explain::{
 };
 use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_core::incident::{
-    Change, ClosureReason, Input, OpenIncident, OutagePhase, close_unrecovered, flap,
+    Change, IncidentCloseReason, Input, OpenIncident, OutagePhase, close_unrecovered, flap,
     fleet::region_offline, plan, reconcile,
 };
 use hyperverge_control_core::liveness::{self, OfflineRegion};
@@ -89,7 +89,7 @@ fn evidence_json(input: impl serde::Serialize, change: &Change) -> Value {
     serde_json::from_str(&text).unwrap()
 }
 
-fn open_incident(verdict: Verdict, scope: Scope, paged: bool) -> OpenIncident {
+fn open_incident(verdict: Verdict, scope: Scope, was_notified: bool) -> OpenIncident {
     OpenIncident {
         verdict,
         scope,
@@ -98,9 +98,9 @@ fn open_incident(verdict: Verdict, scope: Scope, paged: bool) -> OpenIncident {
         started_at: NOW - ms(90_000),
         opened_at: NOW - ms(60_000),
         changed_at: NOW - ms(60_000),
-        phase: OutagePhase::new(paged, None),
+        phase: OutagePhase::new(was_notified, None),
         is_flapping: false,
-        max_down_scope: paged.then_some(scope),
+        max_down_scope: was_notified.then_some(scope),
         has_open_warning: false,
         stays_warning: false,
         details: Default::default(),
@@ -146,14 +146,14 @@ proptest! {
 }
 
 #[test]
-fn closure_and_offline_region_decisions_replay_identically() {
+fn incident_close_and_region_offline_decisions_replay_identically() {
     let incident = open_incident(Verdict::Down, Scope::Global, true);
     let labels = BTreeMap::from([("severity".to_owned(), "info".to_owned())]);
-    let closure =
-        close_unrecovered("shop", &labels, &incident, ClosureReason::Disabled, NOW).unwrap();
-    let input = json!({ "name": "shop", "labels": labels, "ending": ClosureReason::Disabled, "open": incident });
-    let evidence = evidence_json(input, &closure);
-    assert_eq!(replay_decision(&stored_event(&closure, &evidence)).result, ReplayOutcome::Same);
+    let closing_change =
+        close_unrecovered("shop", &labels, &incident, IncidentCloseReason::Disabled, NOW).unwrap();
+    let input = json!({ "name": "shop", "labels": labels, "ending": IncidentCloseReason::Disabled, "open": incident });
+    let evidence = evidence_json(input, &closing_change);
+    assert_eq!(replay_decision(&stored_event(&closing_change, &evidence)).result, ReplayOutcome::Same);
 
     let agent = |id: &str, heartbeat_age_ms: i64| liveness::Agent {
         id: id.to_owned(),
@@ -176,9 +176,9 @@ fn closure_and_offline_region_decisions_replay_identically() {
     // replay the decision.
     for limit in [1, 2] {
         let (subset, omitted) = fleet.for_region(RegionId::nil(), limit);
-        let input_for = |silent: &OfflineRegion| {
+        let input_for = |offline_region: &OfflineRegion| {
             json!({ "liveness": subset, "settings": settings,
-            "left_out": omitted, "silent": silent })
+            "left_out": omitted, "silent": offline_region })
         };
         let evidence = evidence_json(input_for(&region), &change);
         let replay = replay_decision(&stored_event(&change, &evidence));
@@ -199,7 +199,7 @@ fn closure_and_offline_region_decisions_replay_identically() {
 }
 
 #[test]
-fn unrecognised_evidence_replays_as_unknown() {
+fn replaying_unrecognised_decision_record_returns_unknown() {
     let input = incident_input(&[RegionState::Down; 3], None);
     let change = plan(&input, NOW).change.unwrap();
     for evidence in [json!({}), json!({ "input": { "version": 9 } }), json!(null), json!([1])] {
@@ -229,7 +229,7 @@ fn unrecognised_evidence_replays_as_unknown() {
 }
 
 #[test]
-fn each_abstention_reason_has_distinct_explanation() {
+fn each_reason_for_missing_region_data_has_distinct_explanation() {
     let explanation_for = |reason: &str| {
         let region =
             RegionView { reason: Some(reason.into()), ..region_view(0, RegionState::Unknown) };
@@ -279,26 +279,26 @@ fn explain_states(states: &[RegionState], notification_state: NotificationState<
 #[test]
 fn explanation_covers_each_notification_state() {
     use RegionState::{Down, Unknown, Up};
-    let up = "No notification: shop was up in 3 of 3 regions.";
-    assert_eq!(explain_states(&[Up; 3], NotificationState::NoIncident), up);
-    let unconfirmed = "No notification yet: shop was down in 1 of 3 regions, and its quorum is 2; \
+    let up_message = "No notification: shop was up in 3 of 3 regions.";
+    assert_eq!(explain_states(&[Up; 3], NotificationState::NoIncident), up_message);
+    let unconfirmed_message = "No notification yet: shop was down in 1 of 3 regions, and its quorum is 2; \
                        region region-2 had no data (no agent online).";
-    assert_eq!(explain_states(&[Down, Up, Unknown], NotificationState::NoIncident), unconfirmed);
-    let delayed =
+    assert_eq!(explain_states(&[Down, Up, Unknown], NotificationState::NoIncident), unconfirmed_message);
+    let delayed_message =
         "No notification yet: shop was down in 3 of 3 regions; the notification waited: x.";
-    assert_eq!(explain_states(&[Down; 3], NotificationState::Delayed { reason: "x" }), delayed);
+    assert_eq!(explain_states(&[Down; 3], NotificationState::Delayed { reason: "x" }), delayed_message);
     let no_recipients = "Nobody was notified: shop was down in 3 of 3 regions; x.";
     assert_eq!(
         explain_states(&[Down; 3], NotificationState::NotNotified { reason: "x" }),
         no_recipients
     );
-    let notified = "People had been notified at 12:00; shop was down in 3 of 3 regions.";
-    assert_eq!(explain_states(&[Down; 3], NotificationState::Notified { at: "12:00" }), notified);
-    let local = "Only a low-priority notification had been sent, at 12:00: shop was down in 1 of 3 \
+    let notified_message = "People had been notified at 12:00; shop was down in 3 of 3 regions.";
+    assert_eq!(explain_states(&[Down; 3], NotificationState::Notified { at: "12:00" }), notified_message);
+    let low_priority_message = "Only a low-priority notification had been sent, at 12:00: shop was down in 1 of 3 \
                  regions, and its quorum is 2.";
     assert_eq!(
         explain_states(&[Down, Up, Up], NotificationState::LowPriority { at: "12:00" }),
-        local
+        low_priority_message
     );
 
     let spec = shop_spec();

@@ -18,7 +18,7 @@ const MONTH: i64 = 30 * 24 * 60 * MINUTE;
 /// plane requests.
 struct Fleet {
     rule: FailureRateRule,
-    recent: RecentChecks,
+    recent_checks: RecentChecks,
     confirmed_at: i64,
     /// The times at which a high failure rate started or ended.
     transitions: Vec<i64>,
@@ -36,7 +36,7 @@ impl Fleet {
         let rule = FailureRateRule::new(&spec, &[0, 1, 2].map(|id| Some(RegionId::from_u128(id))))?;
         Some(Self {
             rule,
-            recent: RecentChecks::default(),
+            recent_checks: RecentChecks::default(),
             confirmed_at: 0,
             transitions: Vec::new(),
         })
@@ -52,7 +52,7 @@ impl Fleet {
         for (tick, at) in (0..).zip(span.step_by(10_000)) {
             let has_failed = self.run_check(tick % 3, at + 1, false, should_fail);
             let needs_confirmation = has_failed && at - self.confirmed_at >= INTERVAL;
-            if needs_confirmation || (tick % 2 == 0 && self.recent.needs_extra_checks(&self.rule)) {
+            if needs_confirmation || (tick % 2 == 0 && self.recent_checks.needs_extra_checks(&self.rule)) {
                 self.confirmed_at = if needs_confirmation { at } else { self.confirmed_at };
                 for region in 0..3 {
                     if self.run_check(region, at + 100, true, should_fail) && needs_confirmation {
@@ -71,7 +71,7 @@ impl Fleet {
         should_fail: FailurePattern<'_>,
     ) -> bool {
         let has_failed = should_fail(region, started_at);
-        let had_rate = self.recent.active_rate().is_some();
+        let had_high_failure_rate = self.recent_checks.active_rate().is_some();
         let check = CheckReport {
             slot: started_at / INTERVAL,
             confirmation: is_confirmation
@@ -82,14 +82,14 @@ impl Fleet {
             message: has_failed.then(|| with_node("answered 502, expected 2xx", "web-3")),
             failure: None,
         };
-        self.recent.record(RegionId::from_u128(region), &check, &self.rule);
+        self.recent_checks.record(RegionId::from_u128(region), &check, &self.rule);
         self.transitions
-            .extend((had_rate != self.recent.active_rate().is_some()).then_some(started_at));
+            .extend((had_high_failure_rate != self.recent_checks.active_rate().is_some()).then_some(started_at));
         has_failed
     }
 
     fn state(&self) -> Option<RegionState> {
-        self.recent.active_rate().map(|(_, state, _)| state)
+        self.recent_checks.active_rate().map(|(_, state, _)| state)
     }
 }
 
@@ -110,7 +110,7 @@ fn failure_percentage_determines_degraded_or_down() {
         let mut fleet = Fleet::simulate(0..120 * MINUTE, &mut |_, _| should_fail());
         assert_eq!((fleet.state(), fleet.transitions.len()), (Some(state), 1), "{per_mille}");
         fleet.run(120 * MINUTE..135 * MINUTE, &mut |_, _| false);
-        let ended_at = fleet.recent.ended_at().unwrap();
+        let ended_at = fleet.recent_checks.ended_at().unwrap();
         assert!(
             (110 * MINUTE..121 * MINUTE).contains(&ended_at.as_millis()),
             "{per_mille}: {ended_at}"
@@ -119,16 +119,16 @@ fn failure_percentage_determines_degraded_or_down() {
 }
 
 #[test]
-fn message_includes_percentage_start_time_and_server() {
+fn failure_rate_message_includes_percentage_start_time_and_server() {
     let mut count = 0..;
     let fleet = Fleet::simulate(0..60 * MINUTE, &mut |_, _| count.next().unwrap() % 5 == 0);
     let message =
         "20 % of checks fail since 1970-01-01 00:00:00 UTC (answers 502, always from web-3)";
-    assert_eq!(fleet.recent.message().as_deref(), Some(message));
+    assert_eq!(fleet.recent_checks.message().as_deref(), Some(message));
 }
 
 #[test]
-fn outages_deployments_and_regional_faults_are_ignored() {
+fn failure_rate_alert_ignores_outages_deployments_and_single_region_faults() {
     for seed in 0..50 {
         let mut fails_often = random_failures(333, seed);
         let mut fails_rarely = random_failures(5, seed + 100);
@@ -157,15 +157,15 @@ fn outages_deployments_and_regional_faults_are_ignored() {
 fn full_outage_is_detected_during_high_failure_rate() {
     let mut should_fail = random_failures(330, 2);
     let mut fleet = Fleet::simulate(0..60 * MINUTE, &mut |_, _| should_fail());
-    assert_eq!(fleet.recent.outage_since(RegionId::nil()), None);
+    assert_eq!(fleet.recent_checks.outage_since(RegionId::nil()), None);
     fleet.run(60 * MINUTE..65 * MINUTE, &mut |_, _| true);
-    assert!(fleet.recent.outage_since(RegionId::nil()).unwrap() > ts(58 * MINUTE));
+    assert!(fleet.recent_checks.outage_since(RegionId::nil()).unwrap() > ts(58 * MINUTE));
     fleet.run(65 * MINUTE..70 * MINUTE, &mut |_, _| should_fail());
     assert_eq!((fleet.state(), fleet.transitions.len()), (Some(RegionState::Degraded), 1));
 }
 
 #[test]
-fn policy_overrides_thresholds_or_disables_rule() {
+fn monitor_policy_can_adjust_or_disable_failure_rate_thresholds() {
     assert!(Fleet::new(r#"{"failure_rate": false}"#).is_none());
     let state_at_rate = |per_mille| {
         let mut fleet =

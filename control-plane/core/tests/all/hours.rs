@@ -40,7 +40,7 @@ fn overnight_hours_belong_to_starting_day() {
 }
 
 #[test]
-fn consecutive_full_days_merge_into_one_span() {
+fn route_active_hours_merge_across_consecutive_full_days() {
     let weekend = json!([{ "on": ["saturday", "sunday"], "time_zone": "UTC" }]);
     assert_eq!(
         active_since(weekend, "2026-06-07T23:59:00Z").as_deref(),
@@ -50,11 +50,11 @@ fn consecutive_full_days_merge_into_one_span() {
 
 #[test]
 fn invalid_hours_and_escalations_report_field_paths() {
-    let invalid = route_with(json!({
+    let invalid_route = route_with(json!({
         "hours": [{ "from": "9am", "until": "24:01", "time_zone": "Berlin" }],
         "escalate": [{ "after": "10m", "channels": [] }, { "after": "5m", "channels": ["a"] }],
     }));
-    let fields: Vec<String> = invalid.validate().into_iter().map(|problem| problem.field).collect();
+    let fields: Vec<String> = invalid_route.validate().into_iter().map(|problem| problem.field).collect();
     let expected = [
         "escalate[0].channels",
         "escalate[1].after",

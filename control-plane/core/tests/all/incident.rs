@@ -7,7 +7,7 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::incident::flap::{FlapRule, Transition};
 use hyperverge_control_core::incident::{
-    Change, ClosureReason, EventKind, FailureRule, Finding, Input, Intent, OpenIncident,
+    Change, IncidentCloseReason, EventKind, FailureRule, Finding, Input, NotificationRequest, OpenIncident,
     OutagePhase, close_unrecovered, plan,
 };
 use hyperverge_control_core::notification::NoticeKind;
@@ -35,8 +35,8 @@ fn evaluate_states(states: &[RegionState]) -> Evaluation {
     evaluate(regions, Quorum::Majority)
 }
 
-fn plan_change(open: Option<OpenIncident>, states: &[RegionState], now: i64) -> Option<Change> {
-    plan(&incident_input(open, evaluate_states(states)), ts(now)).change
+fn plan_change(open_incident: Option<OpenIncident>, states: &[RegionState], now: i64) -> Option<Change> {
+    plan(&incident_input(open_incident, evaluate_states(states)), ts(now)).change
 }
 
 fn incident_input(open_incident: Option<OpenIncident>, evaluation: Evaluation) -> Input {
@@ -61,12 +61,12 @@ fn incident_input(open_incident: Option<OpenIncident>, evaluation: Evaluation) -
 }
 
 /// Applies `change` as the store would, returning the incident if it is still open.
-fn apply_change(open: Option<&OpenIncident>, change: &Change, now: i64) -> Option<OpenIncident> {
+fn apply_change(open_incident: Option<&OpenIncident>, change: &Change, now: i64) -> Option<OpenIncident> {
     if change.kind() == EventKind::Resolved {
         return None;
     }
 
-    let widest = open.and_then(|open| open.max_down_scope);
+    let widest_scope = open_incident.and_then(|incident| incident.max_down_scope);
     let down_scope = (change.verdict == Verdict::Down).then_some(change.scope);
     let opens_outage = change
         .intent
@@ -74,7 +74,7 @@ fn apply_change(open: Option<&OpenIncident>, change: &Change, now: i64) -> Optio
     let phase = if opens_outage {
         OutagePhase::Due
     } else {
-        open.map(|incident| incident.phase).unwrap_or_default()
+        open_incident.map(|incident| incident.phase).unwrap_or_default()
     };
     Some(OpenIncident {
         verdict: change.verdict,
@@ -82,11 +82,11 @@ fn apply_change(open: Option<&OpenIncident>, change: &Change, now: i64) -> Optio
         cause: change.cause.clone(),
         regions: change.regions.clone(),
         started_at: change.started_at,
-        opened_at: open.map_or(ts(now), |open| open.opened_at),
+        opened_at: open_incident.map_or(ts(now), |incident| incident.opened_at),
         changed_at: ts(now),
         phase,
-        is_flapping: change.is_flapping_after(open.is_some_and(|open| open.is_flapping)),
-        max_down_scope: widest.max(down_scope),
+        is_flapping: change.is_flapping_after(open_incident.is_some_and(|incident| incident.is_flapping)),
+        max_down_scope: widest_scope.max(down_scope),
         has_open_warning: false,
         stays_warning: false,
         details: change.details().clone(),
@@ -94,19 +94,19 @@ fn apply_change(open: Option<&OpenIncident>, change: &Change, now: i64) -> Optio
 }
 
 /// Marks a pending outage notification as sent, as the control plane would.
-fn mark_announced(open: &mut OpenIncident) {
-    let is_due = open.verdict == Verdict::Down && open.phase != OutagePhase::None;
-    open.phase = OutagePhase::new(open.is_announced() || is_due, None);
+fn mark_announced(incident: &mut OpenIncident) {
+    let is_due = incident.verdict == Verdict::Down && incident.phase != OutagePhase::None;
+    incident.phase = OutagePhase::new(incident.is_announced() || is_due, None);
 }
 
 /// Tracks a monitor's incident across evaluations, sending notifications immediately.
 #[derive(Default)]
 struct IncidentFixture {
-    open: Option<OpenIncident>,
+    open_incident: Option<OpenIncident>,
     flap_transitions: Vec<Transition>,
     settle_until: Option<i64>,
     /// Whether notifications are currently suppressed.
-    silenced: bool,
+    is_silenced: bool,
     /// The level of the last alert sent to the channel.
     notified_level: Option<AlertLevel>,
 }
@@ -117,47 +117,47 @@ impl IncidentFixture {
             flap: FLAP_RULE,
             transitions: self.flap_transitions.clone(),
             settle_until: self.settle_until.map(ts),
-            ..incident_input(self.open.clone(), evaluate_states(states))
+            ..incident_input(self.open_incident.clone(), evaluate_states(states))
         };
-        let planned = plan(&input, ts(now));
+        let incident_plan = plan(&input, ts(now));
         (self.flap_transitions, self.settle_until) =
-            (planned.transitions, planned.settle_until.map(Timestamp::as_millis));
-        if let Some(change) = &planned.change {
-            self.open = apply_change(self.open.as_ref(), change, now);
+            (incident_plan.transitions, incident_plan.settle_until.map(Timestamp::as_millis));
+        if let Some(change) = &incident_plan.change {
+            self.open_incident = apply_change(self.open_incident.as_ref(), change, now);
         }
 
-        if let Some(open) = &mut self.open {
-            match self.silenced {
-                true if open.phase == OutagePhase::Due => open.phase = OutagePhase::Suppressed,
+        if let Some(incident) = &mut self.open_incident {
+            match self.is_silenced {
+                true if incident.phase == OutagePhase::Due => incident.phase = OutagePhase::Suppressed,
                 true => {}
-                false => mark_announced(open),
+                false => mark_announced(incident),
             }
         }
-        planned.change
+        incident_plan.change
     }
 
     fn observe_and_notify(&mut self, states: &[RegionState], now: i64) -> Option<NoticeKind> {
-        let intent = self.observe(states, now)?.intent?;
-        let level = self.open.as_ref().map(alert_level);
+        let notification = self.observe(states, now)?.intent?;
+        let level = self.open_incident.as_ref().map(alert_level);
         let already_notified = level
             .zip(self.notified_level)
             .is_some_and(|(current, previous)| !current.exceeds(previous));
-        if intent.is_low_priority || (intent.kind == NoticeKind::Widened && already_notified) {
+        if notification.is_low_priority || (notification.kind == NoticeKind::Widened && already_notified) {
             return None;
         }
         self.notified_level = level;
-        Some(intent.kind)
+        Some(notification.kind)
     }
 }
 
-fn alert_level(open: &OpenIncident) -> AlertLevel {
+fn alert_level(incident: &OpenIncident) -> AlertLevel {
     AlertLevel {
         finding: Finding::Down,
         severity: Severity::Critical,
-        stage: open.details.stage,
-        relapses: open.details.relapses,
-        regions: open.regions.iter().filter(|region| region.state == D).count(),
-        is_global: open.scope == Scope::Global,
+        stage: incident.details.stage,
+        relapses: incident.details.relapses,
+        regions: incident.regions.iter().filter(|region| region.state == D).count(),
+        is_global: incident.scope == Scope::Global,
     }
 }
 
@@ -167,16 +167,16 @@ const DAY: i64 = 1_440 * MINUTE;
 #[test]
 fn second_outage_within_open_incident_notifies() {
     use NoticeKind::{Opened, Resolved, Widened};
-    for (first, between, second) in [
+    for (first_outage, partial_recovery, second_outage) in [
         ([D, D, D], [D, O, O], [D, D, D]),
         ([D, D, D], [D, G, O], [D, D, D]),
         ([D, D, O], [D, O, O], [O, D, D]),
     ] {
         let mut fixture = IncidentFixture::default();
-        assert_eq!(fixture.observe_and_notify(&first, 0), Some(Opened));
-        assert_eq!(fixture.observe_and_notify(&between, MINUTE), None, "{between:?}");
-        let notice = fixture.observe_and_notify(&second, DAY);
-        assert_eq!(notice, Some(Widened), "{first:?} {between:?} {second:?}");
+        assert_eq!(fixture.observe_and_notify(&first_outage, 0), Some(Opened));
+        assert_eq!(fixture.observe_and_notify(&partial_recovery, MINUTE), None, "{partial_recovery:?}");
+        let notice = fixture.observe_and_notify(&second_outage, DAY);
+        assert_eq!(notice, Some(Widened), "{first_outage:?} {partial_recovery:?} {second_outage:?}");
         assert_eq!(fixture.observe_and_notify(&[O, O, O], DAY + MINUTE), Some(Resolved));
     }
 }
@@ -184,12 +184,12 @@ fn second_outage_within_open_incident_notifies() {
 #[test]
 fn flap_detection_limits_repeated_outage_notifications() {
     let mut fixture = IncidentFixture::default();
-    let mut notices = 0;
+    let mut notification_count = 0;
     for minute in 0..30 {
         let states = if minute % 2 == 0 { [D, D, D] } else { [D, O, O] };
-        notices += i64::from(fixture.observe_and_notify(&states, minute * MINUTE).is_some());
+        notification_count += i64::from(fixture.observe_and_notify(&states, minute * MINUTE).is_some());
     }
-    assert_eq!(notices, 3, "the fourth turn within half an hour is one too many");
+    assert_eq!(notification_count, 3, "the fourth turn within half an hour is one too many");
     fixture.observe(&[D, O, O], 30 * MINUTE);
     assert_eq!(
         fixture.observe_and_notify(&[D, D, D], DAY),
@@ -199,7 +199,7 @@ fn flap_detection_limits_repeated_outage_notifications() {
 }
 
 #[test]
-fn local_failure_after_unconfirmed_outage_is_not_flapping() {
+fn single_region_failure_after_unconfirmed_outage_is_not_flapping() {
     let mut fixture = IncidentFixture::default();
     fixture.observe(&[D, O], 2_000);
     let mut step = |states: &[RegionState], now| {
@@ -208,12 +208,12 @@ fn local_failure_after_unconfirmed_outage_is_not_flapping() {
             transitions: fixture.flap_transitions.clone(),
             unknown_since: Some(ts(MINUTE)),
             recovery_window: Some(ms(17_000)),
-            ..incident_input(fixture.open.clone(), evaluate_states(states))
+            ..incident_input(fixture.open_incident.clone(), evaluate_states(states))
         };
-        let planned = plan(&input, now);
-        let change = planned.change.unwrap();
-        (fixture.open, fixture.flap_transitions) =
-            (apply_change(fixture.open.as_ref(), &change, now.as_millis()), planned.transitions);
+        let incident_plan = plan(&input, now);
+        let change = incident_plan.change.unwrap();
+        (fixture.open_incident, fixture.flap_transitions) =
+            (apply_change(fixture.open_incident.as_ref(), &change, now.as_millis()), incident_plan.transitions);
         change.kind()
     };
 
@@ -229,9 +229,9 @@ fn regional_failure_ends_at_first_successful_check() {
     fixture.observe(&[D, O, O], 2_000);
     let mut regions = evaluate_states(&[O, O, O]).regions;
     regions[0].since = Some(ts(41_000));
-    let ended =
-        plan(&incident_input(fixture.open, evaluate(regions, Quorum::Majority)), ts(71_000));
-    let summary = ended.change.unwrap().summary;
+    let recovery_plan =
+        plan(&incident_input(fixture.open_incident, evaluate(regions, Quorum::Majority)), ts(71_000));
+    let summary = recovery_plan.change.unwrap().summary;
     assert!(summary.starts_with("shop is up again after 40s"), "{summary}");
 }
 
@@ -244,15 +244,15 @@ fn outage_starts_when_quorum_is_reached() {
         evaluate(regions, Quorum::Majority)
     };
 
-    let local = plan(&incident_input(None, failing_since([Some(1_000), None, None])), ts(2_000))
+    let local_failure = plan(&incident_input(None, failing_since([Some(1_000), None, None])), ts(2_000))
         .change
         .unwrap();
-    let open = apply_change(None, &local, 2_000);
-    assert_eq!(local.started_at, ts(1_000));
+    let open_incident = apply_change(None, &local_failure, 2_000);
+    assert_eq!(local_failure.started_at, ts(1_000));
 
     let later = DAY + 2_000;
     let all_failing = failing_since([Some(1_000), Some(DAY), Some(DAY + 1_000)]);
-    let escalation = plan(&incident_input(open.clone(), all_failing), ts(later)).change.unwrap();
+    let escalation = plan(&incident_input(open_incident.clone(), all_failing), ts(later)).change.unwrap();
     assert_eq!(
         escalation.started_at,
         ts(DAY),
@@ -264,55 +264,55 @@ fn outage_starts_when_quorum_is_reached() {
         escalation.reasons
     );
 
-    let mut open = apply_change(open.as_ref(), &escalation, later).unwrap();
-    mark_announced(&mut open);
-    let narrowed = plan(
-        &incident_input(Some(open.clone()), failing_since([Some(1_000), None, None])),
+    let mut open_incident = apply_change(open_incident.as_ref(), &escalation, later).unwrap();
+    mark_announced(&mut open_incident);
+    let partial_recovery_plan = plan(
+        &incident_input(Some(open_incident.clone()), failing_since([Some(1_000), None, None])),
         ts(later + 1),
     );
-    let open = apply_change(Some(&open), &narrowed.change.unwrap(), later + 1).unwrap();
-    let relapsed = failing_since([Some(1_000), None, Some(2 * DAY)]);
-    let relapse = plan(&incident_input(Some(open), relapsed), ts(2 * DAY + 5)).change.unwrap();
+    let open_incident = apply_change(Some(&open_incident), &partial_recovery_plan.change.unwrap(), later + 1).unwrap();
+    let relapse_evaluation = failing_since([Some(1_000), None, Some(2 * DAY)]);
+    let relapse = plan(&incident_input(Some(open_incident), relapse_evaluation), ts(2 * DAY + 5)).change.unwrap();
     assert_eq!(relapse.started_at, ts(DAY), "people know it since then");
 }
 
 #[test]
-fn escalation_to_global_notifies_only_once() {
+fn outage_spreading_to_all_regions_notifies_only_once() {
     let mut fixture = IncidentFixture::default();
     fixture.observe(&[D, D, O], 0);
     // Simulate an outage that briefly affected all regions, but affected only some by the time its
     // notification was sent.
-    let mut open = fixture.open.clone().unwrap();
-    open.max_down_scope = Some(Scope::Global);
-    fixture.open = Some(open);
+    let mut open_incident = fixture.open_incident.clone().unwrap();
+    open_incident.max_down_scope = Some(Scope::Global);
+    fixture.open_incident = Some(open_incident);
     assert_eq!(fixture.observe_and_notify(&[D, D, D], 2), Some(NoticeKind::Widened));
     assert_eq!(fixture.observe_and_notify(&[D, D, O], 3), None);
     assert_eq!(fixture.observe_and_notify(&[D, D, D], 4), None, "people know");
 }
 
 #[test]
-fn cause_is_kept_when_regions_report_no_reason() {
-    let open = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
+fn incident_keeps_its_cause_when_regions_report_no_reason() {
+    let open_incident = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let mut without_reasons = evaluate_states(&[D, D, D]);
     without_reasons.regions.iter_mut().for_each(|region| region.reason = None);
     let without_reasons = evaluate(without_reasons.regions, Quorum::Majority);
     let escalation =
-        plan(&incident_input(Some(open), without_reasons), ts(5 * MINUTE)).change.unwrap();
+        plan(&incident_input(Some(open_incident), without_reasons), ts(5 * MINUTE)).change.unwrap();
     assert_eq!(escalation.cause.as_deref(), Some("connect_refused"));
 }
 
 #[test]
-fn incident_opens_locally_escalates_and_resolves() {
-    let local = plan_change(None, &[D, O, O], 10_000).unwrap();
-    assert_eq!((local.kind(), local.scope), (EventKind::Opened, Scope::Local));
+fn incident_opens_in_one_region_then_spreads_and_resolves() {
+    let local_failure = plan_change(None, &[D, O, O], 10_000).unwrap();
+    assert_eq!((local_failure.kind(), local_failure.scope), (EventKind::Opened, Scope::Local));
     let expected_intent =
-        Intent { kind: NoticeKind::Opened, due_at: ts(15_000), is_low_priority: true };
-    assert_eq!(local.intent, Some(expected_intent), "for routes that name local incidents");
-    assert_eq!(local.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
-    assert_eq!(local.started_at, ts(1_000));
-    let open = apply_change(None, &local, 10_000);
+        NotificationRequest { kind: NoticeKind::Opened, due_at: ts(15_000), is_low_priority: true };
+    assert_eq!(local_failure.intent, Some(expected_intent), "for routes that name local incidents");
+    assert_eq!(local_failure.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
+    assert_eq!(local_failure.started_at, ts(1_000));
+    let open_incident = apply_change(None, &local_failure, 10_000);
 
-    let escalation = plan_change(open.clone(), &[D, D, D], 20_000).unwrap();
+    let escalation = plan_change(open_incident.clone(), &[D, D, D], 20_000).unwrap();
     assert_eq!(
         (escalation.kind(), escalation.verdict, escalation.scope),
         (EventKind::Widened, Verdict::Down, Scope::Global)
@@ -322,14 +322,14 @@ fn incident_opens_locally_escalates_and_resolves() {
     assert_eq!((intent.kind, intent.due_at), (NoticeKind::Opened, ts(25_000)));
     assert_eq!(escalation.started_at, ts(1_001), "when the quorum was reached");
 
-    let mut open = apply_change(open.as_ref(), &escalation, 20_000).unwrap();
-    open.phase = OutagePhase::Announced;
+    let mut open_incident = apply_change(open_incident.as_ref(), &escalation, 20_000).unwrap();
+    open_incident.phase = OutagePhase::Announced;
     assert_eq!(
-        plan_change(Some(open.clone()), &[U, U, D], 21_000),
+        plan_change(Some(open_incident.clone()), &[U, U, D], 21_000),
         None,
         "unknown resolves nothing"
     );
-    let resolution = plan_change(Some(open), &[O, O, O], 61_001).unwrap();
+    let resolution = plan_change(Some(open_incident), &[O, O, O], 61_001).unwrap();
     assert_eq!(
         (resolution.kind(), resolution.verdict, resolution.scope),
         (EventKind::Resolved, Verdict::Down, Scope::Global)
@@ -340,10 +340,10 @@ fn incident_opens_locally_escalates_and_resolves() {
 
 #[test]
 fn recovery_requires_success_from_failed_region() {
-    let local = apply_change(None, &plan_change(None, &[D, O, O], 0).unwrap(), 0).unwrap();
-    assert_eq!(plan_change(Some(local.clone()), &[U, O, O], 300_000), None);
+    let local_incident = apply_change(None, &plan_change(None, &[D, O, O], 0).unwrap(), 0).unwrap();
+    assert_eq!(plan_change(Some(local_incident.clone()), &[U, O, O], 300_000), None);
     // Missing data from a region that never failed doesn't block the recovery.
-    let resolution = plan_change(Some(local), &[O, U, O], 300_000).unwrap();
+    let resolution = plan_change(Some(local_incident), &[O, U, O], 300_000).unwrap();
     assert!(resolution.summary.starts_with("shop is up again"), "{}", resolution.summary);
 
     let outage = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
@@ -359,76 +359,76 @@ fn recovery_requires_success_from_failed_region() {
 #[test]
 fn only_config_changes_close_outage_without_recovery() {
     let rule = |quorum| Some(FailureRule { quorum, rate_percent: None });
-    let opened = plan(
+    let opening_plan = plan(
         &Input {
             rule: rule(Quorum::Majority),
             ..incident_input(None, evaluate_states(&[D, D, O]))
         },
         ts(0),
     );
-    let mut open = apply_change(None, &opened.change.unwrap(), 0).unwrap();
-    mark_announced(&mut open);
-    for (states, removed, quorum, reason) in [
+    let mut open_incident = apply_change(None, &opening_plan.change.unwrap(), 0).unwrap();
+    mark_announced(&mut open_incident);
+    for (states, removed_region_count, quorum, reason) in [
         (&[D, D, O, O, O][..], 0, Quorum::Majority, None),
         (&[D, D, O], 1, Quorum::Majority, None),
         (&[U, U, O, O, O], 0, Quorum::Majority, None),
-        (&[D, D, O], 2, Quorum::Majority, Some(ClosureReason::RegionsRemoved)),
-        (&[D, D, O], 0, Quorum::All, Some(ClosureReason::QuorumRaised)),
+        (&[D, D, O], 2, Quorum::Majority, Some(IncidentCloseReason::RegionsRemoved)),
+        (&[D, D, O], 0, Quorum::All, Some(IncidentCloseReason::QuorumRaised)),
     ] {
-        let evaluation = evaluate(evaluate_states(states).regions.split_off(removed), quorum);
-        let input = Input { rule: rule(quorum), ..incident_input(Some(open.clone()), evaluation) };
+        let evaluation = evaluate(evaluate_states(states).regions.split_off(removed_region_count), quorum);
+        let input = Input { rule: rule(quorum), ..incident_input(Some(open_incident.clone()), evaluation) };
         let end = plan(&input, ts(DAY)).change.and_then(|change| change.details().end);
-        assert_eq!(end.map(|end| end.reason), reason.map(Some), "{states:?} without {removed}");
+        assert_eq!(end.map(|end| end.reason), reason.map(Some), "{states:?} without {removed_region_count}");
     }
 }
 
 #[test]
-fn announced_incident_notifies_global_escalation_once() {
-    let first = plan_change(None, &[D, D, O], 0).unwrap();
-    let mut open = apply_change(None, &first, 0).unwrap();
-    let while_waiting = plan_change(Some(open.clone()), &[D, D, D], 1).unwrap();
-    assert_eq!(while_waiting.intent, None, "the opening will tell it");
+fn spread_to_all_regions_is_notified_separately_only_after_first_alert() {
+    let opening_change = plan_change(None, &[D, D, O], 0).unwrap();
+    let mut open_incident = apply_change(None, &opening_change, 0).unwrap();
+    let change_before_notification = plan_change(Some(open_incident.clone()), &[D, D, D], 1).unwrap();
+    assert_eq!(change_before_notification.intent, None, "the opening will tell it");
 
-    mark_announced(&mut open);
-    let escalation = plan_change(Some(open.clone()), &[D, D, D], 1).unwrap();
+    mark_announced(&mut open_incident);
+    let escalation = plan_change(Some(open_incident.clone()), &[D, D, D], 1).unwrap();
     assert_eq!(escalation.intent.unwrap().kind, NoticeKind::Widened);
-    let mut open = apply_change(Some(&open), &escalation, 1).unwrap();
-    mark_announced(&mut open);
+    let mut open_incident = apply_change(Some(&open_incident), &escalation, 1).unwrap();
+    mark_announced(&mut open_incident);
 
-    let narrower = plan_change(Some(open.clone()), &[D, D, O], 2).unwrap();
-    assert_eq!((narrower.kind(), narrower.intent), (EventKind::Narrowed, None));
-    let open = apply_change(Some(&open), &narrower, 2).unwrap();
-    let second_escalation = plan_change(Some(open.clone()), &[D, D, D], 3).unwrap();
+    let partial_recovery = plan_change(Some(open_incident.clone()), &[D, D, O], 2).unwrap();
+    assert_eq!((partial_recovery.kind(), partial_recovery.intent), (EventKind::Narrowed, None));
+    let open_incident = apply_change(Some(&open_incident), &partial_recovery, 2).unwrap();
+    let second_escalation = plan_change(Some(open_incident.clone()), &[D, D, D], 3).unwrap();
     assert_eq!(second_escalation.kind(), EventKind::Widened);
-    let notified_level = alert_level(&apply_change(Some(&open), &escalation, 1).unwrap());
+    let notified_level = alert_level(&apply_change(Some(&open_incident), &escalation, 1).unwrap());
     assert!(
-        !alert_level(&apply_change(Some(&open), &second_escalation, 3).unwrap())
+        !alert_level(&apply_change(Some(&open_incident), &second_escalation, 3).unwrap())
             .exceeds(notified_level)
     );
 }
 
 #[test]
-fn unknown_verdict_or_single_slow_region_opens_nothing() {
+fn missing_data_or_single_degraded_region_opens_no_incident() {
     assert_eq!(plan_change(None, &[U, U, D], 0), None);
     assert_eq!(plan_change(None, &[G, O, O], 0), None);
-    let slow = plan_change(None, &[G, G, O], 0).unwrap();
-    assert_eq!(slow.verdict, Verdict::Degraded);
-    assert!(slow.intent.is_some_and(|intent| intent.is_low_priority));
+    let degraded_change = plan_change(None, &[G, G, O], 0).unwrap();
+    assert_eq!(degraded_change.verdict, Verdict::Degraded);
+    assert!(degraded_change.intent.is_some_and(|intent| intent.is_low_priority));
 }
 
 #[test]
-fn closure_is_low_priority_unless_quorum_was_reached() {
-    let local = apply_change(None, &plan_change(None, &[D, O, O], 0).unwrap(), 0).unwrap();
-    let close = |open: &OpenIncident, reason| {
-        close_unrecovered("shop", &BTreeMap::new(), open, reason, ts(9)).unwrap()
+fn closing_single_region_incident_sends_low_priority_notification() {
+    let local_incident = apply_change(None, &plan_change(None, &[D, O, O], 0).unwrap(), 0).unwrap();
+    let close = |incident: &OpenIncident, reason| {
+        close_unrecovered("shop", &BTreeMap::new(), incident, reason, ts(9)).unwrap()
     };
     assert!(
-        close(&local, ClosureReason::Disabled).intent.is_some_and(|intent| intent.is_low_priority)
+        close(&local_incident, IncidentCloseReason::Disabled).intent.is_some_and(|intent| intent.is_low_priority)
     );
     let pending_outage = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
-    let closure = close(&pending_outage, ClosureReason::Deleted);
-    assert_eq!(closure.intent.unwrap().kind, NoticeKind::Resolved);
-    assert_eq!(closure.summary, "shop was deleted while its incident was open");
+    let closing_change = close(&pending_outage, IncidentCloseReason::Deleted);
+    assert_eq!(closing_change.intent.unwrap().kind, NoticeKind::Resolved);
+    assert_eq!(closing_change.summary, "shop was deleted while its incident was open");
 }
 
 fn any_state() -> impl Strategy<Value = RegionState> {
@@ -439,7 +439,7 @@ const FLAP_RULE: FlapRule =
     FlapRule { changes: 4, window: TimeDelta::from_mins(30), settle: TimeDelta::from_mins(10) };
 
 #[test]
-fn flapping_incident_resolves_after_settle_period() {
+fn flapping_incident_resolves_after_staying_healthy_for_configured_time() {
     use EventKind::{Delayed, Opened, Resolved};
     let mut fixture = IncidentFixture::default();
     let kinds: Vec<EventKind> = [[D, D, D], [O, O, O], [D, D, D], [O, O, O], [D, D, D], [O, O, O]]
@@ -491,52 +491,52 @@ fn flap_count_ignores_transitions_outside_window() {
     for (minute, states) in (0..).zip([[D, D, D], [O, O, O], [D, D, D]]) {
         fixture.observe(&states, now + minute * MINUTE);
     }
-    let delayed = fixture.observe(&[O, O, O], now + 3 * MINUTE).unwrap();
-    assert!(delayed.reasons[1].contains("3 times within 30m"), "{:?}", delayed.reasons);
+    let delayed_resolution = fixture.observe(&[O, O, O], now + 3 * MINUTE).unwrap();
+    assert!(delayed_resolution.reasons[1].contains("3 times within 30m"), "{:?}", delayed_resolution.reasons);
 }
 
 #[test]
 fn silenced_outages_do_not_count_towards_flapping() {
-    let mut fixture = IncidentFixture { silenced: true, ..IncidentFixture::default() };
+    let mut fixture = IncidentFixture { is_silenced: true, ..IncidentFixture::default() };
     fixture.observe(&[D, D, D], 0);
     assert_eq!(fixture.observe(&[O, O, O], MINUTE).unwrap().kind(), EventKind::Resolved);
-    fixture.silenced = false;
+    fixture.is_silenced = false;
     assert_eq!(fixture.observe_and_notify(&[D, D, D], 2 * MINUTE), Some(NoticeKind::Opened));
     assert_eq!(fixture.observe_and_notify(&[O, O, O], 3 * MINUTE), Some(NoticeKind::Resolved));
 }
 
 #[test]
-fn dropping_below_quorum_sends_no_warning() {
+fn partial_recovery_from_outage_sends_no_warning() {
     let opening = plan_change(None, &[D, D, O], 1_000).unwrap();
-    let open = apply_change(None, &opening, 1_000).unwrap();
-    let narrowed = plan_change(Some(open.clone()), &[D, O, O], 2_000).unwrap();
-    assert_eq!((narrowed.kind(), narrowed.intent), (EventKind::Narrowed, None));
-    let paged = OpenIncident { phase: OutagePhase::Announced, ..open };
-    assert_eq!(plan_change(Some(paged), &[D, O, O], 3_000).unwrap().intent, None);
+    let open_incident = apply_change(None, &opening, 1_000).unwrap();
+    let partial_recovery = plan_change(Some(open_incident.clone()), &[D, O, O], 2_000).unwrap();
+    assert_eq!((partial_recovery.kind(), partial_recovery.intent), (EventKind::Narrowed, None));
+    let notified_incident = OpenIncident { phase: OutagePhase::Announced, ..open_incident };
+    assert_eq!(plan_change(Some(notified_incident), &[D, O, O], 3_000).unwrap().intent, None);
 }
 
 #[test]
-fn distrusted_agent_failure_is_withdrawn_unless_announced() {
+fn incident_caused_by_faulty_agent_closes_unless_users_were_notified() {
     let mut evaluation = evaluate_states(&[D, O, O]);
     evaluation = evaluate(evaluation.regions, Quorum::Any);
-    let first = plan(&incident_input(None, evaluation.clone()), ts(0)).change.unwrap();
-    assert_eq!(first.verdict, Verdict::Down);
-    let open = apply_change(None, &first, 0).unwrap();
+    let opening_change = plan(&incident_input(None, evaluation.clone()), ts(0)).change.unwrap();
+    assert_eq!(opening_change.verdict, Verdict::Down);
+    let open_incident = apply_change(None, &opening_change, 0).unwrap();
 
     evaluation.regions[0].state = U;
     evaluation.regions[0].reason = Some("discredited".into());
-    let after_distrust = evaluate(evaluation.regions, Quorum::Any);
-    assert_eq!(after_distrust.verdict, Verdict::Unknown);
-    let withdrawn = plan(&incident_input(Some(open.clone()), after_distrust.clone()), ts(1_000))
+    let evaluation_without_agent = evaluate(evaluation.regions, Quorum::Any);
+    assert_eq!(evaluation_without_agent.verdict, Verdict::Unknown);
+    let closing_change = plan(&incident_input(Some(open_incident.clone()), evaluation_without_agent.clone()), ts(1_000))
         .change
         .unwrap();
     assert_eq!(
-        (withdrawn.kind(), withdrawn.intent.unwrap().is_low_priority),
+        (closing_change.kind(), closing_change.intent.unwrap().is_low_priority),
         (EventKind::Resolved, true)
     );
 
-    let paged = OpenIncident { phase: OutagePhase::Announced, ..open };
-    assert_eq!(plan(&incident_input(Some(paged), after_distrust), ts(1_000)).change, None);
+    let notified_incident = OpenIncident { phase: OutagePhase::Announced, ..open_incident };
+    assert_eq!(plan(&incident_input(Some(notified_incident), evaluation_without_agent), ts(1_000)).change, None);
 }
 
 proptest! {
@@ -574,8 +574,8 @@ proptest! {
                 open = apply_change(open.as_ref(), &change, now);
             } else if let Some(open) = &open {
                 let evaluation = evaluate_states(&states);
-                let is_unproven = open.recovery_proof(&evaluation).is_none();
-                prop_assert!(evaluation.verdict == Verdict::Unknown || evaluation.scope.is_some() || is_unproven);
+                let is_recovery_unconfirmed = open.recovery_proof(&evaluation).is_none();
+                prop_assert!(evaluation.verdict == Verdict::Unknown || evaluation.scope.is_some() || is_recovery_unconfirmed);
                 prop_assert!(open.verdict != Verdict::Unknown);
             }
             let is_down = evaluate_states(&states).verdict == Verdict::Down;
@@ -598,7 +598,7 @@ fn warning_summary_lists_degraded_and_down_causes() {
     let expected_suffix =
         format!("too slow; it fails in {}: connection refused", regions[0].region);
     let evaluation = evaluate(regions, Quorum::Majority);
-    let opened = plan(&incident_input(None, evaluation), ts(1_000)).change.expect("an incident");
-    assert_eq!(opened.cause.as_deref(), Some("latency"));
-    assert!(opened.summary.ends_with(&expected_suffix), "{}", opened.summary);
+    let opening_change = plan(&incident_input(None, evaluation), ts(1_000)).change.expect("an incident");
+    assert_eq!(opening_change.cause.as_deref(), Some("latency"));
+    assert!(opening_change.summary.ends_with(&expected_suffix), "{}", opening_change.summary);
 }

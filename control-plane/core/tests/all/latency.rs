@@ -17,12 +17,12 @@ fn sample(minute: i64, tls_ms: i64) -> Sample {
 }
 
 fn detect_slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
-    let rule = DetectorConfig::new(kind, ms(MINUTE));
+    let config = DetectorConfig::new(kind, ms(MINUTE));
     let mut detector = Detector::default();
     let checks = (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count]));
     let mut slowdowns: Vec<_> =
-        checks.filter_map(|(minute, ms)| detector.observe(sample(minute, ms), &rule)).collect();
-    slowdowns.extend(detector.slowdown(&rule));
+        checks.filter_map(|(minute, ms)| detector.observe(sample(minute, ms), &config)).collect();
+    slowdowns.extend(detector.slowdown(&config));
     slowdowns
 }
 
@@ -40,7 +40,7 @@ fn slowdown_minutes(
 }
 
 #[test]
-fn slowdown_summary_names_slow_phase() {
+fn slowdown_summary_identifies_slow_request_phase() {
     let slowdowns = detect_slowdowns(Kind::Http, &[(20, 80), (5, 2_600)]);
     assert_eq!(slowdowns[0].summary(), "TLS takes 2.6 s instead of 80 ms");
 }
@@ -74,18 +74,18 @@ fn gradual_latency_increase_is_detected() {
 
 #[test]
 fn persistent_slowdown_becomes_new_baseline() {
-    let adopted = |minute| [(30, Some((minute, SlowdownEndReason::Adopted)))];
-    assert_eq!(slowdown_minutes(Kind::Http, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
-    assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
-    assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 90)]), adopted(120));
+    let rebaselined_at = |minute| [(30, Some((minute, SlowdownEndReason::Adopted)))];
+    assert_eq!(slowdown_minutes(Kind::Http, &[(30, 80), (2_000, 900)]), rebaselined_at(30 + 24 * 60));
+    assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 900)]), rebaselined_at(30 + 24 * 60));
+    assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 90)]), rebaselined_at(120));
 }
 
 #[test]
 fn gap_in_checks_interrupts_slowdown() {
-    let (rule, mut detector) = detector_in_slowdown();
-    assert_eq!(detector.expire(ts(45 * MINUTE), &rule), None);
-    let ended = detector.observe(sample(300, 900), &rule).unwrap();
-    assert_eq!(ended.end, Some((ts(29 * MINUTE), SlowdownEndReason::Interrupted)));
+    let (config, mut detector) = detector_in_slowdown();
+    assert_eq!(detector.expire(ts(45 * MINUTE), &config), None);
+    let ended_slowdown = detector.observe(sample(300, 900), &config).unwrap();
+    assert_eq!(ended_slowdown.end, Some((ts(29 * MINUTE), SlowdownEndReason::Interrupted)));
 }
 
 #[test]
@@ -96,31 +96,31 @@ fn ended_slowdown_reports_worst_latency() {
 
 /// Returns a detector that has observed slow TLS handshakes from minute 20 to minute 29.
 fn detector_in_slowdown() -> (DetectorConfig, Detector) {
-    let rule = DetectorConfig::new(Kind::Http, ms(MINUTE));
+    let config = DetectorConfig::new(Kind::Http, ms(MINUTE));
     let mut detector = Detector::default();
     for minute in 0..30 {
-        detector.observe(sample(minute, if minute < 20 { 80 } else { 900 }), &rule);
+        detector.observe(sample(minute, if minute < 20 { 80 } else { 900 }), &config);
     }
-    (rule, detector)
+    (config, detector)
 }
 
 #[test]
 fn different_slow_phase_starts_new_slowdown() {
-    let (rule, mut detector) = detector_in_slowdown();
+    let (config, mut detector) = detector_in_slowdown();
     let slow_processing =
         |minute| Sample { phases: vec![0, 0, 80_000, 840_000, 0], ..sample(minute, 900) };
-    let ended =
-        (30..40).find_map(|minute| detector.observe(slow_processing(minute), &rule)).unwrap();
-    assert_eq!(ended.summary(), "TLS took 900 ms instead of 80 ms");
-    assert_eq!(detector.slowdown(&rule).unwrap().started_at, ts(30 * MINUTE));
+    let ended_slowdown =
+        (30..40).find_map(|minute| detector.observe(slow_processing(minute), &config)).unwrap();
+    assert_eq!(ended_slowdown.summary(), "TLS took 900 ms instead of 80 ms");
+    assert_eq!(detector.slowdown(&config).unwrap().started_at, ts(30 * MINUTE));
 }
 
 #[test]
 fn fast_failures_end_slowdown_but_timeouts_do_not() {
-    let (rule, mut detector) = detector_in_slowdown();
-    assert_eq!((0..9).find_map(|_| detector.observe_failure(us(10_000_000), &rule)), None);
-    let ended = (0..3).find_map(|_| detector.observe_failure(us(5_000), &rule)).unwrap();
-    assert_eq!(ended.end, Some((ts(29 * MINUTE), SlowdownEndReason::Interrupted)));
+    let (config, mut detector) = detector_in_slowdown();
+    assert_eq!((0..9).find_map(|_| detector.observe_failure(us(10_000_000), &config)), None);
+    let ended_slowdown = (0..3).find_map(|_| detector.observe_failure(us(5_000), &config)).unwrap();
+    assert_eq!(ended_slowdown.end, Some((ts(29 * MINUTE), SlowdownEndReason::Interrupted)));
 }
 
 proptest! {

@@ -20,9 +20,9 @@ fn monthly_schedule(day: &str, zone: &str) -> Recurrence {
 /// duration in minutes.
 fn format_occurrences(day: &str, requested: &Range<Timestamp>) -> String {
     let schedule = monthly_schedule(day, "Europe/Berlin");
-    let first = schedule.first_occurrence(requested, requested.start).expect("an occurrence");
+    let first_occurrence = schedule.first_occurrence(requested, requested.start).expect("an occurrence");
     let times = schedule
-        .occurrences(&first, &(requested.start..requested.start + TimeDelta::from_days(200)));
+        .occurrences(&first_occurrence, &(requested.start..requested.start + TimeDelta::from_days(200)));
     let format_range = |time: &Range<Timestamp>| {
         let start = jiff::Timestamp::from_millisecond(time.start.as_millis()).expect("a time");
         format!(
@@ -35,7 +35,7 @@ fn format_occurrences(day: &str, requested: &Range<Timestamp>) -> String {
 }
 
 #[test]
-fn monthly_days_use_local_calendar_and_clamp() {
+fn monthly_schedule_uses_local_dates_and_clamps_to_month_end() {
     let night = parse_range("2028-01-01T00:30+01:00", "2028-01-01T01:30+01:00");
     for (day, expected) in [
         ("first sunday", "01-01 23:30 60, 02-05 23:30 60, 03-04 23:30 60"),
@@ -66,13 +66,13 @@ fn monthly_schedule_occurs_twelve_times_per_year() {
     for (zone, offset) in
         [("Europe/Berlin", "+01"), ("America/New_York", "-05"), ("Australia/Lord_Howe", "+11")]
     {
-        let first =
+        let first_occurrence =
             parse_range(&format!("2027-01-01T02:00{offset}"), &format!("2027-01-01T02:30{offset}"));
         let years =
             parse_range(&format!("2027-01-01T00:00{offset}"), &format!("2037-01-01T00:00{offset}"));
         for day in ["1", "29", "31", "first sunday", "second sunday", "last sunday"] {
             assert_eq!(
-                monthly_schedule(day, zone).occurrences(&first, &years).len(),
+                monthly_schedule(day, zone).occurrences(&first_occurrence, &years).len(),
                 120,
                 "{day} in {zone}"
             );

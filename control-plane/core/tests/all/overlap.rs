@@ -51,14 +51,14 @@ use Outcome::{Fail, Ok as Well};
 
 #[test]
 fn concurrent_failures_count_in_any_order() {
-    let scheduled = check_report(None, ts(100_000), Fail);
-    let first = check_report(Some(1), ts(103_000), Fail);
-    let second = check_report(Some(2), ts(104_000), Fail);
+    let scheduled_check = check_report(None, ts(100_000), Fail);
+    let first_confirmation = check_report(Some(1), ts(103_000), Fail);
+    let second_confirmation = check_report(Some(2), ts(104_000), Fail);
     for reports in [
-        [&scheduled, &first, &second],
-        [&first, &scheduled, &second],
-        [&second, &first, &scheduled],
-        [&second, &scheduled, &first],
+        [&scheduled_check, &first_confirmation, &second_confirmation],
+        [&first_confirmation, &scheduled_check, &second_confirmation],
+        [&second_confirmation, &first_confirmation, &scheduled_check],
+        [&second_confirmation, &scheduled_check, &first_confirmation],
     ] {
         let row = state_after(&reports.map(Clone::clone)).unwrap();
         assert_eq!((row.failures, row.state), (3, RegionState::Down));
@@ -80,13 +80,13 @@ fn concurrent_failures_count_in_any_order() {
 }
 
 #[test]
-fn failure_started_before_success_is_ignored() {
+fn late_failure_is_ignored_if_newer_check_succeeded() {
     // A scheduled check times out after a later confirmation check has already succeeded.
-    let timed_out = check_report(None, ts(100_000), Fail);
+    let timed_out_check = check_report(None, ts(100_000), Fail);
     assert_eq!(state_after(&[check_report(Some(1), ts(103_000), Well)]), None);
-    let stored = LatestCheck { slot: 9, started_at: ts(103_000) };
-    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(stored));
-    assert_eq!(counter.record(&timed_out, NOW), ReportDisposition::HistoryOnly);
+    let latest_check = LatestCheck { slot: 9, started_at: ts(103_000) };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
+    assert_eq!(counter.record(&timed_out_check, NOW), ReportDisposition::HistoryOnly);
     assert_eq!(counter.into_row(), None);
 
     // The older failure is also ignored when the success is the first of two needed for recovery.
@@ -102,29 +102,29 @@ fn failure_started_before_success_is_ignored() {
 fn late_success_does_not_cancel_newer_failures() {
     let failures =
         [check_report(Some(1), ts(103_000), Fail), check_report(Some(2), ts(104_000), Fail)];
-    let slow = check_report(None, ts(100_000), Well);
-    let row = state_after(&[&failures[..], std::slice::from_ref(&slow)].concat()).unwrap();
+    let late_success = check_report(None, ts(100_000), Well);
+    let row = state_after(&[&failures[..], std::slice::from_ref(&late_success)].concat()).unwrap();
     assert_eq!((row.failures, row.state), (2, RegionState::Down));
 
     // A late result resets the count of consecutive failures if its check started between two of
     // them.
     for outcome in [Well, Outcome::Policy] {
-        let slow = check_report(None, ts(101_000), outcome);
+        let late_result = check_report(None, ts(101_000), outcome);
         let reports = [
             check_report(Some(1), ts(100_500), Fail),
             check_report(Some(2), ts(104_000), Fail),
-            slow,
+            late_result,
         ];
         let row = state_after(&reports).unwrap();
         assert_eq!((row.failures, row.streak_started_at), (1, Some(ts(104_000))), "{outcome:?}");
-        let older = check_report(Some(3), ts(100_800), Fail);
+        let older_failure = check_report(Some(3), ts(100_800), Fail);
         let mut counter = StreakCounter::new(1, THRESHOLDS, Some(row), None);
-        assert_eq!(counter.record(&older, NOW), ReportDisposition::HistoryOnly);
+        assert_eq!(counter.record(&older_failure, NOW), ReportDisposition::HistoryOnly);
     }
 }
 
 #[test]
-fn checks_still_count_after_clock_set_back() {
+fn checks_update_region_state_after_clock_is_set_back() {
     let day = 86_400_000;
     let mut counter = StreakCounter::new(
         1,

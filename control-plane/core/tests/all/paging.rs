@@ -7,7 +7,7 @@ use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, 
 use hyperverge_control_core::notification::suppression::{ActiveSuppression, SuppressionKind};
 use hyperverge_control_core::paging::{
     Candidate, Cause, CauseKind, EvidenceScope, EvidenceSelector, Group, GroupRef,
-    GroupingAttributes, Input, Parent, ParentState, PendingIntent, Plan, plan, shared_causes,
+    GroupingAttributes, Input, Parent, ParentState, PendingNotification, Plan, plan, shared_causes,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -20,8 +20,8 @@ pub(crate) fn id(number: u128) -> IncidentId {
     IncidentId::from_u128(number)
 }
 
-fn pending_intent(event_number: i64, kind: NoticeKind, due_at: Timestamp) -> PendingIntent {
-    PendingIntent { event_number, kind, due_at, is_low_priority: false }
+fn pending_intent(event_number: i64, kind: NoticeKind, due_at: Timestamp) -> PendingNotification {
+    PendingNotification { event_number, kind, due_at, is_low_priority: false }
 }
 
 /// Returns an incident for a monitor that is down, with its first notification due now.
@@ -75,12 +75,12 @@ fn unrelated_incidents_notify_separately() {
         plan_candidates(vec![down_candidate(1, "a.example"), down_candidate(2, "b.example")]);
     assert_eq!(plan.announcements.len(), 2);
     assert!(
-        plan.new_groups.is_empty() && plan.announcements.iter().all(|send| send.group.is_none())
+        plan.new_groups.is_empty() && plan.announcements.iter().all(|announcement| announcement.group.is_none())
     );
 }
 
 #[test]
-fn shared_host_groups_due_and_pending_incidents() {
+fn incidents_on_same_host_share_one_notification() {
     let not_yet_due = Candidate {
         pending: vec![pending_intent(1, Opened, NOW + ms(4_000))],
         started_at: NOW - ms(1_000),
@@ -102,23 +102,23 @@ fn shared_host_groups_due_and_pending_incidents() {
 
 #[test]
 fn incidents_starting_far_apart_are_not_grouped() {
-    let old = Candidate { started_at: NOW - ms(900_000), ..down_candidate(1, "edge.example") };
+    let old_incident = Candidate { started_at: NOW - ms(900_000), ..down_candidate(1, "edge.example") };
     assert_eq!(
-        plan_candidates(vec![old, down_candidate(2, "edge.example")]).announcements.len(),
+        plan_candidates(vec![old_incident, down_candidate(2, "edge.example")]).announcements.len(),
         2
     );
 }
 
 #[test]
 fn old_incident_does_not_prevent_grouping() {
-    let old = Candidate {
+    let old_incident = Candidate {
         paged: true,
         pending: Vec::new(),
         started_at: NOW - ms(90_000_000),
         ..down_candidate(1, "edge.example")
     };
     let plan = plan_candidates(vec![
-        old,
+        old_incident,
         down_candidate(2, "edge.example"),
         down_candidate(3, "edge.example"),
     ]);
@@ -127,32 +127,32 @@ fn old_incident_does_not_prevent_grouping() {
 }
 
 #[test]
-fn individually_announced_incident_stays_out_of_group() {
-    let notified = |number| Candidate {
+fn incident_notified_on_its_own_is_not_added_to_group() {
+    let notified_incident = |number| Candidate {
         paged: true,
         pending: Vec::new(),
         ..down_candidate(number, "edge.example")
     };
-    let plan = plan_candidates(vec![notified(1), notified(2), down_candidate(3, "edge.example")]);
+    let plan = plan_candidates(vec![notified_incident(1), notified_incident(2), down_candidate(3, "edge.example")]);
     assert_eq!((plan.new_groups[0].lead, &plan.new_groups[0].members), (id(1), &vec![id(3)]));
 }
 
 #[test]
 fn late_incident_joins_group_without_new_announcement() {
-    let notified =
+    let notified_incident =
         Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "edge.example") };
-    let first = plan_candidates(vec![notified, down_candidate(2, "edge.example")]);
-    assert!(first.announcements.is_empty(), "the first was told already");
-    assert_eq!((first.new_groups[0].lead, first.joins[0].incident_id), (id(1), id(2)));
+    let first_plan = plan_candidates(vec![notified_incident, down_candidate(2, "edge.example")]);
+    assert!(first_plan.announcements.is_empty(), "the first was told already");
+    assert_eq!((first_plan.new_groups[0].lead, first_plan.joins[0].incident_id), (id(1), id(2)));
 
     let group = Group {
         id: GroupId::from_u128(77),
-        cause: first.new_groups[0].cause.clone(),
+        cause: first_plan.new_groups[0].cause.clone(),
         lead: id(1),
         latest_started_at: NOW - ms(60_000),
         interval: ms(60_000),
         is_low_priority: false,
-        unresolved: 2,
+        unresolved_count: 2,
         severity: None,
     };
     let input = Input {
@@ -176,28 +176,28 @@ fn late_incident_joins_group_without_new_announcement() {
         pending: vec![pending_intent(5, Resolved, NOW)],
         ..down_candidate(number, "edge.example")
     };
-    let one_left = Input {
+    let one_unresolved_input = Input {
         candidates: vec![resolved_member(1), resolved_member(2)],
-        groups: vec![Group { unresolved: 1, ..group.clone() }],
+        groups: vec![Group { unresolved_count: 1, ..group.clone() }],
         ..Input::default()
     };
-    assert!(plan(&one_left, NOW).closed_groups.is_empty());
-    let mut none_left = Input { groups: vec![Group { unresolved: 0, ..group }], ..one_left };
-    assert_eq!(plan(&none_left, NOW).closed_groups, [GroupId::from_u128(77)]);
-    none_left.candidates[1].pending[0].due_at = NOW + ms(1_000);
-    assert!(plan(&none_left, NOW).closed_groups.is_empty(), "an end waits for its record");
+    assert!(plan(&one_unresolved_input, NOW).closed_groups.is_empty());
+    let mut all_resolved_input = Input { groups: vec![Group { unresolved_count: 0, ..group }], ..one_unresolved_input };
+    assert_eq!(plan(&all_resolved_input, NOW).closed_groups, [GroupId::from_u128(77)]);
+    all_resolved_input.candidates[1].pending[0].due_at = NOW + ms(1_000);
+    assert!(plan(&all_resolved_input, NOW).closed_groups.is_empty(), "an end waits for its record");
 }
 
 #[test]
 fn second_failure_in_same_network_notifies_separately() {
-    let in_network = |number: u128, paged| {
+    let incident_in_network = |number: u128, paged| {
         let networks = BTreeSet::from(["192.0.2.0/24".to_owned()]);
         let attributes = GroupingAttributes { networks, ..GroupingAttributes::default() };
         let pending = if paged { Vec::new() } else { vec![pending_intent(1, Opened, NOW)] };
         Candidate { attributes, paged, pending, ..down_candidate(number, "") }
     };
 
-    let two_incidents = plan_candidates(vec![in_network(1, true), in_network(2, false)]);
+    let two_incidents = plan_candidates(vec![incident_in_network(1, true), incident_in_network(2, false)]);
     assert_eq!(
         (
             two_incidents.new_groups.len(),
@@ -207,21 +207,21 @@ fn second_failure_in_same_network_notifies_separately() {
         (0, 0, id(2))
     );
     let three_incidents =
-        plan_candidates(vec![in_network(1, true), in_network(2, false), in_network(3, false)]);
+        plan_candidates(vec![incident_in_network(1, true), incident_in_network(2, false), incident_in_network(3, false)]);
     assert_eq!(
         (three_incidents.new_groups[0].members.len(), three_incidents.announcements.len()),
         (2, 0)
     );
-    let simultaneous = plan_candidates(vec![in_network(1, false), in_network(2, false)]);
+    let simultaneous_plan = plan_candidates(vec![incident_in_network(1, false), incident_in_network(2, false)]);
     assert_eq!(
-        (simultaneous.new_groups.len(), simultaneous.announcements.len()),
+        (simultaneous_plan.new_groups.len(), simultaneous_plan.announcements.len()),
         (1, 1),
         "of one moment"
     );
 }
 
 #[test]
-fn mostly_healthy_region_is_not_common_cause() {
+fn incidents_are_not_grouped_by_mostly_healthy_region() {
     let regional_failure = |number: u128| Candidate {
         scope: Scope::Regional,
         attributes: GroupingAttributes {
@@ -231,42 +231,42 @@ fn mostly_healthy_region_is_not_common_cause() {
         ..down_candidate(number, "")
     };
     let candidates: Vec<_> = (1..4).map(regional_failure).collect();
-    let grouped = plan_candidates(candidates.clone());
-    assert_eq!(grouped.new_groups[0].summary, "3 monitors seen from eu, us are down");
+    let grouped_plan = plan_candidates(candidates.clone());
+    assert_eq!(grouped_plan.new_groups[0].summary, "3 monitors seen from eu, us are down");
     assert_eq!(
         plan_candidates(candidates[..2].to_vec()).announcements.len(),
         2,
         "two may be chance"
     );
 
-    let region = grouped.new_groups[0].cause.clone();
+    let region = grouped_plan.new_groups[0].cause.clone();
     let input = Input { candidates, population: [(region, 7)].into(), ..Input::default() };
     assert_eq!(plan(&input, NOW).announcements.len(), 3);
 }
 
 #[test]
-fn children_are_suppressed_and_listed_with_parent() {
+fn dependent_monitor_alerts_are_merged_into_parent_alert() {
     let parent = down_candidate(1, "gateway.example");
-    let suppressed =
+    let parent_down_plan =
         plan_candidates(vec![parent.clone(), child_candidate(2, 1, ParentState::Down)]);
     assert_eq!(
-        (suppressed.announcements.len(), suppressed.announcements[0].incident_id),
+        (parent_down_plan.announcements.len(), parent_down_plan.announcements[0].incident_id),
         (1, id(1))
     );
-    assert_eq!(suppressed.suppressions[0].explanation, "it depends on monitor-1, which is down");
-    assert_eq!(suppressed.new_groups[0].suppressed, [id(2)]);
+    assert_eq!(parent_down_plan.suppressions[0].explanation, "it depends on monitor-1, which is down");
+    assert_eq!(parent_down_plan.new_groups[0].suppressed, [id(2)]);
     assert_eq!(
-        suppressed.new_groups[0].summary,
+        parent_down_plan.new_groups[0].summary,
         "monitor-1 is down, and with it 1 monitor that depends on it"
     );
 
-    let confirming = plan_candidates(vec![child_candidate(
+    let parent_confirming_plan = plan_candidates(vec![child_candidate(
         2,
         1,
         ParentState::Confirming { until: NOW + ms(9_000) },
     )]);
     assert!(
-        confirming.announcements.is_empty() && confirming.suppressions[0].until <= NOW + ms(1_000)
+        parent_confirming_plan.announcements.is_empty() && parent_confirming_plan.suppressions[0].until <= NOW + ms(1_000)
     );
 
     let parent_just_recovered = child_candidate(
@@ -317,35 +317,35 @@ fn children_are_suppressed_and_listed_with_parent() {
 }
 
 #[test]
-fn unreported_parent_outage_does_not_suppress_child() {
-    let child_is_sent = |parent: Candidate| {
-        let sends =
+fn dependent_monitor_alerts_if_parent_alert_is_not_delivered() {
+    let is_child_notified = |parent: Candidate| {
+        let announcements =
             plan_candidates(vec![parent, child_candidate(2, 1, ParentState::Down)]).announcements;
-        sends.iter().any(|send| send.incident_id == id(2))
+        announcements.iter().any(|announcement| announcement.incident_id == id(2))
     };
 
-    let announced =
+    let notified_parent =
         Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "db.example") };
-    assert!(!child_is_sent(announced.clone()));
-    let undelivered = Candidate { is_undelivered: true, ..announced };
-    assert!(child_is_sent(undelivered.clone()));
+    assert!(!is_child_notified(notified_parent.clone()));
+    let undelivered_parent = Candidate { is_undelivered: true, ..notified_parent };
+    assert!(is_child_notified(undelivered_parent.clone()));
 
     let kind = SuppressionKind::Silence;
     let name = String::new();
     let suppression =
         Some(ActiveSuppression { until: NOW + ms(1), kind, id: SuppressionId::from_u128(9), name });
-    assert!(!child_is_sent(Candidate { suppression, ..undelivered }));
+    assert!(!is_child_notified(Candidate { suppression, ..undelivered_parent }));
 
     let delayed_by =
-        |ms| Candidate { notify_at: Some(NOW + ms), ..down_candidate(1, "db.example") };
+        |delay| Candidate { notify_at: Some(NOW + delay), ..down_candidate(1, "db.example") };
     assert_eq!(
-        [30_000, 3_600_000].map(|ms| child_is_sent(delayed_by(TimeDelta::from_millis(ms)))),
+        [30_000, 3_600_000].map(|ms| is_child_notified(delayed_by(TimeDelta::from_millis(ms)))),
         [false, true]
     );
 }
 
 #[test]
-fn child_notifies_only_if_failing_after_parent_recovers() {
+fn dependent_monitor_alerts_only_if_still_failing_after_parent_recovers() {
     let send_count = |quorum_failed_at| {
         let child = child_candidate(
             2,
@@ -364,17 +364,17 @@ fn child_notifies_only_if_failing_after_parent_recovers() {
 }
 
 #[test]
-fn stale_parent_temporarily_suppresses_earlier_failures() {
+fn parent_last_seen_down_briefly_suppresses_dependent_alerts() {
     let plan_recent_failure =
         |since| plan_candidates(vec![child_candidate(2, 1, ParentState::StaleWhileDown { since })]);
     // The child started failing 6 s ago.
-    let suppressed = plan_recent_failure(NOW - ms(5_999));
-    assert_eq!(suppressed.announcements.len(), 0);
+    let suppressed_plan = plan_recent_failure(NOW - ms(5_999));
+    assert_eq!(suppressed_plan.announcements.len(), 0);
     assert_eq!(
-        suppressed.suppressions[0].explanation,
+        suppressed_plan.suppressions[0].explanation,
         "it depends on monitor-1, which was down when it was last seen"
     );
-    assert!(suppressed.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));
+    assert!(suppressed_plan.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));
     assert_eq!(
         plan_recent_failure(NOW - ms(6_000)).announcements.len(),
         1,
@@ -400,14 +400,14 @@ fn stale_parent_temporarily_suppresses_earlier_failures() {
 
 #[test]
 fn dependency_cycle_suppresses_only_later_failure() {
-    let first =
+    let earlier_incident =
         Candidate { started_at: NOW - ms(9_000), ..child_candidate(1, 2, ParentState::Down) };
-    let plan = plan_candidates(vec![first, child_candidate(2, 1, ParentState::Down)]);
+    let plan = plan_candidates(vec![earlier_incident, child_candidate(2, 1, ParentState::Down)]);
     assert_eq!((plan.announcements.len(), plan.announcements[0].incident_id), (1, id(1)));
 }
 
 #[test]
-fn lost_quorum_sends_no_notification() {
+fn pending_alert_is_not_sent_once_monitor_is_no_longer_down() {
     let plan_with_verdict =
         |verdict| plan_candidates(vec![Candidate { verdict, ..down_candidate(1, "a.example") }]);
     assert_eq!(plan_with_verdict(Verdict::Unknown).suppressions.len(), 1);
@@ -449,8 +449,8 @@ fn fully_silenced_outage_sends_no_notification() {
 }
 
 #[test]
-fn silenced_outage_waits_for_verdict_history() {
-    let pending = Candidate {
+fn silenced_outage_is_left_pending_until_its_notifications_are_due() {
+    let pending_outage = Candidate {
         resolved: true,
         was_fully_suppressed: true,
         pending: vec![
@@ -459,23 +459,23 @@ fn silenced_outage_waits_for_verdict_history() {
         ],
         ..down_candidate(1, "a.example")
     };
-    assert_eq!(plan_candidates(vec![pending]), Plan::default());
+    assert_eq!(plan_candidates(vec![pending_outage]), Plan::default());
 }
 
 #[test]
-fn outage_dropping_below_quorum_sends_low_priority_notification() {
+fn partial_recovery_downgrades_pending_alert_to_low_priority() {
     let below_quorum = Candidate {
         verdict: Verdict::Up,
         pending: vec![
             pending_intent(1, Opened, NOW),
-            PendingIntent { is_low_priority: true, ..pending_intent(2, Opened, NOW + ms(1_000)) },
+            PendingNotification { is_low_priority: true, ..pending_intent(2, Opened, NOW + ms(1_000)) },
         ],
         ..down_candidate(1, "a.example")
     };
-    let first = plan_candidates(vec![below_quorum.clone()]);
-    assert_eq!((first.announcements.len(), &first.dismissals[0].events), (0, &vec![1]));
+    let first_plan = plan_candidates(vec![below_quorum.clone()]);
+    assert_eq!((first_plan.announcements.len(), &first_plan.dismissals[0].events), (0, &vec![1]));
 
-    let later = plan(
+    let later_plan = plan(
         &Input {
             candidates: vec![Candidate {
                 pending: below_quorum.pending[1..].to_vec(),
@@ -486,45 +486,45 @@ fn outage_dropping_below_quorum_sends_low_priority_notification() {
         NOW + ms(1_000),
     );
     assert_eq!(
-        (later.announcements[0].event_number, later.announcements[0].is_low_priority),
+        (later_plan.announcements[0].event_number, later_plan.announcements[0].is_low_priority),
         (2, true)
     );
 }
 
 #[test]
-fn healthy_parent_is_not_common_cause() {
+fn incidents_are_not_grouped_by_healthy_parent_monitor() {
     let plan_with_parent =
         |state| plan_candidates(vec![child_candidate(2, 1, state), child_candidate(3, 1, state)]);
-    let healthy =
+    let healthy_parent_plan =
         plan_with_parent(ParentState::Healthy { since: NOW - ms(90_000), last_healthy_at: None });
-    assert_eq!((healthy.new_groups.len(), healthy.announcements.len()), (0, 2));
-    let unknown = plan_with_parent(ParentState::Unknown);
+    assert_eq!((healthy_parent_plan.new_groups.len(), healthy_parent_plan.announcements.len()), (0, 2));
+    let unknown_parent_plan = plan_with_parent(ParentState::Unknown);
     assert_eq!(
-        (unknown.new_groups[0].cause.kind, unknown.announcements.len()),
+        (unknown_parent_plan.new_groups[0].cause.kind, unknown_parent_plan.announcements.len()),
         (CauseKind::Parent, 1)
     );
 
     // A dependent monitor that fails later joins the group if the group's primary incident is a
     // sibling's, but not if it is the parent's.
-    let plan_late_child = |lead: Candidate| {
+    let plan_late_child = |primary_incident: Candidate| {
         let group = Group {
             cause: Cause { kind: CauseKind::Parent, value: "monitor-1".to_owned() },
-            lead: lead.incident_id,
+            lead: primary_incident.incident_id,
             is_low_priority: false,
             ..low_priority_group(1)
         };
-        let lead = Candidate { paged: true, group: Some(group.id), pending: Vec::new(), ..lead };
-        plan_with_group(vec![lead, child_candidate(9, 1, ParentState::Unknown)], group)
+        let primary_incident = Candidate { paged: true, group: Some(group.id), pending: Vec::new(), ..primary_incident };
+        plan_with_group(vec![primary_incident, child_candidate(9, 1, ParentState::Unknown)], group)
     };
-    let sibling = plan_late_child(child_candidate(2, 1, ParentState::Unknown));
-    assert_eq!((sibling.joins.len(), sibling.announcements.len()), (1, 0));
-    let parent = plan_late_child(down_candidate(1, "parent.example"));
-    assert_eq!((parent.joins.len(), parent.announcements.len()), (0, 1));
+    let sibling_group_plan = plan_late_child(child_candidate(2, 1, ParentState::Unknown));
+    assert_eq!((sibling_group_plan.joins.len(), sibling_group_plan.announcements.len()), (1, 0));
+    let parent_group_plan = plan_late_child(down_candidate(1, "parent.example"));
+    assert_eq!((parent_group_plan.joins.len(), parent_group_plan.announcements.len()), (0, 1));
 }
 
 #[test]
-fn shared_causes_ignore_old_failures() {
-    let in_network = |number, started_at| Candidate {
+fn common_cause_detection_ignores_old_incidents() {
+    let incident_in_network = |number, started_at| Candidate {
         started_at,
         attributes: GroupingAttributes {
             networks: ["192.0.2.0/24".to_owned()].into(),
@@ -533,68 +533,68 @@ fn shared_causes_ignore_old_failures() {
         ..down_candidate(number, "unused.example")
     };
     let cause = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".to_owned() };
-    let old = in_network(1, NOW - ms(90_000_000));
-    let recent = [in_network(2, NOW - ms(6_000)), in_network(3, NOW - ms(3_000))];
-    let candidates = [&[old.clone()][..], &recent[..]].concat();
+    let old_incident = incident_in_network(1, NOW - ms(90_000_000));
+    let recent_incidents = [incident_in_network(2, NOW - ms(6_000)), incident_in_network(3, NOW - ms(3_000))];
+    let candidates = [&[old_incident.clone()][..], &recent_incidents[..]].concat();
     assert_eq!(shared_causes(&candidates).get(&cause), Some(&(2, NOW - ms(6_000))));
-    assert!(shared_causes(&[old, recent[0].clone()]).is_empty(), "one beside an old one is alone");
+    assert!(shared_causes(&[old_incident, recent_incidents[0].clone()]).is_empty(), "one beside an old one is alone");
 }
 
 #[test]
-fn suppressed_incident_notifies_afterwards_unless_resolved() {
+fn incident_opened_and_resolved_during_silence_sends_no_notification() {
     let suppression = ActiveSuppression {
         until: NOW + ms(60_000),
         kind: SuppressionKind::Silence,
         id: SuppressionId::from_u128(9),
         name: "work".into(),
     };
-    let silenced = Candidate { suppression: Some(suppression), ..down_candidate(1, "a.example") };
-    let plan = plan_candidates(vec![silenced.clone()]);
+    let silenced_incident = Candidate { suppression: Some(suppression), ..down_candidate(1, "a.example") };
+    let plan = plan_candidates(vec![silenced_incident.clone()]);
     assert_eq!(plan.suppressions[0].explanation, "suppressed by the silence work");
 
-    let resolved = Candidate {
+    let resolved_incident = Candidate {
         resolved: true,
         pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
-        ..silenced
+        ..silenced_incident
     };
-    let plan = plan_candidates(vec![resolved.clone()]);
+    let plan = plan_candidates(vec![resolved_incident.clone()]);
     assert_eq!((plan.announcements.len(), plan.dismissals[0].events.len()), (0, 2));
 
     // The resolved incident stays suppressed even if its opening notification is about to become
     // due.
     let almost_due = Candidate {
         pending: vec![pending_intent(1, Opened, NOW + ms(2_000)), pending_intent(2, Resolved, NOW)],
-        ..resolved.clone()
+        ..resolved_incident.clone()
     };
     assert_eq!(plan_candidates(vec![almost_due]).announcements.len(), 0);
-    let notified = plan_candidates(vec![Candidate { suppression: None, ..resolved.clone() }]);
+    let unsilenced_plan = plan_candidates(vec![Candidate { suppression: None, ..resolved_incident.clone() }]);
     assert!(
-        notified.announcements[0].opening_included && notified.announcements[0].kind == Resolved
+        unsilenced_plan.announcements[0].opening_included && unsilenced_plan.announcements[0].kind == Resolved
     );
 
     // An announced outage always gets a recovery notification, even during a silence.
-    let paged =
-        Candidate { paged: true, pending: vec![pending_intent(2, Resolved, NOW)], ..resolved };
-    assert_eq!(plan_candidates(vec![paged]).announcements.len(), 1);
+    let notified_incident =
+        Candidate { paged: true, pending: vec![pending_intent(2, Resolved, NOW)], ..resolved_incident };
+    assert_eq!(plan_candidates(vec![notified_incident]).announcements.len(), 1);
 }
 
 #[test]
-fn low_priority_incidents_never_lead_outage_groups() {
+fn outage_is_not_grouped_under_low_priority_incident() {
     let low_priority = |number| Candidate {
         verdict: Verdict::Up,
         scope: Scope::Local,
-        pending: vec![PendingIntent { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
+        pending: vec![PendingNotification { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
         ..down_candidate(number, "edge.example")
     };
     let plan =
         plan_candidates(vec![low_priority(1), low_priority(2), down_candidate(3, "edge.example")]);
     let high_priority: Vec<_> =
-        plan.announcements.iter().filter(|send| !send.is_low_priority).collect();
+        plan.announcements.iter().filter(|announcement| !announcement.is_low_priority).collect();
     assert_eq!(
         (high_priority.len(), high_priority[0].incident_id, high_priority[0].group),
         (1, id(3), None)
     );
-    assert!(plan.new_groups.iter().all(|form| form.is_low_priority));
+    assert!(plan.new_groups.iter().all(|group| group.is_low_priority));
 }
 
 /// Returns a monitor that is now down, after being announced as part of a low-priority group.
@@ -604,7 +604,7 @@ fn low_priority_member(number: u128) -> Candidate {
 
 /// Returns a low-priority group with incident 1 as its primary incident and `unresolved_count` open
 /// members.
-pub(crate) fn low_priority_group(unresolved: u32) -> Group {
+pub(crate) fn low_priority_group(unresolved_count: u32) -> Group {
     Group {
         id: GroupId::from_u128(77),
         cause: Cause { kind: CauseKind::Host, value: "edge.example".to_owned() },
@@ -612,7 +612,7 @@ pub(crate) fn low_priority_group(unresolved: u32) -> Group {
         latest_started_at: NOW - ms(6_000),
         interval: ms(60_000),
         is_low_priority: true,
-        unresolved,
+        unresolved_count,
         severity: None,
     }
 }
@@ -622,7 +622,7 @@ fn plan_with_group(candidates: Vec<Candidate>, group: Group) -> Plan {
 }
 
 #[test]
-fn member_leaves_low_priority_group_on_reaching_quorum() {
+fn incident_leaves_low_priority_group_when_it_becomes_outage() {
     let two_members = plan_with_group(
         vec![low_priority_member(1), low_priority_member(2)],
         low_priority_group(2),
@@ -659,7 +659,7 @@ fn low_priority_incident_does_not_join_outage_group() {
     let low_priority = Candidate {
         verdict: Verdict::Up,
         scope: Scope::Local,
-        pending: vec![PendingIntent { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
+        pending: vec![PendingNotification { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
         ..down_candidate(3, "edge.example")
     };
     let outage_group = Group { is_low_priority: false, ..low_priority_group(2) };
@@ -676,23 +676,23 @@ fn low_priority_incident_does_not_join_outage_group() {
 }
 
 #[test]
-fn evidence_omits_incidents_sharing_only_healthy_network() {
-    let in_network = |number: u128| {
+fn decision_record_omits_other_incidents_in_mostly_healthy_network() {
+    let incident_in_network = |number: u128| {
         let attributes = GroupingAttributes {
             networks: BTreeSet::from(["192.0.2.0/24".into()]),
             ..GroupingAttributes::default()
         };
         Candidate { attributes, ..down_candidate(number, "") }
     };
-    let candidates: Vec<_> = (1..=50).map(in_network).collect();
+    let candidates: Vec<_> = (1..=50).map(incident_in_network).collect();
     let network = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".into() };
     let evidence_size = |population| {
         let population = [(network.clone(), population)].into();
         let input = Input { candidates: candidates.clone(), population, ..Input::default() };
         let (subset, omitted) =
             EvidenceSelector::new(&input).select(id(7), EvidenceScope::Causes, 100);
-        let original = plan(&input, NOW).for_incident(id(7));
-        assert!(plan(&subset, NOW).includes(&original, omitted > 0), "decides the same again");
+        let original_plan = plan(&input, NOW).for_incident(id(7));
+        assert!(plan(&subset, NOW).includes(&original_plan, omitted > 0), "decides the same again");
         (subset.candidates.len(), omitted)
     };
 
@@ -730,12 +730,12 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
             let verdict =
                 [Verdict::Down, Verdict::Up, Verdict::Unknown, Verdict::Degraded][verdict];
             let intents =
-                (1..).zip(intents).map(|(event, (kind, due, low_priority))| PendingIntent {
+                (1..).zip(intents).map(|(event, (kind, due_offset_secs, low_priority))| PendingNotification {
                     is_low_priority: low_priority && kind != 1,
                     ..pending_intent(
                         event,
                         [Opened, Widened, Resolved][usize::from(kind)],
-                        NOW + ms(due * 1_000),
+                        NOW + ms(due_offset_secs * 1_000),
                     )
                 });
             let parent_states = [
@@ -769,8 +769,8 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
 }
 
 #[test]
-fn late_detected_outage_is_not_grouped_with_ongoing() {
-    let late = Candidate {
+fn past_outage_detected_late_is_not_grouped_with_ongoing_outage() {
+    let late_outage = Candidate {
         detected_late: true,
         resolved: true,
         verdict: Verdict::Up,
@@ -778,9 +778,9 @@ fn late_detected_outage_is_not_grouped_with_ongoing() {
         ..down_candidate(1, "edge.example")
     };
     let input =
-        Input { candidates: vec![late, down_candidate(2, "edge.example")], ..Input::default() };
-    let sends = plan(&input, NOW).announcements;
-    let sent: Vec<_> = sends.iter().map(|send| (send.incident_id, send.kind, send.group)).collect();
+        Input { candidates: vec![late_outage, down_candidate(2, "edge.example")], ..Input::default() };
+    let announcements = plan(&input, NOW).announcements;
+    let sent: Vec<_> = announcements.iter().map(|announcement| (announcement.incident_id, announcement.kind, announcement.group)).collect();
     assert_eq!(sent, [(id(2), Opened, None), (id(1), Resolved, None)]);
 }
 
@@ -788,7 +788,7 @@ proptest! {
     /// For any pending notifications, none is handled twice, no outage alert is sent unless the
     /// monitor is down, and no suppressed notification is sent.
     #[test]
-    fn intents_settle_once_and_outages_require_quorum(
+    fn each_pending_notification_is_handled_at_most_once(
         generated in prop::collection::vec(any_candidate(), 0..24), unresolved in 0u32..3, quiet: bool,
     ) {
         let mut seen_ids = BTreeSet::new();
@@ -801,18 +801,18 @@ proptest! {
             latest_started_at: NOW - ms(50_000),
             interval: ms(60_000),
             is_low_priority: quiet,
-            unresolved,
+            unresolved_count: unresolved,
             severity: None,
         };
         let input = Input { candidates, groups: vec![group], ..Input::default() };
         let plan = plan(&input, NOW);
-        let mut settled = BTreeSet::new();
-        let mut settle = |incident: IncidentId, event: i64| settled.insert((incident, event));
+        let mut handled_events = BTreeSet::new();
+        let mut mark_handled = |incident: IncidentId, event: i64| handled_events.insert((incident, event));
         for send in &plan.announcements {
-            let is_first = settle(send.incident_id, send.event_number);
+            let is_first = mark_handled(send.incident_id, send.event_number);
             prop_assert!(is_first, "{send:?}");
             for event in &send.merged_events {
-                let is_first = settle(send.incident_id, *event);
+                let is_first = mark_handled(send.incident_id, *event);
                 prop_assert!(is_first);
             }
             let candidate = input.candidates.iter().find(|candidate| candidate.incident_id == send.incident_id).unwrap();
@@ -821,11 +821,11 @@ proptest! {
                 prop_assert!(candidate.suppression.is_none());
             }
         }
-        for (incident, events) in plan.dismissals.iter().map(|fold| (fold.incident_id, &fold.events))
+        for (incident, events) in plan.dismissals.iter().map(|dismissal| (dismissal.incident_id, &dismissal.events))
             .chain(plan.joins.iter().map(|join| (join.incident_id, &join.events)))
             .chain(plan.suppressions.iter().map(|suppression| (suppression.incident_id, &suppression.events))) {
             for event in events {
-                let is_first = settle(incident, *event);
+                let is_first = mark_handled(incident, *event);
                 prop_assert!(is_first, "{incident} {event}");
             }
         }

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use std::collections::BTreeSet;
 
 #[test]
-fn batching_prioritises_unrelated_outage_and_keeps_groups_together() {
+fn notification_batching_sends_ungrouped_outage_first() {
     let group = |number: u128| {
         let mut group = Group {
             id: GroupId::from_u128(100 + number),
@@ -25,13 +25,13 @@ fn batching_prioritises_unrelated_outage_and_keeps_groups_together() {
     let full_plan = plan(&input, NOW);
     assert_eq!(DeferredBatches::new(&input, &full_plan, 9, NOW), DeferredBatches::default());
 
-    let deferred = DeferredBatches::new(&input, &full_plan, 3, NOW);
-    let numbers = deferred
+    let deferred_batches = DeferredBatches::new(&input, &full_plan, 3, NOW);
+    let numbers = deferred_batches
         .batches
         .iter()
         .map(|batch| Vec::from_iter(batch.iter().map(|incident_id| incident_id.as_u128())));
     assert_eq!(Vec::from_iter(numbers), [vec![0, 2], vec![1, 3], vec![4, 5, 6], vec![7, 8]]);
-    let (_, first_plan) = deferred.plan_first_batch(input, NOW);
+    let (_, first_plan) = deferred_batches.plan_first_batch(input, NOW);
     assert_eq!(
         (
             first_plan.announcements[0].incident_id,
@@ -44,7 +44,7 @@ fn batching_prioritises_unrelated_outage_and_keeps_groups_together() {
 
 proptest! {
     #[test]
-    fn batches_combine_to_full_plan(
+    fn batching_does_not_change_notification_decisions(
         generated in prop::collection::vec((any_candidate(), any::<bool>()), 0..24),
         unresolved in 0u32..3, quiet: bool, size in 1usize..4,
     ) {
@@ -59,8 +59,8 @@ proptest! {
         let full_plan = plan(&input, NOW);
         let deferred = DeferredBatches::new(&input, &full_plan, size, NOW);
         let (_, mut first_plan) = deferred.plan_first_batch(input.clone(), NOW);
-        let closes = std::mem::take(&mut first_plan.closed_groups);
-        prop_assert!(closes.iter().all(|group| full_plan.closed_groups.contains(group)));
+        let closed_groups = std::mem::take(&mut first_plan.closed_groups);
+        prop_assert!(closed_groups.iter().all(|group| full_plan.closed_groups.contains(group)));
         prop_assert!(deferred.batches.iter().all(|batch| batch.len() <= size));
         let is_deferred = |id: &_| deferred.batches.iter().any(|batch| batch.contains(id));
         prop_assert_eq!(first_plan, full_plan.filter_incidents(&|id| !is_deferred(id)));

@@ -53,25 +53,25 @@ fn assigned_fleet(agents: &[&str]) -> PlannerInput {
 /// check is skipped or assigned twice.
 fn rebalance(input: &mut PlannerInput) -> usize {
     const NOW: Timestamp = Timestamp::from_millis(1_000_000);
-    let planned = plan(input, NOW);
+    let assignment_plan = plan(input, NOW);
 
-    for end in &planned.to_end {
+    for end in &assignment_plan.to_end {
         input.current.retain(|assignment| assignment.monitor_id != end.monitor_id);
-        let next = planned.to_start.iter().find(|next| next.monitor_id == end.monitor_id);
+        let next = assignment_plan.to_start.iter().find(|next| next.monitor_id == end.monitor_id);
         assert!(next.is_none_or(|next| next.first_slot == end.last_slot + 1));
     }
-    input.current.extend(planned.to_start.iter().map(|next| CurrentAssignment {
-        monitor_id: next.monitor_id,
-        region_id: next.region_id,
-        agent_id: next.agent_id.clone(),
-        revision: next.revision,
-        first_slot: next.first_slot,
-        slots: next.slots,
+    input.current.extend(assignment_plan.to_start.iter().map(|assignment| CurrentAssignment {
+        monitor_id: assignment.monitor_id,
+        region_id: assignment.region_id,
+        agent_id: assignment.agent_id.clone(),
+        revision: assignment.revision,
+        first_slot: assignment.first_slot,
+        slots: assignment.slots,
         predecessor_complete_through: None,
     }));
 
     assert!(plan(input, NOW).is_empty(), "a second plan changes nothing");
-    planned.to_end.len()
+    assignment_plan.to_end.len()
 }
 
 fn assigned_count(input: &PlannerInput, agent: &str) -> usize {
@@ -118,7 +118,7 @@ fn rejected_monitors_move_to_another_agent() {
 }
 
 #[test]
-fn draining_agent_keeps_only_monitors_without_alternative() {
+fn draining_agent_keeps_only_monitors_no_other_agent_accepts() {
     let mut input = assigned_fleet(&["a", "b"]);
     input.agents[0].is_draining = true;
     rebalance(&mut input);
@@ -144,9 +144,9 @@ fn private_region_requires_explicit_selection() {
 fn version_comparison_reports_regressions_and_unsupported_monitors() {
     let mut input = assigned_fleet(&["a"]);
     input.monitors[0].required_features.insert(FEATURES[0].to_owned());
-    let mut old = agent("old");
-    old.capabilities.remove(FEATURES[0]);
-    let agents = [("0.9.0".to_owned(), old), ("0.10.0".to_owned(), agent("new"))];
+    let mut old_agent = agent("old");
+    old_agent.capabilities.remove(FEATURES[0]);
+    let agents = [("0.9.0".to_owned(), old_agent), ("0.10.0".to_owned(), agent("new"))];
     let result = |monitor: usize, agent: &str, fails: bool| {
         (CurrentAssignment { agent_id: agent.to_owned(), ..input.current[monitor].clone() }, fails)
     };

@@ -149,7 +149,7 @@ fn document_structure(markdown: &str) -> Vec<String> {
 }
 
 #[test]
-fn resolved_incident_renders_all_sections() {
+fn post_mortem_of_resolved_incident_has_all_sections() {
     let text = render(&incident_with_text("checkout"), STARTED_AT + ms(9_000_000));
     assert!(
         text.starts_with(
@@ -176,7 +176,7 @@ fn resolved_incident_renders_all_sections() {
 }
 
 #[test]
-fn open_unnotified_incident_omits_empty_sections() {
+fn post_mortem_of_open_incident_omits_empty_sections() {
     let incident = PostMortemData {
         resolved_at: None,
         deliveries: Vec::new(),

@@ -14,7 +14,7 @@ const SPEC: &[u8] = br#"{"name": "shop", "target": "https://example.com/", "inte
 
 #[derive(Default)]
 struct MonitorFixture {
-    recent: RecentChecks,
+    recent_checks: RecentChecks,
     round: i64,
 }
 
@@ -23,8 +23,8 @@ impl MonitorFixture {
     /// numbers.
     fn run_round(&mut self, regions: Range<i64>, should_fail: impl Fn(i64, i64) -> bool) {
         let id = |region: i64| RegionId::from_u128(region.unsigned_abs().into());
-        let voters = Vec::from_iter(regions.clone().map(|region| Some(id(region))));
-        let rule = FailureRateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &voters).unwrap();
+        let region_ids = Vec::from_iter(regions.clone().map(|region| Some(id(region))));
+        let rule = FailureRateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &region_ids).unwrap();
         self.round += 1;
         for region in regions {
             let slot = self.round;
@@ -39,53 +39,53 @@ impl MonitorFixture {
                 message: None,
                 failure: None,
             };
-            self.recent.expire(Some(&rule), ts(started_at));
-            self.recent.record(id(region), &check, &rule);
+            self.recent_checks.expire(Some(&rule), ts(started_at));
+            self.recent_checks.record(id(region), &check, &rule);
         }
     }
 
     fn failure_percent(&self) -> Option<u32> {
-        self.recent.message()?.split(' ').next()?.parse().ok()
+        self.recent_checks.message()?.split(' ').next()?.parse().ok()
     }
 }
 
 #[test]
 fn failure_rate_persists_when_regions_change() {
-    for (before, after, failing_count) in
+    for (old_regions, new_regions, failing_count) in
         [(0..1, 0..2, 2), (0..1, 0..3, 1), (0..3, 1..3, 2), (0..2, 0..5, 5)]
     {
         let should_fail = |region, round| region < failing_count && (region + round) % 3 == 0;
         let mut monitor = MonitorFixture::default();
-        (0..80).for_each(|_| monitor.run_round(before.clone(), should_fail));
+        (0..80).for_each(|_| monitor.run_round(old_regions.clone(), should_fail));
         for round in 0..200 {
-            monitor.run_round(after.clone(), should_fail);
+            monitor.run_round(new_regions.clone(), should_fail);
             let percent = monitor
                 .failure_percent()
-                .unwrap_or_else(|| panic!("{before:?} {after:?}: it ends in round {round}"));
-            assert!((25..45).contains(&percent), "{before:?} {after:?}: {percent}");
-            let added_count = usize::try_from(after.end - before.end).unwrap();
-            assert!(round > 0 || monitor.recent.undecided_regions().len() == added_count);
+                .unwrap_or_else(|| panic!("{old_regions:?} {new_regions:?}: it ends in round {round}"));
+            assert!((25..45).contains(&percent), "{old_regions:?} {new_regions:?}: {percent}");
+            let added_count = usize::try_from(new_regions.end - old_regions.end).unwrap();
+            assert!(round > 0 || monitor.recent_checks.undecided_regions().len() == added_count);
         }
-        assert!(monitor.recent.undecided_regions().is_empty());
+        assert!(monitor.recent_checks.undecided_regions().is_empty());
     }
 }
 
 #[test]
-fn failure_rate_survives_vote_gap_after_target_change() {
+fn failure_rate_is_kept_while_monitor_briefly_has_no_regions() {
     let mut monitor = MonitorFixture::default();
     (0..80).for_each(|_| monitor.run_round(0..2, |region, round| (region + round) % 3 == 0));
     let rule = FailureRateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &[]);
-    monitor.recent.expire(rule.as_ref(), ts(81 * 30_000));
+    monitor.recent_checks.expire(rule.as_ref(), ts(81 * 30_000));
     assert!(monitor.failure_percent().is_some());
 }
 
 #[test]
-fn rotating_failures_report_overall_percentage() {
+fn failures_moving_between_regions_report_overall_failure_rate() {
     for run_length in [4, 8, 16, 24] {
         let mut monitor = MonitorFixture::default();
         for _ in 0..600 {
             monitor.run_round(0..5, |region, round| (region + 2 * (round / run_length)) % 5 < 2);
-            let state = monitor.recent.active_rate().map(|(_, state, _)| state);
+            let state = monitor.recent_checks.active_rate().map(|(_, state, _)| state);
             assert_ne!(
                 state,
                 Some(RegionState::Down),
@@ -111,7 +111,7 @@ fn single_lossy_region_does_not_delay_recovery() {
             (region == 0 && round % 3 == 0) || (40..50).contains(&round)
         });
         assert!(
-            monitor.round < 52 || !monitor.recent.is_rate_suspected(),
+            monitor.round < 52 || !monitor.recent_checks.is_rate_suspected(),
             "round {}",
             monitor.round
         );

@@ -25,7 +25,7 @@ fn labels(pairs: &[(&str, &str)]) -> Labels {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
-fn outage_facts() -> IncidentAttributes {
+fn outage_attributes() -> IncidentAttributes {
     IncidentAttributes {
         subject: SubjectKind::Monitor,
         name: "checkout".into(),
@@ -40,9 +40,9 @@ fn parse_route(json: Value) -> Route {
     serde_json::from_value(json).unwrap()
 }
 
-fn route_matches(matches: &Value, facts: &IncidentAttributes) -> bool {
-    let route = parse_route(json!({ "name": "r", "match": matches, "channels": ["c"] }));
-    !matching_routes(&[route], facts).is_empty()
+fn route_matches(matcher: &Value, attributes: &IncidentAttributes) -> bool {
+    let route = parse_route(json!({ "name": "r", "match": matcher, "channels": ["c"] }));
+    !matching_routes(&[route], attributes).is_empty()
 }
 
 fn error_fields(problems: &[FieldProblem]) -> Vec<&str> {
@@ -51,32 +51,32 @@ fn error_fields(problems: &[FieldProblem]) -> Vec<&str> {
 
 #[test]
 fn degraded_and_unknown_incidents_use_monitor_channels() {
-    let degraded = IncidentAttributes {
+    let degraded_incident = IncidentAttributes {
         verdict: Verdict::Degraded,
         severity: Severity::Warning,
-        ..outage_facts()
+        ..outage_attributes()
     };
-    let no_data = IncidentAttributes { verdict: Verdict::Unknown, ..degraded.clone() };
-    let unconfirmed =
-        IncidentAttributes { verdict: Verdict::Unknown, scope: Scope::Local, ..outage_facts() };
-    for facts in [&degraded, &no_data, &unconfirmed] {
+    let no_data = IncidentAttributes { verdict: Verdict::Unknown, ..degraded_incident.clone() };
+    let unconfirmed_incident =
+        IncidentAttributes { verdict: Verdict::Unknown, scope: Scope::Local, ..outage_attributes() };
+    for facts in [&degraded_incident, &no_data, &unconfirmed_incident] {
         assert!(!facts.is_low_priority(), "{facts:?}");
         assert!(route_matches(&json!({}), facts), "{facts:?}");
         assert_eq!(select_recipients(&[], &[], facts), Recipients::Defaults);
     }
-    assert!(!route_matches(&json!({"severity": ["critical"]}), &degraded));
+    assert!(!route_matches(&json!({"severity": ["critical"]}), &degraded_incident));
     assert!(
-        route_matches(&json!({"scope": ["regional", "global"]}), &unconfirmed),
+        route_matches(&json!({"scope": ["regional", "global"]}), &unconfirmed_incident),
         "silence hides it"
     );
-    assert!(IncidentAttributes { scope: Scope::Local, ..degraded }.is_low_priority());
+    assert!(IncidentAttributes { scope: Scope::Local, ..degraded_incident }.is_low_priority());
 }
 
 #[test]
 fn route_matches_on_labels_severity_scope_and_subject() {
-    let local =
-        IncidentAttributes { scope: Scope::Local, severity: Severity::Warning, ..outage_facts() };
-    let agent = IncidentAttributes {
+    let local_incident =
+        IncidentAttributes { scope: Scope::Local, severity: Severity::Warning, ..outage_attributes() };
+    let agent_incident = IncidentAttributes {
         subject: SubjectKind::Agent,
         labels: Labels::new(),
         scope: Scope::Local,
@@ -85,39 +85,39 @@ fn route_matches_on_labels_severity_scope_and_subject() {
         verdict: Verdict::Unknown,
     };
     for (matches, facts, expected) in [
-        (json!({}), &outage_facts(), true),
-        (json!({ "labels": { "team": "payments" } }), &outage_facts(), true),
-        (json!({ "labels": { "team": "*" } }), &outage_facts(), true),
-        (json!({ "labels": { "team": "pay" } }), &outage_facts(), false),
-        (json!({ "labels": { "tier": "*" } }), &outage_facts(), false),
-        (json!({ "labels": { "team": "payments", "env": "dev" } }), &outage_facts(), false),
-        (json!({ "severity": ["critical", "info"] }), &outage_facts(), true),
-        (json!({ "severity": ["warning"] }), &outage_facts(), false),
-        (json!({ "scope": ["regional"] }), &outage_facts(), false),
-        (json!({ "scope": ["regional", "global"] }), &outage_facts(), true),
-        (json!({ "subject": ["monitor"] }), &outage_facts(), true),
-        (json!({ "subject": ["agent"] }), &outage_facts(), false),
-        (json!({}), &local, false),
-        (json!({ "scope": ["local"] }), &local, true),
-        (json!({ "scope": ["local"], "severity": ["critical"] }), &local, false),
-        (json!({}), &agent, false),
-        (json!({ "scope": ["local"] }), &agent, false),
-        (json!({ "subject": ["agent", "region"] }), &agent, true),
-        (json!({ "subject": ["agent"], "scope": ["global"] }), &agent, false),
+        (json!({}), &outage_attributes(), true),
+        (json!({ "labels": { "team": "payments" } }), &outage_attributes(), true),
+        (json!({ "labels": { "team": "*" } }), &outage_attributes(), true),
+        (json!({ "labels": { "team": "pay" } }), &outage_attributes(), false),
+        (json!({ "labels": { "tier": "*" } }), &outage_attributes(), false),
+        (json!({ "labels": { "team": "payments", "env": "dev" } }), &outage_attributes(), false),
+        (json!({ "severity": ["critical", "info"] }), &outage_attributes(), true),
+        (json!({ "severity": ["warning"] }), &outage_attributes(), false),
+        (json!({ "scope": ["regional"] }), &outage_attributes(), false),
+        (json!({ "scope": ["regional", "global"] }), &outage_attributes(), true),
+        (json!({ "subject": ["monitor"] }), &outage_attributes(), true),
+        (json!({ "subject": ["agent"] }), &outage_attributes(), false),
+        (json!({}), &local_incident, false),
+        (json!({ "scope": ["local"] }), &local_incident, true),
+        (json!({ "scope": ["local"], "severity": ["critical"] }), &local_incident, false),
+        (json!({}), &agent_incident, false),
+        (json!({ "scope": ["local"] }), &agent_incident, false),
+        (json!({ "subject": ["agent", "region"] }), &agent_incident, true),
+        (json!({ "subject": ["agent"], "scope": ["global"] }), &agent_incident, false),
     ] {
         assert_eq!(route_matches(&matches, facts), expected, "{matches} {facts:?}");
     }
 }
 
 #[test]
-fn mismatches_list_every_differing_field() {
+fn route_mismatch_lists_every_differing_field() {
     let criteria: RouteMatcher = serde_json::from_value(json!({
         "labels": { "team": "web", "tier": "1", "env": "prod" },
         "severity": ["info"], "scope": ["local"], "subject": ["region"],
     }))
     .unwrap();
     let messages: Vec<String> =
-        criteria.mismatches(&outage_facts()).iter().map(ToString::to_string).collect();
+        criteria.mismatches(&outage_attributes()).iter().map(ToString::to_string).collect();
     assert_eq!(
         messages,
         [
@@ -145,33 +145,33 @@ fn recipients_combine_monitor_channels_and_routes() {
     let channels = |names: &[&str]| {
         Recipients::Channels(names.iter().map(|name| (*name).to_owned()).collect())
     };
-    let local = IncidentAttributes { scope: Scope::Local, ..outage_facts() };
-    let agent = IncidentAttributes {
+    let local_incident = IncidentAttributes { scope: Scope::Local, ..outage_attributes() };
+    let agent_incident = IncidentAttributes {
         subject: SubjectKind::Agent,
         scope: Scope::Regional,
-        ..outage_facts()
+        ..outage_attributes()
     };
 
     assert_eq!(
-        select_recipients(&monitor_channels, &routes, &outage_facts()),
+        select_recipients(&monitor_channels, &routes, &outage_attributes()),
         channels(&["phone", "mail", "chat"])
     );
-    assert_eq!(select_recipients(&[], &routes, &outage_facts()), channels(&["mail", "chat"]));
+    assert_eq!(select_recipients(&[], &routes, &outage_attributes()), channels(&["mail", "chat"]));
     assert_eq!(
-        select_recipients(&monitor_channels, &[], &outage_facts()),
+        select_recipients(&monitor_channels, &[], &outage_attributes()),
         channels(&["phone", "mail"])
     );
-    assert_eq!(select_recipients(&[], &[], &outage_facts()), Recipients::Defaults);
+    assert_eq!(select_recipients(&[], &[], &outage_attributes()), Recipients::Defaults);
     assert_eq!(
-        select_recipients(&monitor_channels, &routes, &local),
+        select_recipients(&monitor_channels, &routes, &local_incident),
         channels(&["log"]),
         "quiet: never to notify"
     );
-    assert_eq!(select_recipients(&monitor_channels, &routes, &agent), channels(&["ops"]));
+    assert_eq!(select_recipients(&monitor_channels, &routes, &agent_incident), channels(&["ops"]));
     let no_recipients = Recipients::Nobody { reason: "no route names it".into() };
-    assert_eq!(select_recipients(&monitor_channels, &routes[..1], &local), no_recipients);
+    assert_eq!(select_recipients(&monitor_channels, &routes[..1], &local_incident), no_recipients);
     assert_eq!(
-        select_recipients(&monitor_channels, &routes[..1], &agent),
+        select_recipients(&monitor_channels, &routes[..1], &agent_incident),
         no_recipients,
         "and never to the defaults"
     );
@@ -208,12 +208,12 @@ fn invalid_route_reports_field_path() {
         assert_eq!(error_fields(&route.validate()), expected, "{route:?}");
     }
 
-    for unknown in [
+    for invalid_json in [
         json!({ "name": "r", "channels": ["c"], "match": { "scope": ["everywhere"] } }),
         json!({ "name": "r", "channels": ["c"], "match": { "region": ["eu"] } }),
         json!({ "name": "r", "channels": ["c"], "matches": {} }),
     ] {
-        assert!(serde_json::from_value::<Route>(unknown.clone()).is_err(), "{unknown}");
+        assert!(serde_json::from_value::<Route>(invalid_json.clone()).is_err(), "{invalid_json}");
     }
 }
 
@@ -242,7 +242,7 @@ fn suppression(
 
 #[test]
 fn suppression_matches_on_monitor_names_and_labels() {
-    let region = IncidentAttributes { subject: SubjectKind::Region, ..outage_facts() };
+    let region_incident = IncidentAttributes { subject: SubjectKind::Region, ..outage_attributes() };
     for (json, expected) in [
         (json!({}), false),
         (json!({ "monitors": ["checkout"] }), true),
@@ -256,19 +256,19 @@ fn suppression_matches_on_monitor_names_and_labels() {
         (json!({ "labels": { "team": "payments" }, "monitors": ["search"] }), false),
     ] {
         assert_eq!(
-            parse_matchers(json.clone()).matches_incident(&outage_facts()),
+            parse_matchers(json.clone()).matches_incident(&outage_attributes()),
             expected,
             "{json}"
         );
     }
     assert!(
-        !parse_matchers(json!({ "monitors": ["*"] })).matches_incident(&region),
+        !parse_matchers(json!({ "monitors": ["*"] })).matches_incident(&region_incident),
         "it is no monitor"
     );
 }
 
 #[test]
-fn latest_ending_suppression_is_chosen() {
+fn suppression_that_ends_last_takes_precedence() {
     let match_all = || parse_matchers(json!({ "monitors": ["*"] }));
     let suppressions = [
         suppression(SuppressionKind::Silence, 1, match_all(), (0, 50)),
@@ -276,7 +276,7 @@ fn latest_ending_suppression_is_chosen() {
         suppression(SuppressionKind::Maintenance, 3, match_all(), (10, 40)),
         suppression(SuppressionKind::Maintenance, 4, match_all(), (60, 70)),
     ];
-    let active_at = |now| matching_suppression(&suppressions, &outage_facts(), now);
+    let active_at = |now| matching_suppression(&suppressions, &outage_attributes(), now);
     let expected = |until, kind, id, name: &str| {
         Some(ActiveSuppression {
             until,
@@ -295,7 +295,7 @@ fn latest_ending_suppression_is_chosen() {
         expected(ts(70), SuppressionKind::Maintenance, 4, "maintenance 4")
     );
     assert_eq!(
-        matching_suppression(&suppressions[1..], &outage_facts(), ts(25)).unwrap().until,
+        matching_suppression(&suppressions[1..], &outage_attributes(), ts(25)).unwrap().until,
         ts(40)
     );
 }
@@ -303,11 +303,11 @@ fn latest_ending_suppression_is_chosen() {
 #[test]
 fn invalid_suppression_reports_field_path() {
     let now = 1_000;
-    let valid = parse_matchers(json!({ "monitors": ["a"] }));
+    let valid_matchers = parse_matchers(json!({ "monitors": ["a"] }));
     let too_many_monitors: Vec<String> =
         (0..=MAX_SUPPRESSION_MONITORS).map(|n| format!("m{n}")).collect();
     for (matchers, starts_at, ends_at, expected) in [
-        (valid.clone(), 0, 2_000, vec![]),
+        (valid_matchers.clone(), 0, 2_000, vec![]),
         (parse_matchers(json!({})), 0, 2_000, vec!["matchers"]),
         (parse_matchers(json!({ "monitors": ["A"] })), 0, 2_000, vec!["matchers.monitors[0]"]),
         (parse_matchers(json!({ "monitors": ["a", "a"] })), 0, 2_000, vec!["matchers.monitors[1]"]),
@@ -318,9 +318,9 @@ fn invalid_suppression_reports_field_path() {
             vec!["matchers.monitors"],
         ),
         (parse_matchers(json!({ "labels": { "": "x" } })), 0, 2_000, vec!["matchers.labels."]),
-        (valid.clone(), 2_000, 2_000, vec!["ends_at"]),
-        (valid.clone(), 0, 1_000, vec!["ends_at"]),
-        (valid.clone(), 0, MAX_SUPPRESSION_DURATION.as_millis() + 1, vec!["ends_at"]),
+        (valid_matchers.clone(), 2_000, 2_000, vec!["ends_at"]),
+        (valid_matchers.clone(), 0, 1_000, vec!["ends_at"]),
+        (valid_matchers.clone(), 0, MAX_SUPPRESSION_DURATION.as_millis() + 1, vec!["ends_at"]),
     ] {
         for kind in [SuppressionKind::Silence, SuppressionKind::Maintenance] {
             let candidate = suppression(kind, 1, matchers.clone(), (starts_at, ends_at));
@@ -332,7 +332,7 @@ fn invalid_suppression_reports_field_path() {
         for (kind, field) in
             [(SuppressionKind::Silence, "comment"), (SuppressionKind::Maintenance, "name")]
         {
-            let base = suppression(kind, 1, valid.clone(), (0, 2_000));
+            let base = suppression(kind, 1, valid_matchers.clone(), (0, 2_000));
             let candidate = Suppression { text: text.into(), ..base };
             assert_eq!(error_fields(&candidate.validate(ts(now))), [field], "{text:?}");
         }
@@ -353,7 +353,7 @@ const SEVERITIES: [Severity; 3] = [Severity::Info, Severity::Warning, Severity::
 const SCOPES: [Scope; 3] = [Scope::Local, Scope::Regional, Scope::Global];
 const SUBJECTS: [SubjectKind; 3] = [SubjectKind::Monitor, SubjectKind::Agent, SubjectKind::Region];
 
-fn arb_facts() -> impl Strategy<Value = IncidentAttributes> {
+fn arb_incident_attributes() -> impl Strategy<Value = IncidentAttributes> {
     let parts = (
         prop::sample::select(&SUBJECTS[..]),
         "[mn]",
@@ -399,7 +399,7 @@ proptest! {
     fn recipients_are_unique_and_explicitly_configured(
         notify in prop::collection::vec("[cf]", 0..3),
         routes in prop::collection::vec(arb_route(), 0..4),
-        facts in arb_facts(),
+        facts in arb_incident_attributes(),
     ) {
         match select_recipients(&notify, &routes, &facts) {
             Recipients::Channels(names) => {
@@ -422,7 +422,7 @@ proptest! {
     #[test]
     fn low_priority_incident_requires_explicit_route_match(
         routes in prop::collection::vec(arb_route(), 0..6),
-        facts in arb_facts(),
+        facts in arb_incident_attributes(),
     ) {
         for route in matching_routes(&routes, &facts) {
             let is_explicit = route.matcher.scope.contains(&facts.scope)
@@ -436,7 +436,7 @@ proptest! {
         notify in prop::collection::vec("[cf]", 0..3),
         routes in prop::collection::vec(arb_route(), 0..4),
         extra_route in arb_route(),
-        facts in arb_facts(),
+        facts in arb_incident_attributes(),
     ) {
         let before = select_recipients(&notify, &routes, &facts);
         let mut extended = routes;
@@ -451,7 +451,7 @@ proptest! {
     #[test]
     fn matching_suppression_is_active_and_ends_last(
         generated in prop::collection::vec((any::<bool>(), arb_matchers(), 0i64..20, 0i64..20), 0..8),
-        facts in arb_facts(),
+        facts in arb_incident_attributes(),
         now in 0i64..20,
     ) {
         let suppressions: Vec<Suppression> = (1u128..)

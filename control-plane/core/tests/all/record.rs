@@ -37,9 +37,9 @@ fn revision(number: i64, second: i64, overrides: &Value) -> Revision {
 /// check, `p` for a check forbidden by the host and a space for no check.
 fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
     let mut history = History { revisions: vec![revision(1, 0, &json!({}))], ..History::default() };
-    let edited =
+    let later_revisions =
         edits.iter().zip(2..).map(|((at, overrides), number)| revision(number, *at, overrides));
-    history.revisions.extend(edited);
+    history.revisions.extend(later_revisions);
 
     for (pattern, index) in regions.iter().zip(0u128..) {
         let region_id = RegionId::from_u128(index);
@@ -109,7 +109,7 @@ fn full_window(seconds: usize) -> Window {
     Window { range: ts(0)..ts(end), read_range: ts(0)..ts(end), complete_through: ts(end) }
 }
 
-fn compute_full(history: History, seconds: usize) -> VerdictHistory {
+fn compute_full_history(history: History, seconds: usize) -> VerdictHistory {
     compute_history(history, &[], &full_window(seconds))
 }
 
@@ -131,11 +131,11 @@ fn format_verdicts(changes: &[VerdictChange], seconds: usize) -> String {
 
 fn verdict_pattern(regions: &[&str], edits: &[(i64, Value)]) -> String {
     let seconds = regions[0].len();
-    format_verdicts(&compute_full(build_history(regions, edits), seconds).changes, seconds)
+    format_verdicts(&compute_full_history(build_history(regions, edits), seconds).changes, seconds)
 }
 
 #[test]
-fn verdict_starts_at_check_that_completes_quorum() {
+fn outage_starts_at_first_check_where_enough_regions_fail() {
     for (regions, expected) in [
         (&["..x..xxxx.x..."][..], ".....xxxxxx..."),
         (&["..xxxx....", "...xxxx...", "....xxxx.."], "...xxxx..."),
@@ -175,50 +175,50 @@ fn edits_preserve_ongoing_outage_and_earlier_history() {
 }
 
 #[test]
-fn pause_ends_outage_and_has_no_verdict() {
+fn pausing_monitor_ends_outage_and_leaves_gap_in_history() {
     let edits = [(4, json!({ "enabled": false })), (7, json!({}))];
-    let computed = compute_full(build_history(&["..xxx   .."], &edits), 10);
-    assert_eq!(format_verdicts(&computed.changes, 10), "..xx    ..");
-    assert_eq!(computed.outages[0].ended_at, Some(ts(4 * SECOND)));
+    let verdict_history = compute_full_history(build_history(&["..xxx   .."], &edits), 10);
+    assert_eq!(format_verdicts(&verdict_history.changes, 10), "..xx    ..");
+    assert_eq!(verdict_history.outages[0].ended_at, Some(ts(4 * SECOND)));
 }
 
 #[test]
 fn outage_continues_through_missing_data() {
-    let computed = compute_full(build_history(&["..xxx            xx..."], &[]), 22);
+    let verdict_history = compute_full_history(build_history(&["..xxx            xx..."], &[]), 22);
     let spans: Vec<_> =
-        computed.outages.iter().map(|outage| (outage.started_at, outage.ended_at)).collect();
+        verdict_history.outages.iter().map(|outage| (outage.started_at, outage.ended_at)).collect();
     assert_eq!(spans, [(ts(2 * SECOND), Some(ts(19 * SECOND)))]);
 }
 
 #[test]
-fn revocation_and_distrust_apply_only_during_their_periods() {
+fn history_excludes_agent_only_while_revoked_or_faulty() {
     let regions = ["....xxxxxxxxxxxx....", "..                  "];
-    let mut revoked = build_history(&regions, &[]);
+    let mut revoked_agent_history = build_history(&regions, &[]);
     let region_id = RegionId::from_u128(1);
-    revoked.revocations.push(Revocation { region_id, from: ts(8 * SECOND), until: None });
-    assert_eq!(format_verdicts(&compute_full(revoked, 20).changes, 20), "....????xxxxxxxx....");
+    revoked_agent_history.revocations.push(Revocation { region_id, from: ts(8 * SECOND), until: None });
+    assert_eq!(format_verdicts(&compute_full_history(revoked_agent_history, 20).changes, 20), "....????xxxxxxxx....");
 
-    let mut distrusted = build_history(&["..xxxxxx.."], &[]);
+    let mut faulty_agent_history = build_history(&["..xxxxxx.."], &[]);
     let agent_id = "agent-0".to_owned();
     let until = Some(9 * SECOND);
-    distrusted.distrust_periods.push(DistrustPeriod {
+    faulty_agent_history.distrust_periods.push(DistrustPeriod {
         agent_id,
         from: ts(4 * SECOND),
         until: until.map(ts),
     });
-    assert_eq!(format_verdicts(&compute_full(distrusted, 10).changes, 10), "..xx?????.");
+    assert_eq!(format_verdicts(&compute_full_history(faulty_agent_history, 10).changes, 10), "..xx?????.");
 }
 
 #[test]
-fn unsent_results_of_revoked_agent_leave_no_gap() {
+fn revoking_agent_with_unsent_results_leaves_no_gap_in_history() {
     let mut history = build_history(&["..xxxxxxxxxxxxxx....", "..xxx               "], &[]);
     let region_id = RegionId::from_u128(1);
     history.revocations.push(Revocation { region_id, from: ts(7 * SECOND), until: None });
-    assert_eq!(format_verdicts(&compute_full(history, 20).changes, 20), "..xxxxxxxxxxxxxx....");
+    assert_eq!(format_verdicts(&compute_full_history(history, 20).changes, 20), "..xxxxxxxxxxxxxx....");
 }
 
 #[test]
-fn aggregated_successes_end_outage() {
+fn successful_checks_stored_only_as_counts_end_outage() {
     let mut history = build_history(&["..xxx               "], &[]);
     let region_id = RegionId::from_u128(0);
     history.successes.push(CountedSuccesses {
@@ -227,12 +227,12 @@ fn aggregated_successes_end_outage() {
         first_slot: 5,
         last_slot: 19,
     });
-    assert_eq!(format_verdicts(&compute_full(history, 20).changes, 20), "..xxx...............");
+    assert_eq!(format_verdicts(&compute_full_history(history, 20).changes, 20), "..xxx...............");
 }
 
 #[test]
-fn second_outage_while_offline_gets_separate_incident() {
-    let computed = compute_full(build_history(&["..xxxx....xxx......."], &[]), 20);
+fn second_outage_in_late_results_gets_separate_incident() {
+    let verdict_history = compute_full_history(build_history(&["..xxxx....xxx......."], &[]), 20);
     let id = IncidentId::from_u128(7);
     let ended_at = Some(18 * SECOND);
     let last_down_at = Some(3 * SECOND);
@@ -246,34 +246,34 @@ fn second_outage_while_offline_gets_separate_incident() {
         is_rate: false,
         is_local: false,
     }];
-    let span = |end: i64| IncidentRepair::UpdateSpan {
+    let span_repair = |end: i64| IncidentRepair::UpdateSpan {
         incident_id: id,
         started_at: Some(ts(2 * SECOND)),
         recovered_at: Some(ts(end * SECOND)),
     };
 
     let late_repairs =
-        plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::LateResults);
-    assert_eq!(late_repairs, [span(6), IncidentRepair::CreateMissing(&computed.outages[1])]);
+        plan_repairs(&verdict_history.outages, &incidents, &full_window(20), RecomputeCause::LateResults);
+    assert_eq!(late_repairs, [span_repair(6), IncidentRepair::CreateMissing(&verdict_history.outages[1])]);
     assert_eq!(
-        plan_repairs(&computed.outages, &incidents, &full_window(20), RecomputeCause::StateChange),
+        plan_repairs(&verdict_history.outages, &incidents, &full_window(20), RecomputeCause::StateChange),
         late_repairs
     );
-    assert_eq!(plan_repairs(&computed.outages, &[], &full_window(20), RecomputeCause::Upgrade), []);
+    assert_eq!(plan_repairs(&verdict_history.outages, &[], &full_window(20), RecomputeCause::Upgrade), []);
 
-    let partial_outages = compute_full(build_history(&["..xxxx....xx"], &[]), 12).outages;
+    let partial_outages = compute_full_history(build_history(&["..xxxx....xx"], &[]), 12).outages;
     assert_eq!(
         plan_repairs(&partial_outages, &incidents, &full_window(12), RecomputeCause::LateResults),
-        [span(6)]
+        [span_repair(6)]
     );
 }
 
 #[test]
-fn open_incident_is_split_at_missed_recovery() {
+fn open_incident_is_split_when_late_results_show_recovery() {
     let id = IncidentId::from_u128(7);
     let started_at = 2 * SECOND;
     let last_down_at = Some(17 * SECOND);
-    let open = ExistingIncident {
+    let open_incident = ExistingIncident {
         id,
         started_at: ts(started_at),
         ended_at: None,
@@ -283,50 +283,50 @@ fn open_incident_is_split_at_missed_recovery() {
         is_rate: false,
         is_local: false,
     };
-    let span = IncidentRepair::UpdateSpan {
+    let span_repair = IncidentRepair::UpdateSpan {
         incident_id: id,
         started_at: Some(ts(started_at)),
         recovered_at: None,
     };
-    let outages = compute_full(build_history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
+    let outages = compute_full_history(build_history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
     let split = IncidentRepair::Split {
         recovered_at: ts(5 * SECOND),
-        end: outages[0].end.unwrap(),
+        end: outages[0].outcome.unwrap(),
         next: &outages[2],
     };
-    let repaired = plan_repairs(
+    let repairs = plan_repairs(
         &outages,
-        std::slice::from_ref(&open),
+        std::slice::from_ref(&open_incident),
         &full_window(20),
         RecomputeCause::LateResults,
     );
-    assert_eq!(repaired, [span.clone(), split, IncidentRepair::CreateMissing(&outages[1])]);
+    assert_eq!(repairs, [span_repair.clone(), split, IncidentRepair::CreateMissing(&outages[1])]);
 
-    let unchanged = [span];
-    let flapping = ExistingIncident { flaps: true, ..open };
+    let repairs_without_split = [span_repair];
+    let flapping_incident = ExistingIncident { flaps: true, ..open_incident };
     assert_eq!(
-        plan_repairs(&outages, &[flapping], &full_window(20), RecomputeCause::LateResults),
-        unchanged
+        plan_repairs(&outages, &[flapping_incident], &full_window(20), RecomputeCause::LateResults),
+        repairs_without_split
     );
 
     // The incident isn't split if the recovery is too short or one region keeps failing.
     let fails_twice = "..xxx......xxxxxxxxx";
     let keeps_failing = "..xxxxxxxxxxxxxxxxxx";
     for regions in [&["..xxx..xxxxxxxxxxxxx"][..], &[fails_twice, fails_twice, keeps_failing]] {
-        let outages = compute_full(build_history(regions, &[]), 20).outages;
+        let outages = compute_full_history(build_history(regions, &[]), 20).outages;
         assert_eq!(outages.len(), 2);
-        let repaired = plan_repairs(
+        let repairs = plan_repairs(
             &outages,
-            std::slice::from_ref(&open),
+            std::slice::from_ref(&open_incident),
             &full_window(20),
             RecomputeCause::LateResults,
         );
-        assert_eq!(repaired, unchanged, "{regions:?}");
+        assert_eq!(repairs, repairs_without_split, "{regions:?}");
     }
 }
 
 #[test]
-fn incident_is_matched_to_notified_outage() {
+fn incident_spanning_two_outages_is_trimmed_to_outage_that_alerted() {
     let id = IncidentId::from_u128(7);
     let delayed_incident = ExistingIncident {
         id,
@@ -338,7 +338,7 @@ fn incident_is_matched_to_notified_outage() {
         is_rate: false,
         is_local: false,
     };
-    let outages = compute_full(build_history(&["..xxxx....xxx......."], &[]), 20).outages;
+    let outages = compute_full_history(build_history(&["..xxxx....xxx......."], &[]), 20).outages;
     let started_at = Some(10 * SECOND);
     let recovered_at = Some(13 * SECOND);
     assert_eq!(
@@ -355,8 +355,8 @@ fn incident_is_matched_to_notified_outage() {
 }
 
 #[test]
-fn brief_failure_overlap_is_not_notifiable() {
-    let outages = compute_full(build_history(&["..xx......xxx......."], &[]), 20).outages;
+fn very_short_outage_does_not_warrant_notification() {
+    let outages = compute_full_history(build_history(&["..xx......xxx......."], &[]), 20).outages;
     assert_eq!(
         outages.iter().map(|outage| outage.is_notifiable()).collect::<Vec<_>>(),
         [false, true]
@@ -368,7 +368,7 @@ fn missed_outage_gets_incident_unless_brief() {
     let id = IncidentId::from_u128(7);
     let started_at = 2 * SECOND;
     let ended_at = Some(8 * SECOND);
-    let local = [ExistingIncident {
+    let local_incidents = [ExistingIncident {
         id,
         started_at: ts(started_at),
         ended_at: ended_at.map(ts),
@@ -379,24 +379,24 @@ fn missed_outage_gets_incident_unless_brief() {
         is_local: false,
     }];
     let mut history = build_history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
-    let outages = compute_full(history.clone(), 10).outages;
-    let repaired = plan_repairs(&outages, &local, &full_window(10), RecomputeCause::StateChange);
-    assert_eq!(repaired, [IncidentRepair::CreateMissing(&outages[0])]);
+    let outages = compute_full_history(history.clone(), 10).outages;
+    let repairs = plan_repairs(&outages, &local_incidents, &full_window(10), RecomputeCause::StateChange);
+    assert_eq!(repairs, [IncidentRepair::CreateMissing(&outages[0])]);
 
-    let resolved_late = [ExistingIncident { ended_at: Some(ts(60 * SECOND)), ..local[0].clone() }];
-    let shortened = IncidentRepair::UpdateSpan {
+    let resolved_late = [ExistingIncident { ended_at: Some(ts(60 * SECOND)), ..local_incidents[0].clone() }];
+    let shortening_repair = IncidentRepair::UpdateSpan {
         incident_id: id,
         started_at: None,
         recovered_at: Some(ts(8 * SECOND)),
     };
-    let failures = compute_full(history.clone(), 10).failures;
+    let failures = compute_full_history(history.clone(), 10).failures;
     let end_repairs = end_time_repairs(
         &failures, &outages,
         &resolved_late,
         &full_window(10),
         RecomputeCause::LateResults,
     );
-    assert_eq!(end_repairs, [shortened]);
+    assert_eq!(end_repairs, [shortening_repair]);
 
     for arrival in
         history.arrivals.iter_mut().filter(|arrival| arrival.region_id == RegionId::from_u128(1))
@@ -404,16 +404,16 @@ fn missed_outage_gets_incident_unless_brief() {
         let SlotReport::Check(check) = &mut arrival.report else { panic!("a check") };
         check.started_at += ms(1_500);
     }
-    let outages = compute_full(history, 10).outages;
+    let outages = compute_full_history(history, 10).outages;
     assert_eq!((outages[0].started_at, outages[0].ended_at), (ts(5_500), Some(ts(7_000))));
-    assert_eq!(plan_repairs(&outages, &local, &full_window(10), RecomputeCause::StateChange), []);
+    assert_eq!(plan_repairs(&outages, &local_incidents, &full_window(10), RecomputeCause::StateChange), []);
 }
 
 #[test]
 fn local_incident_ends_when_failing_regions_recover() {
     let repaired_end = |regions: &[&str], is_local| {
         let VerdictHistory { failures, outages, .. } =
-            compute_full(build_history(regions, &[]), 20);
+            compute_full_history(build_history(regions, &[]), 20);
         let incident = ExistingIncident {
             id: IncidentId::from_u128(7),
             started_at: ts(2 * SECOND),
@@ -460,7 +460,7 @@ fn old_revision_checks_count_if_target_is_unchanged() {
     let with_stale_agent = |edits: &[(i64, Value)]| {
         let mut history = build_history(&["..xxx.........xxx..."], edits);
         history.arrivals.iter_mut().for_each(|arrival| arrival.revision = 1);
-        format_verdicts(&compute_full(history, 20).changes, 20)
+        format_verdicts(&compute_full_history(history, 20).changes, 20)
     };
     assert_eq!(with_stale_agent(&[(7, json!({ "name": "store" }))]), "..xxx.........xxx...");
     assert_eq!(
@@ -474,19 +474,19 @@ fn old_revision_checks_count_if_target_is_unchanged() {
 }
 
 #[test]
-fn region_offline_since_earlier_outage_does_not_extend_next() {
+fn region_that_went_offline_while_failing_does_not_prolong_later_outage() {
     let regions = ["..xxx...........xxx...", "..xxx...........xxxx..", "..xxx                 "];
-    let outages = compute_full(build_history(&regions, &[]), 22).outages;
+    let outages = compute_full_history(build_history(&regions, &[]), 22).outages;
     assert_eq!(outages[1].ended_at, Some(ts(19 * SECOND)));
 }
 
 #[test]
-fn outage_ignores_incident_starting_after_window() {
-    let outages = compute_full(build_history(&["..xxxx"], &[]), 6).outages;
+fn history_repair_ignores_incident_after_recomputed_range() {
+    let outages = compute_full_history(build_history(&["..xxxx"], &[]), 6).outages;
     let id = IncidentId::from_u128(7);
     let started_at = 30 * SECOND;
     let last_down_at = Some(31 * SECOND);
-    let later = ExistingIncident {
+    let later_incident = ExistingIncident {
         id,
         started_at: ts(started_at),
         ended_at: None,
@@ -496,14 +496,14 @@ fn outage_ignores_incident_starting_after_window() {
         is_rate: false,
         is_local: false,
     };
-    assert_eq!(plan_repairs(&outages, &[later], &full_window(6), RecomputeCause::StateChange), []);
+    assert_eq!(plan_repairs(&outages, &[later_incident], &full_window(6), RecomputeCause::StateChange), []);
 }
 
 #[test]
-fn outage_with_offline_region_ends_when_quorum_breaks() {
+fn outage_ends_when_too_few_online_regions_are_failing() {
     let regions = ["..xxxxxxxxxxxxxx....", "..xxxxxxxxxxxxxxx...", "..xx                "];
     assert_eq!(
-        compute_full(build_history(&regions, &[]), 20).outages[0].ended_at,
+        compute_full_history(build_history(&regions, &[]), 20).outages[0].ended_at,
         Some(ts(16 * SECOND))
     );
 }
@@ -518,7 +518,7 @@ fn edit_during_recovery_preserves_warning_end_time() {
 }
 
 #[test]
-fn window_skips_time_with_deleted_results() {
+fn history_recomputation_skips_period_with_deleted_results() {
     let request = RecomputeRequest {
         cause: RecomputeCause::Upgrade,
         from: ts(0),
@@ -584,7 +584,7 @@ proptest! {
                 stored.extend(changes);
             }
         }
-        let expected = compute_full(complete, 120).changes;
+        let expected = compute_full_history(complete, 120).changes;
         prop_assert_eq!(format_verdicts(&stored, 120), format_verdicts(&expected, 120));
         let spent = Timeline::from_verdicts(&stored).time_spent(ts(0)..ts(now));
         let TimeSpent { up, degraded, down, unknown, .. } = spent;

@@ -18,7 +18,7 @@ struct RecordedDecision {
 }
 
 #[test]
-fn recorded_inputs_produce_recorded_plans() {
+fn notification_planner_reproduces_recorded_decisions() {
     let mut mismatches = Vec::new();
     for (seed, lines) in [
         (1019, include_str!("recorded/parent-1019.jsonl")),
@@ -30,8 +30,8 @@ fn recorded_inputs_produce_recorded_plans() {
         for (index, line) in lines.lines().enumerate() {
             let recorded: RecordedDecision = serde_json::from_str(line).expect("a decision");
             let actual = plan(&recorded.input, ts(recorded.now));
-            let is_outage_announcement = |send: &&PlannedAnnouncement| {
-                !send.is_low_priority && send.kind == NoticeKind::Opened
+            let is_outage_announcement = |announcement: &&PlannedAnnouncement| {
+                !announcement.is_low_priority && announcement.kind == NoticeKind::Opened
             };
             notifications += actual.announcements.iter().filter(is_outage_announcement).count();
             if actual != recorded.plan {

@@ -28,11 +28,11 @@ fn assigned_region(region: &str, complete_through: Option<Timestamp>) -> Monitor
         distrusted: false,
     };
     let region = region.to_owned();
-    let held = Some(assignment);
+    let assignment = Some(assignment);
     MonitorRegion {
         region,
         region_id: None,
-        assignment: held,
+        assignment,
         row: None,
         mismatch: None,
         vote_exclusion: None,
@@ -84,9 +84,9 @@ fn incident_waits_for_first_result_after_edit() {
     let before_result = evaluate_at(EDITED_AT + ms(2_000), false);
     assert_eq!((before_result.change, before_result.state), (None, None));
 
-    let recovered = evaluate_at(EDITED_AT + ms(3_000), true);
-    assert_eq!(recovered.change.unwrap().summary, "shop is up again after 13s");
-    assert!(recovered.is_recovery_uncertain);
+    let changes_after_recovery = evaluate_at(EDITED_AT + ms(3_000), true);
+    assert_eq!(changes_after_recovery.change.unwrap().summary, "shop is up again after 13s");
+    assert!(changes_after_recovery.is_recovery_uncertain);
 }
 
 #[test]
@@ -95,13 +95,13 @@ fn incident_stays_open_while_failing_region_lacks_data() {
 }
 
 #[test]
-fn no_data_timeout_starts_after_delay_ends() {
+fn no_data_timeout_excludes_time_when_results_were_delayed() {
     let now = EDITED_AT + ms(600_000);
     let opens_incident = |results_delayed_until| {
-        let mut silent =
+        let mut snapshot_without_data =
             MonitorSnapshot { incident: None, results_delayed_until, ..snapshot(EDITED_AT, true) };
-        (silent.state.verdict, silent.state.since) = (Verdict::Unknown, EDITED_AT);
-        evaluate(&mut silent, &[], ms(0), now).change.is_some()
+        (snapshot_without_data.state.verdict, snapshot_without_data.state.since) = (Verdict::Unknown, EDITED_AT);
+        evaluate(&mut snapshot_without_data, &[], ms(0), now).change.is_some()
     };
     assert_eq!(
         [None, Some(now - ms(300_000)), Some(now - ms(299_000))].map(opens_incident),
@@ -110,30 +110,30 @@ fn no_data_timeout_starts_after_delay_ends() {
 }
 
 #[test]
-fn recovery_with_unknown_time_invalidates_history() {
+fn recovery_at_unknown_time_triggers_history_recomputation() {
     let now = EDITED_AT + ms(600_000);
-    let mut stalled = snapshot(now, true);
-    stalled.state.verdict = Verdict::Unknown;
-    stalled.incident.as_mut().unwrap().max_down_scope = Some(Scope::Global);
-    let changes = evaluate(&mut stalled, &[], ms(0), now);
+    let mut stale_snapshot = snapshot(now, true);
+    stale_snapshot.state.verdict = Verdict::Unknown;
+    stale_snapshot.incident.as_mut().unwrap().max_down_scope = Some(Scope::Global);
+    let changes = evaluate(&mut stale_snapshot, &[], ms(0), now);
     assert_eq!(changes.recovered_at, Some(now));
     assert_eq!(changes.outdated_history, Some(OutdatedHistory { from: ts(90_000), is_late: true }));
 }
 
 #[test]
-fn recovery_with_unknown_time_is_uncertain() {
+fn recovery_without_timestamp_is_flagged_as_uncertain() {
     let now = EDITED_AT + ms(600_000);
     let is_uncertain = |(verdict, recovered_at)| {
-        let mut stalled = snapshot(now, true);
-        (stalled.state.verdict, stalled.state.recovered_at) = (verdict, recovered_at);
-        stalled.incident.as_mut().unwrap().max_down_scope = Some(Scope::Global);
+        let mut stale_snapshot = snapshot(now, true);
+        (stale_snapshot.state.verdict, stale_snapshot.state.recovered_at) = (verdict, recovered_at);
+        stale_snapshot.incident.as_mut().unwrap().max_down_scope = Some(Scope::Global);
         let batch = RegionReports {
             region_id: RegionId::nil(),
             reports: Vec::new(),
             previous_check: None,
             failing_agent: None,
         };
-        evaluate(&mut stalled, &[batch], ms(0), now).is_recovery_uncertain
+        evaluate(&mut stale_snapshot, &[batch], ms(0), now).is_recovery_uncertain
     };
 
     let previous_states =
@@ -142,18 +142,18 @@ fn recovery_with_unknown_time_is_uncertain() {
 }
 
 #[test]
-fn unconfirmed_daily_check_failure_schedules_recheck() {
+fn first_failure_of_daily_check_schedules_early_recheck() {
     let now = EDITED_AT + ms(2_000);
     let recheck_delay = |interval: &str, failures: u32| {
-        let mut daily = MonitorSnapshot { incident: None, ..snapshot(now, true) };
+        let mut daily_snapshot = MonitorSnapshot { incident: None, ..snapshot(now, true) };
         let spec =
             json!({ "name": "shop", "target": "https://example.com/", "interval": interval });
-        daily.monitor.spec = Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap());
+        daily_snapshot.monitor.spec = Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap());
         let row = json!({ "revision": 2, "state": "up", "failures": failures, "successes": 0,
             "newest_slot": 101, "newest_at": now, "observed_at": now });
-        daily.monitor.regions[0].row = Some(serde_json::from_value(row).unwrap());
-        let mut changes = evaluate(&mut daily, &[], ms(0), now);
-        plan_recheck(&daily, &mut changes, now);
+        daily_snapshot.monitor.regions[0].row = Some(serde_json::from_value(row).unwrap());
+        let mut changes = evaluate(&mut daily_snapshot, &[], ms(0), now);
+        plan_recheck(&daily_snapshot, &mut changes, now);
         changes.state.and_then(|state| state.recheck).map(|recheck| recheck.at - now)
     };
 

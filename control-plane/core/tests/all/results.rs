@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 const NOW: i64 = 1_000_000;
 
-fn new_validator(undated: bool) -> RowValidator {
+fn new_validator(has_boot_relative_times: bool) -> RowValidator {
     let assignment = |first_slot, last_slot| AssignedSlots {
         monitor_id: MonitorId::from_u128(1),
         revision: 3,
@@ -22,23 +22,23 @@ fn new_validator(undated: bool) -> RowValidator {
         first_slot,
         last_slot,
     };
-    let order = ConfirmationOrder {
+    let request = ConfirmationOrder {
         monitor_id: MonitorId::from_u128(1),
         revision: 3,
         max_failures: 2,
         requested_at: ts(40_600),
     };
-    let other_monitor_order = ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..order };
-    let orders = [
-        (ConfirmationId::from_u128(7), order),
-        (ConfirmationId::from_u128(8), other_monitor_order),
+    let other_monitor_request = ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..request };
+    let requests = [
+        (ConfirmationId::from_u128(7), request),
+        (ConfirmationId::from_u128(8), other_monitor_request),
     ]
     .into();
-    let boot_id = undated.then_some(BootId::max());
-    RowValidator::new([assignment(10, Some(20)), assignment(30, None)], orders, boot_id, ts(NOW))
+    let boot_id = has_boot_relative_times.then_some(BootId::max());
+    RowValidator::new([assignment(10, Some(20)), assignment(30, None)], requests, boot_id, ts(NOW))
 }
 
-fn undated_validator() -> RowValidator {
+fn boot_relative_validator() -> RowValidator {
     new_validator(true)
 }
 
@@ -72,7 +72,7 @@ fn rejected_field(result: Result<AcceptedRow, RejectedRow>) -> Option<&'static s
 }
 
 #[test]
-fn only_assigned_past_slots_are_accepted() {
+fn results_are_accepted_only_for_assigned_checks_already_due() {
     let validator = new_validator(false);
     for (slot, expected_field) in [
         (9, Some("slot")),
@@ -131,14 +131,14 @@ fn invalid_row_reports_offending_field() {
 #[test]
 fn confirmation_result_requires_prior_request() {
     let validator = new_validator(false);
-    let accepted = validator.validate_row(&confirmation_row()).unwrap();
+    let accepted_row = validator.validate_row(&confirmation_row()).unwrap();
     assert_eq!(
-        (accepted.row.confirmation_id, accepted.row.confirmation_index),
+        (accepted_row.row.confirmation_id, accepted_row.row.confirmation_index),
         (ConfirmationId::from_u128(7), 2)
     );
-    let mark = ConfirmationCheckId { id: ConfirmationId::from_u128(7), index: 2 };
+    let check_id = ConfirmationCheckId { id: ConfirmationId::from_u128(7), index: 2 };
     assert!(
-        matches!(accepted.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == mark)
+        matches!(accepted_row.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == check_id)
     );
 
     // A confirmation check may run during a slot that isn't assigned to the agent, so only the
@@ -173,24 +173,24 @@ fn confirmation_result_requires_prior_request() {
         assert_eq!(rejected_field(validator.validate_row(&row)), Some(expected_field), "{row:?}");
     }
 
-    let undated_error = rejected_field(undated_validator().validate_row(&confirmation_row()));
-    assert_eq!(undated_error, Some("burst_id"));
+    let boot_relative_error = rejected_field(boot_relative_validator().validate_row(&confirmation_row()));
+    assert_eq!(boot_relative_error, Some("burst_id"));
 }
 
 #[test]
-fn undated_rows_require_assignment_and_skip_evaluation() {
+fn results_with_boot_relative_times_are_validated_but_not_evaluated() {
     let validator = new_validator(true);
-    let mut undated = scheduled_row(0);
-    (undated.due_us, undated.started_us, undated.ended_us) = (0, 5, 9);
-    assert!(validator.validate_row(&undated).unwrap().report.is_none());
-    undated.revision = 9;
-    assert_eq!(rejected_field(validator.validate_row(&undated)), Some("monitor_id"));
+    let mut boot_relative_row = scheduled_row(0);
+    (boot_relative_row.due_us, boot_relative_row.started_us, boot_relative_row.ended_us) = (0, 5, 9);
+    assert!(validator.validate_row(&boot_relative_row).unwrap().report.is_none());
+    boot_relative_row.revision = 9;
+    assert_eq!(rejected_field(validator.validate_row(&boot_relative_row)), Some("monitor_id"));
 }
 
 #[test]
-fn missed_ranges_are_validated_and_reported_by_reason() {
+fn reports_of_missed_checks_are_validated() {
     let validator = new_validator(false);
-    let missed = |reason: MissedReason, first_slot, last_slot| MissedSlots {
+    let missed_slots = |reason: MissedReason, first_slot, last_slot| MissedSlots {
         monitor_id: scheduled_row(0).monitor_id,
         revision: 3,
         first_slot,
@@ -200,23 +200,23 @@ fn missed_ranges_are_validated_and_reported_by_reason() {
 
     assert!(
         validator
-            .validate_missed(&missed(MissedReason::Overload, 30, 40))
+            .validate_missed(&missed_slots(MissedReason::Overload, 30, 40))
             .unwrap()
             .report
             .is_some()
     );
     assert!(
         validator
-            .validate_missed(&missed(MissedReason::SpoolFull, 30, 40))
+            .validate_missed(&missed_slots(MissedReason::SpoolFull, 30, 40))
             .unwrap()
             .report
             .is_none()
     );
     for invalid in [
-        missed(MissedReason::Overload, 40, 30),
-        missed(MissedReason::Overload, 20, 30),
-        missed(MissedReason::Unspecified, 30, 40),
-        missed(MissedReason::Stopped, 30, 5_000),
+        missed_slots(MissedReason::Overload, 40, 30),
+        missed_slots(MissedReason::Overload, 20, 30),
+        missed_slots(MissedReason::Unspecified, 30, 40),
+        missed_slots(MissedReason::Stopped, 30, 5_000),
     ] {
         assert!(validator.validate_missed(&invalid).is_err(), "{invalid:?}");
     }

@@ -5,7 +5,7 @@ use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{
-    Chart, DAY_US, DaySegment, DaySummary, DurationBucket, PointState, StoredCheck,
+    Chart, UTC_DAY_LENGTH, DaySegment, DaySummary, DurationBucket, PointState, StoredCheck,
     build_state_spans, unpack_timings,
 };
 use hyperverge_control_core::time::{Micros, TimeDelta};
@@ -43,7 +43,7 @@ fn stored_check(due_us: i64, outcome: i64, duration_us: i64) -> StoredCheck {
 }
 
 fn slot_due_us(number: i64) -> i64 {
-    DAY * DAY_US.as_micros() + number * 30_000_000
+    DAY * UTC_DAY_LENGTH.as_micros() + number * 30_000_000
 }
 
 fn any_check() -> impl Strategy<Value = StoredCheck> {
@@ -137,7 +137,7 @@ proptest! {
     }
 
     #[test]
-    fn segment_is_independent_of_batch_boundaries(
+    fn stored_checks_are_independent_of_batch_boundaries(
         checks in proptest::collection::vec(any_check(), 1..60), split: proptest::sample::Index,
     ) {
         let mut single_batch = DaySegment::default();
@@ -161,7 +161,7 @@ fn duplicate_check_keeps_first_copy() {
 }
 
 #[test]
-fn repeated_failures_keep_first_and_last_sample() {
+fn repeated_failures_keep_only_first_and_last_response_body() {
     let mut day = DaySegment::default();
     day.add(
         (0..9).map(|number| {
@@ -174,7 +174,7 @@ fn repeated_failures_keep_first_and_last_sample() {
 }
 
 #[test]
-fn outage_packs_compactly_keeping_first_and_last_headers() {
+fn day_long_outage_compresses_by_dropping_repeated_headers() {
     let failure = |number: i64| {
         let value = Uuid::from_u128((number as u128 + 1).wrapping_mul(u128::MAX / 1_000_003));
         let header = wire::AnswerHeader { name: "x-request-id".into(), value: value.to_string() };
@@ -242,17 +242,17 @@ fn typical_check_packs_into_under_seven_bytes() {
 
     let mut day = DaySegment::default();
     day.add(checks);
-    let segment = day.pack().len();
-    let summary = DaySummary::from_segment(&day).pack().len();
-    let bytes_per_check = (segment + summary) as f64 / 2_880.0;
+    let segment_bytes = day.pack().len();
+    let summary_bytes = DaySummary::from_segment(&day).pack().len();
+    let bytes_per_check = (segment_bytes + summary_bytes) as f64 / 2_880.0;
     assert!(
         bytes_per_check < 7.0,
-        "{segment} and {summary} bytes, {bytes_per_check:.2} for a check"
+        "{segment_bytes} and {summary_bytes} bytes, {bytes_per_check:.2} for a check"
     );
 }
 
 #[test]
-fn summary_matches_counts_and_durations_of_segment() {
+fn daily_summary_matches_counts_and_durations_of_its_checks() {
     let mut day = DaySegment::default();
     // Each six-hour period has 720 slots. Every check in the second period fails.
     day.add((0..1_440).map(|number| {
@@ -263,10 +263,10 @@ fn summary_matches_counts_and_durations_of_segment() {
     let counts = summary.quarters.each_ref().map(|quarter| (quarter.ok, quarter.failed));
     assert_eq!(counts, [(720, 0), (0, 720), (0, 0), (0, 0)]);
 
-    let quarter_us = DAY_US / 4;
-    let mut chart = Chart::new(ts_us(0) + DAY * DAY_US, quarter_us, 4);
+    let quarter_day = UTC_DAY_LENGTH / 4;
+    let mut chart = Chart::new(ts_us(0) + DAY * UTC_DAY_LENGTH, quarter_day, 4);
     for (index, quarter) in summary.quarters.iter().enumerate() {
-        chart.add_quarter(DaySummary::quarter_start(DAY, index), quarter);
+        chart.add_six_hour_summary(DaySummary::quarter_start(DAY, index), quarter);
     }
     assert_eq!(chart.success_and_total_counts(), (720, 1_440));
 
@@ -331,7 +331,7 @@ fn consecutive_equal_states_merge_into_one_span() {
 
 proptest! {
     #[test]
-    fn unpacked_timings_match_full_segment(checks in proptest::collection::vec(any_check(), 0..60)) {
+    fn decoding_only_timings_matches_full_decoding(checks in proptest::collection::vec(any_check(), 0..60)) {
         let mut day = DaySegment::default();
         day.add(checks);
         let range = ts(slot_due_us(500) / 1_000)..ts(slot_due_us(2_500) / 1_000);
@@ -339,7 +339,7 @@ proptest! {
         let actual = timings.iter().map(|timing| (timing.due_at, DurationBucket::from_micros(timing.duration)));
         let scheduled = day.checks().iter().filter(|check| check.confirmation_index == 0 && day.outcome(check) <= FAIL);
         let expected = scheduled.map(|check| {
-            (check.due.to_millis(), if day.outcome(check) == FAIL { DurationBucket::NONE } else { check.duration() })
+            (check.due_at.to_millis(), if day.outcome(check) == FAIL { DurationBucket::NONE } else { check.duration() })
         });
         prop_assert!(actual.eq(expected.filter(|(at, _)| range.contains(at))));
     }

@@ -30,11 +30,11 @@ fn assigned_region((number, region): (u128, &str)) -> MonitorRegion {
     };
     let region = region.to_owned();
     let region_id = Some(RegionId::from_u128(number));
-    let held = Some(assignment);
+    let assignment = Some(assignment);
     MonitorRegion {
         region,
         region_id,
-        assignment: held,
+        assignment,
         row: None,
         mismatch: None,
         vote_exclusion: None,
@@ -94,16 +94,16 @@ fn check_report(symbol: char, slot: i64, started_at: i64) -> SlotReport {
 
 /// Applies `change` to the snapshot, treating any outage as announced immediately.
 fn apply_change(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
-    let previous = snapshot.incident.take();
+    let previous_incident = snapshot.incident.take();
     let down_scope = (change.verdict == Verdict::Down).then_some(change.scope);
-    let widest_down = previous.as_ref().and_then(|open| open.max_down_scope).max(down_scope);
-    let open = json!({ "verdict": change.verdict, "scope": change.scope, "cause": change.cause,
+    let max_down_scope = previous_incident.as_ref().and_then(|incident| incident.max_down_scope).max(down_scope);
+    let incident_json = json!({ "verdict": change.verdict, "scope": change.scope, "cause": change.cause,
         "regions": change.regions, "started_at": change.started_at, "changed_at": now,
-        "opened_at": previous.map_or(now, |open| open.opened_at.as_millis()), "widest_down": widest_down,
-        "paged": widest_down.is_some(), "opening_waits": false, "told_quietly": true,
+        "opened_at": previous_incident.map_or(now, |open| open.opened_at.as_millis()), "widest_down": max_down_scope,
+        "paged": max_down_scope.is_some(), "opening_waits": false, "told_quietly": true,
         "details": change.details() });
-    let open = serde_json::from_value(open).unwrap();
-    snapshot.incident = (change.kind() != EventKind::Resolved).then_some(open);
+    let incident = serde_json::from_value(incident_json).unwrap();
+    snapshot.incident = (change.kind() != EventKind::Resolved).then_some(incident);
 }
 
 /// Runs space-separated `rounds` of checks and returns the incident changes. Each round has one
@@ -126,10 +126,10 @@ fn run_rounds(recover_after: u32, rounds: &str) -> Vec<Change> {
                 failing_agent: None,
             };
 
-            let evaluated = evaluate(&mut snapshot, &[reports], ms(0), ts(now));
-            snapshot.state = evaluated.state.unwrap_or(snapshot.state);
-            evaluated.change.iter().for_each(|change| apply_change(&mut snapshot, change, now));
-            changes.extend(evaluated.change);
+            let monitor_changes = evaluate(&mut snapshot, &[reports], ms(0), ts(now));
+            snapshot.state = monitor_changes.state.unwrap_or(snapshot.state);
+            monitor_changes.change.iter().for_each(|change| apply_change(&mut snapshot, change, now));
+            changes.extend(monitor_changes.change);
         }
     }
     changes
@@ -140,7 +140,7 @@ fn filter_by_kind(changes: &[Change], kind: EventKind) -> Vec<&Change> {
 }
 
 #[test]
-fn slow_region_opens_local_incident_until_recovered() {
+fn single_slow_region_opens_low_priority_incident() {
     let changes = run_rounds(2, "s.. s.. ... s.. x.. s.. s.. ... ...");
     let [opened, resolved] = &changes[..] else { panic!("{changes:#?}") };
     assert_eq!(opened.summary, "shop is slow in 1 of 3 regions (east): takes 2 s");
@@ -151,7 +151,7 @@ fn slow_region_opens_local_incident_until_recovered() {
 }
 
 #[test]
-fn isolated_slow_checks_and_other_warnings_open_nothing() {
+fn isolated_slow_checks_and_single_region_warnings_open_no_incident() {
     assert_eq!(run_rounds(2, "s.. ... s.. .s."), []);
     assert_eq!(run_rounds(2, "p.. p.. s.. ... ..."), []);
     assert_eq!(run_rounds(2, "c.. c.. c.."), []);
@@ -162,9 +162,9 @@ fn last_region_to_recover_opens_no_new_incident() {
     for recover_after in 1..=3 {
         let changes = run_rounds(recover_after, "sss sss sss ... ... ... ...");
         assert_eq!(filter_by_kind(&changes, EventKind::Opened).len(), 1, "{changes:#?}");
-        let last = changes.last().unwrap();
-        assert_eq!((last.kind(), last.verdict), (EventKind::Resolved, Verdict::Degraded));
-        assert!(!last.summary.contains("still"), "{}", last.summary);
+        let last_change = changes.last().unwrap();
+        assert_eq!((last_change.kind(), last_change.verdict), (EventKind::Resolved, Verdict::Degraded));
+        assert!(!last_change.summary.contains("still"), "{}", last_change.summary);
     }
 }
 

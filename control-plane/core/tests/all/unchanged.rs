@@ -53,7 +53,7 @@ fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
     MonitorSnapshot { monitor, state, incident, results_delayed_until: None }
 }
 
-fn unchanged_for_secs(mut snapshot: MonitorSnapshot, rechecks: RecheckAvailability) -> Option<i64> {
+fn secs_until_next_evaluation(mut snapshot: MonitorSnapshot, rechecks: RecheckAvailability) -> Option<i64> {
     let mut changes = evaluate(&mut snapshot, &[], ms(0), NOW);
     assert_eq!(changes.change, None);
     rechecks.plan(&snapshot, &mut changes, NOW);
@@ -61,10 +61,10 @@ fn unchanged_for_secs(mut snapshot: MonitorSnapshot, rechecks: RecheckAvailabili
 }
 
 #[test]
-fn ongoing_outage_skips_evaluation_until_recheck_or_timeout() {
+fn ongoing_outage_is_not_reevaluated_until_next_deadline() {
     let modes = [RecheckAvailability::RateLimited, RecheckAvailability::Available];
     assert_eq!(
-        modes.map(|mode| unchanged_for_secs(snapshot("down", NOW - ms(5_000)), mode)),
+        modes.map(|mode| secs_until_next_evaluation(snapshot("down", NOW - ms(5_000)), mode)),
         [Some(600), Some(8)]
     );
 }
@@ -72,32 +72,32 @@ fn ongoing_outage_skips_evaluation_until_recheck_or_timeout() {
 #[test]
 fn outage_is_evaluated_before_results_go_stale() {
     let skip_for_age =
-        |age| unchanged_for_secs(snapshot("down", NOW - ms(age)), RecheckAvailability::RateLimited);
+        |age| secs_until_next_evaluation(snapshot("down", NOW - ms(age)), RecheckAvailability::RateLimited);
     assert_eq!([35_000, 75_000, 85_000].map(skip_for_age), [Some(25), Some(8), None]);
 }
 
 #[test]
 fn first_failure_defers_evaluation_until_next_result() {
     assert_eq!(
-        unchanged_for_secs(snapshot("up", NOW - ms(5_000)), RecheckAvailability::Available),
+        secs_until_next_evaluation(snapshot("up", NOW - ms(5_000)), RecheckAvailability::Available),
         Some(60)
     );
 }
 
 #[test]
-fn incident_change_needs_no_second_evaluation() {
-    let mut opening = snapshot("up", NOW - ms(5_000));
-    opening.monitor.regions = snapshot("down", NOW - ms(5_000)).monitor.regions;
-    let changes = evaluate(&mut opening, &[], ms(0), NOW);
+fn monitor_is_not_reevaluated_immediately_after_incident_opens() {
+    let mut failing_snapshot = snapshot("up", NOW - ms(5_000));
+    failing_snapshot.monitor.regions = snapshot("down", NOW - ms(5_000)).monitor.regions;
+    let changes = evaluate(&mut failing_snapshot, &[], ms(0), NOW);
     assert!(changes.change.is_some());
     assert_eq!(
-        unchanged_until(&opening, &changes, RecheckAvailability::RateLimited, NOW),
+        unchanged_until(&failing_snapshot, &changes, RecheckAvailability::RateLimited, NOW),
         Some(NOW + ms(600_000))
     );
 }
 
 #[test]
-fn verdict_stays_unknown_while_backlog_arrives() {
+fn monitor_stays_unknown_while_delayed_results_are_arriving() {
     let verdict = |lag_ms, last_batch_ms| {
         let mut snapshot = snapshot("up", NOW - ms(lag_ms));
         (snapshot.state.verdict, snapshot.results_delayed_until) =

@@ -14,21 +14,21 @@ fn brute_force_time_spent(
     windows: &[Range<Timestamp>],
     range: Range<Timestamp>,
 ) -> TimeSpent {
-    let mut spent = TimeSpent::default();
+    let mut totals = TimeSpent::default();
     for at in (range.start.as_millis()..range.end.as_millis()).map(ts) {
         let Some((_, Some(verdict))) = changes.iter().rfind(|(since, _)| *since <= at) else {
             continue;
         };
         let total = match verdict {
-            _ if windows.iter().any(|window| window.contains(&at)) => &mut spent.maintenance,
-            Verdict::Up => &mut spent.up,
-            Verdict::Degraded => &mut spent.degraded,
-            Verdict::Down => &mut spent.down,
-            Verdict::Unknown => &mut spent.unknown,
+            _ if windows.iter().any(|window| window.contains(&at)) => &mut totals.maintenance,
+            Verdict::Up => &mut totals.up,
+            Verdict::Degraded => &mut totals.degraded,
+            Verdict::Down => &mut totals.down,
+            Verdict::Unknown => &mut totals.unknown,
         };
         *total += ms(1);
     }
-    spent
+    totals
 }
 
 pub(crate) fn any_verdict() -> impl Strategy<Value = Option<Verdict>> {
@@ -38,7 +38,7 @@ pub(crate) fn any_verdict() -> impl Strategy<Value = Option<Verdict>> {
 
 proptest! {
     #[test]
-    fn time_spent_matches_brute_force(
+    fn time_in_each_state_matches_brute_force_calculation(
         changes in proptest::collection::btree_map(0i64..1_000, any_verdict(), 0..20),
         windows in proptest::collection::vec((0i64..1_000, 0i64..200), 0..6),
         from in 0i64..1_000, length in 0i64..1_000,
@@ -55,7 +55,7 @@ proptest! {
 
 #[test]
 fn uptime_rounds_down_and_excludes_unknown_time() {
-    let spent = TimeSpent {
+    let time_spent = TimeSpent {
         up: ms(9_999_999),
         down: ms(1),
         unknown: ms(50),
@@ -63,8 +63,8 @@ fn uptime_rounds_down_and_excludes_unknown_time() {
         degraded: ms(0),
         excluded: ms(3),
     };
-    assert_eq!(spent.uptime(), Some(0.999_999));
-    assert_eq!(TimeSpent { down: ms(0), ..spent }.uptime(), Some(1.0));
+    assert_eq!(time_spent.uptime(), Some(0.999_999));
+    assert_eq!(TimeSpent { down: ms(0), ..time_spent }.uptime(), Some(1.0));
     assert_eq!(TimeSpent { unknown: ms(5), ..TimeSpent::default() }.uptime(), None);
 }
 
@@ -101,14 +101,14 @@ fn timeline_with_maintenance(changes: &[(i64, State)], maintenance: Range<i64>) 
 }
 
 #[test]
-fn maintenance_does_not_mask_other_monitors() {
+fn maintenance_on_one_monitor_does_not_hide_downtime_of_another() {
     let up = State::Up;
     let down = State::Down;
     let in_maintenance = timeline_with_maintenance(&[(0, up), (20, down), (50, up)], 10..60);
-    let failing = timeline_with_maintenance(&[(0, up), (40, down), (70, up)], 0..0);
+    let failing_timeline = timeline_with_maintenance(&[(0, up), (40, down), (70, up)], 0..0);
     let expected = TimeSpent { up: ms(70), down: ms(30), ..TimeSpent::default() };
     assert_eq!(
-        Timeline::merge_worst([&in_maintenance, &failing]).time_spent(ts(0)..ts(100)),
+        Timeline::merge_worst([&in_maintenance, &failing_timeline]).time_spent(ts(0)..ts(100)),
         expected
     );
 }

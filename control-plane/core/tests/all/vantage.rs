@@ -4,7 +4,7 @@ use crate::units::ms;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::{
-    Agent, AgentObservation, MAX_SUDDEN_FAILURE_AGE, MIN_DISTRUST, ObservedTarget, TrustInput,
+    Agent, AgentObservation, MAX_SUDDEN_FAILURE_AGE, MIN_DISTRUST_DURATION, ObservedTarget, TrustInput,
     TrustPlan, plan_trust,
 };
 use std::collections::BTreeSet;
@@ -70,36 +70,36 @@ fn trusted_agent(id: &str, region: &str) -> Agent {
 }
 
 #[test]
-fn contradicted_agent_is_distrusted_immediately() {
+fn agent_failing_on_targets_healthy_elsewhere_is_marked_faulty() {
     // The fault started 9 s ago, so only the three latest observations are failures.
     let plan = plan_trust(&fleet_input(|agent, site| agent == 0 && site < 3), NOW);
     assert_eq!(plan.to_distrust, ["a"]);
     assert_eq!(plan.incidents_to_open[0].subject, SubjectKind::Agent);
     assert_eq!(
-        (plan.incidents_to_open[0].contradicted, plan.incidents_to_open[0].compared),
+        (plan.incidents_to_open[0].contradicted_count, plan.incidents_to_open[0].compared_count),
         (3, 10)
     );
     assert_eq!(plan.incidents_to_open[0].since, Some(NOW - ms(8_000)));
 }
 
 #[test]
-fn old_failures_do_not_count_as_sudden_fault() {
-    let mut blocked = fleet_input(|agent, site| agent == 0 && site < 3);
-    for target in &mut blocked.targets[..3] {
+fn long_standing_failures_on_few_targets_do_not_mark_agent_faulty() {
+    let mut blocked_agent_input = fleet_input(|agent, site| agent == 0 && site < 3);
+    for target in &mut blocked_agent_input.targets[..3] {
         target.observations[0].failing_since = Some(NOW - MAX_SUDDEN_FAILURE_AGE - ms(1));
     }
-    assert!(plan_trust(&blocked, NOW).is_empty());
+    assert!(plan_trust(&blocked_agent_input, NOW).is_empty());
 }
 
 #[test]
-fn failures_seen_by_majority_do_not_cause_distrust() {
+fn failures_seen_by_most_agents_do_not_mark_them_faulty() {
     assert!(plan_trust(&fleet_input(|_, _| true), NOW).is_empty());
     assert!(plan_trust(&fleet_input(|agent, _| agent < 2), NOW).is_empty(), "two against one");
     assert!(plan_trust(&fleet_input(|_, _| false), NOW).is_empty());
 }
 
 #[test]
-fn stale_peer_observations_do_not_cause_distrust() {
+fn stale_results_from_other_agents_do_not_mark_agent_faulty() {
     // Each agent has checked different sites since the outage started, and all of those checks
     // failed.
     let mut outage = fleet_input(|agent, site| site % 3 == agent);
@@ -116,7 +116,7 @@ fn stale_peer_observations_do_not_cause_distrust() {
 }
 
 #[test]
-fn only_peer_checks_after_failure_can_contradict() {
+fn agent_is_marked_faulty_only_after_other_agents_recheck_targets() {
     // Three targets fail together, and agent `a` is the first to check each of them.
     let mut outage = fleet_input(|_, _| false);
     for (site, target) in outage.targets.iter_mut().enumerate() {
@@ -145,9 +145,9 @@ fn only_peer_checks_after_failure_can_contradict() {
     assert_eq!(plan_trust(&both_peers, NOW).to_distrust, ["a"]);
 
     // The wait for the remaining peer has a timeout, and is skipped with a quorum of one.
-    let mut timed_out = one_peer.clone();
-    timed_out.targets[..3].iter_mut().for_each(|target| target.peer_wait = ms(9_999));
-    assert_eq!(plan_trust(&timed_out, NOW).to_distrust, ["a"]);
+    let mut timed_out_input = one_peer.clone();
+    timed_out_input.targets[..3].iter_mut().for_each(|target| target.peer_wait = ms(9_999));
+    assert_eq!(plan_trust(&timed_out_input, NOW).to_distrust, ["a"]);
     let mut quorum_of_one = one_peer.clone();
     quorum_of_one.targets[..3].iter_mut().for_each(|target| target.quorum = 1);
     assert_eq!(plan_trust(&quorum_of_one, NOW).to_distrust, ["a"]);
@@ -160,38 +160,38 @@ fn only_peer_checks_after_failure_can_contradict() {
 }
 
 #[test]
-fn last_agent_to_see_recovery_stays_trusted() {
+fn last_agent_to_see_recovery_is_not_marked_faulty() {
     // Three targets failed everywhere for a minute, and every agent except `a` has since seen them
     // recover.
-    let mut recovering = fleet_input(|_, _| false);
-    for target in &mut recovering.targets[..3] {
+    let mut recovery_input = fleet_input(|_, _| false);
+    for target in &mut recovery_input.targets[..3] {
         set_failing(&mut target.observations[0], NOW - ms(60_000), NOW - ms(9_000));
         set_healthy(&mut target.observations[1], NOW - ms(6_000), NOW - ms(6_000));
         set_healthy(&mut target.observations[2], NOW - ms(3_000), NOW - ms(3_000));
     }
-    assert!(plan_trust(&recovering, NOW).is_empty());
+    assert!(plan_trust(&recovery_input, NOW).is_empty());
 
     // Agent `a` checks again and still fails.
-    for target in &mut recovering.targets[..3] {
+    for target in &mut recovery_input.targets[..3] {
         set_failing(&mut target.observations[0], NOW - ms(60_000), NOW - ms(2_000));
     }
-    assert_eq!(plan_trust(&recovering, NOW).to_distrust, ["a"]);
+    assert_eq!(plan_trust(&recovery_input, NOW).to_distrust, ["a"]);
 
     // Agent `a` is still marked as faulty if the other agents found the targets healthy just after
     // its failure, and have checked again since.
-    for target in &mut recovering.targets[..3] {
+    for target in &mut recovery_input.targets[..3] {
         set_failing(&mut target.observations[0], NOW - ms(9_000), NOW - ms(9_000));
         set_healthy(&mut target.observations[1], NOW - ms(8_000), NOW - ms(1_000));
         set_healthy(&mut target.observations[2], NOW - ms(8_000), NOW - ms(1_000));
     }
-    assert_eq!(plan_trust(&recovering, NOW).to_distrust, ["a"]);
+    assert_eq!(plan_trust(&recovery_input, NOW).to_distrust, ["a"]);
 }
 
 #[test]
-fn one_healthy_region_cannot_override_failing_quorum() {
+fn one_healthy_region_does_not_mark_failing_majority_as_faulty() {
     // Two of three regions are failing, and agent `a` was marked as faulty before `b` had checked.
     let mut outage = fleet_input(|agent, _| agent < 2);
-    outage.agents[0].distrusted_at = Some(NOW - MIN_DISTRUST);
+    outage.agents[0].distrusted_at = Some(NOW - MIN_DISTRUST_DURATION);
     outage.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
     let changes = plan_trust(&outage, NOW);
     assert_eq!((changes.to_distrust.len(), changes.to_trust), (0, vec!["a".to_owned()]));
@@ -205,7 +205,7 @@ fn one_healthy_region_cannot_override_failing_quorum() {
 }
 
 #[test]
-fn agents_that_reach_quorum_stay_trusted() {
+fn agents_are_not_marked_faulty_when_their_failures_reach_quorum() {
     let mut two_of_five = fleet_input(|agent, _| agent < 2);
     for agent in ["d", "e"] {
         two_of_five.agents.push(trusted_agent(agent, agent));
@@ -222,68 +222,68 @@ fn agents_that_reach_quorum_stay_trusted() {
 }
 
 #[test]
-fn last_agent_to_see_regional_recovery_stays_trusted() {
+fn last_agent_to_see_regional_recovery_is_not_marked_faulty() {
     // Three targets failed for two of the three agents for a minute, and agent `b` hasn't checked
     // again yet.
-    let mut recovering = fleet_input(|_, _| false);
-    for target in &mut recovering.targets[..3] {
+    let mut recovery_input = fleet_input(|_, _| false);
+    for target in &mut recovery_input.targets[..3] {
         set_healthy(&mut target.observations[0], NOW - ms(3_000), NOW - ms(3_000));
         set_failing(&mut target.observations[1], NOW - ms(60_000), NOW - ms(9_000));
         set_healthy(&mut target.observations[2], NOW - ms(90_000), NOW - ms(2_000));
     }
-    assert!(plan_trust(&recovering, NOW).is_empty());
+    assert!(plan_trust(&recovery_input, NOW).is_empty());
 }
 
 #[test]
-fn distrusted_agent_does_not_shield_other_agents() {
+fn one_faulty_agent_does_not_prevent_detecting_another() {
     // Agent `a` develops a fault. Agent `c` is already marked as faulty, and has long been failing
     // every check.
-    let mut broken = fleet_input(|agent, site| agent == 2 || (agent == 0 && site < 3));
-    broken.agents[2].distrusted_at = Some(NOW - ms(1_000));
-    broken.open_incidents.insert((SubjectKind::Agent, "c".to_owned()));
-    for target in &mut broken.targets {
+    let mut faulty_fleet = fleet_input(|agent, site| agent == 2 || (agent == 0 && site < 3));
+    faulty_fleet.agents[2].distrusted_at = Some(NOW - ms(1_000));
+    faulty_fleet.open_incidents.insert((SubjectKind::Agent, "c".to_owned()));
+    for target in &mut faulty_fleet.targets {
         target.observations[2].failing_since = Some(NOW - ms(600_000));
     }
 
-    let mut extra_targets = broken.targets.clone();
+    let mut extra_targets = faulty_fleet.targets.clone();
     // Give agent `c` more targets than agent `b`.
     for (number, target) in extra_targets.iter_mut().enumerate() {
         target.host = format!("www.other-{number}.example");
         target.observations.retain(|observation| observation.agent == "c");
         target.observations[0].observed_at = NOW - ms(1_000);
     }
-    broken.targets.extend(extra_targets);
-    assert_eq!(plan_trust(&broken, NOW).to_distrust, ["a"]);
+    faulty_fleet.targets.extend(extra_targets);
+    assert_eq!(plan_trust(&faulty_fleet, NOW).to_distrust, ["a"]);
 }
 
 #[test]
-fn trust_returns_despite_few_shared_or_blocked_targets() {
-    let distrusted_at = NOW - MIN_DISTRUST;
-    let with_distrust = |mut input: TrustInput| {
+fn faulty_agent_can_recover_with_few_comparable_targets() {
+    let distrusted_at = NOW - MIN_DISTRUST_DURATION;
+    let mark_first_agent_faulty = |mut input: TrustInput| {
         input.agents[0].distrusted_at = Some(distrusted_at);
         input.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
         input
     };
 
     // Only two of the agent's ten targets are checked by peers, and both are healthy again.
-    let mut few_shared = with_distrust(fleet_input(|_, _| false));
-    for target in &mut few_shared.targets[2..] {
+    let mut few_shared_targets = mark_first_agent_faulty(fleet_input(|_, _| false));
+    for target in &mut few_shared_targets.targets[2..] {
         target.observations.truncate(1);
     }
-    assert_eq!(plan_trust(&few_shared, NOW).to_trust, ["a"]);
+    assert_eq!(plan_trust(&few_shared_targets, NOW).to_trust, ["a"]);
 
     // Four of the ten targets were blocking the agent long before its fault.
-    let mut blocked = with_distrust(fleet_input(|agent, site| agent == 0 && site < 4));
-    for target in &mut blocked.targets[..4] {
+    let mut blocked_agent_input = mark_first_agent_faulty(fleet_input(|agent, site| agent == 0 && site < 4));
+    for target in &mut blocked_agent_input.targets[..4] {
         target.observations[0].failing_since = Some(distrusted_at - ms(3_600_000));
     }
-    assert_eq!(plan_trust(&blocked, NOW).to_trust, ["a"]);
-    let recent = with_distrust(fleet_input(|agent, site| agent == 0 && site < 4));
-    assert!(plan_trust(&recent, NOW).to_trust.is_empty(), "these came with the fault");
+    assert_eq!(plan_trust(&blocked_agent_input, NOW).to_trust, ["a"]);
+    let recent_failures_input = mark_first_agent_faulty(fleet_input(|agent, site| agent == 0 && site < 4));
+    assert!(plan_trust(&recent_failures_input, NOW).to_trust.is_empty(), "these came with the fault");
 }
 
 #[test]
-fn few_or_related_failures_do_not_cause_distrust() {
+fn failures_on_few_or_related_targets_do_not_mark_agent_faulty() {
     assert!(plan_trust(&fleet_input(|agent, site| agent == 0 && site < 2), NOW).is_empty());
 
     let mut same_network = fleet_input(|agent, site| agent == 0 && site < 6);
@@ -300,7 +300,7 @@ fn few_or_related_failures_do_not_cause_distrust() {
 }
 
 #[test]
-fn single_domain_hosts_in_distinct_networks_are_unrelated() {
+fn hosts_in_one_domain_count_as_independent_if_networks_differ() {
     let plan_single_domain = |network: fn(usize) -> Option<String>| {
         let mut input = fleet_input(|agent, _| agent == 0);
         for (index, target) in input.targets.iter_mut().enumerate() {
@@ -311,7 +311,7 @@ fn single_domain_hosts_in_distinct_networks_are_unrelated() {
     };
     let distinct_networks = plan_single_domain(|index| Some(format!("192.0.{index}.0/24")));
     assert_eq!(
-        (&distinct_networks.to_distrust, distinct_networks.incidents_to_open[0].unrelated),
+        (&distinct_networks.to_distrust, distinct_networks.incidents_to_open[0].unrelated_count),
         (&vec!["a".to_owned()], 10)
     );
     assert!(plan_single_domain(|_| Some("192.0.2.0/24".to_owned())).is_empty(), "one network");
@@ -319,7 +319,7 @@ fn single_domain_hosts_in_distinct_networks_are_unrelated() {
 }
 
 #[test]
-fn domains_under_same_public_suffix_are_unrelated() {
+fn domains_sharing_only_public_suffix_count_as_independent_targets() {
     let mut sites = fleet_input(|agent, site| agent == 0 && site < 3);
     for (index, target) in sites.targets.iter_mut().enumerate() {
         target.host = format!("www.shop-{index}.co.uk");
@@ -328,44 +328,44 @@ fn domains_under_same_public_suffix_are_unrelated() {
 }
 
 #[test]
-fn restoring_trust_requires_new_healthy_results() {
-    let distrusted_at = NOW - MIN_DISTRUST;
-    let mut broken = fleet_input(|agent, _| agent == 0);
-    broken.agents[0].distrusted_at = Some(distrusted_at);
-    broken.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
-    assert!(plan_trust(&broken, NOW).is_empty());
+fn faulty_agent_is_trusted_again_only_after_new_healthy_results() {
+    let distrusted_at = NOW - MIN_DISTRUST_DURATION;
+    let mut faulty_fleet = fleet_input(|agent, _| agent == 0);
+    faulty_fleet.agents[0].distrusted_at = Some(distrusted_at);
+    faulty_fleet.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
+    assert!(plan_trust(&faulty_fleet, NOW).is_empty());
 
-    let mut healthy = fleet_input(|agent, site| agent == 0 && site < 2);
-    healthy.agents.clone_from(&broken.agents);
-    healthy.open_incidents.clone_from(&broken.open_incidents);
-    let recovered = plan_trust(&healthy, NOW);
-    assert_eq!((recovered.to_trust.len(), recovered.incidents_to_resolve.len()), (1, 1));
-    healthy.agents[0].distrusted_at = Some(distrusted_at + ms(1));
-    assert!(plan_trust(&healthy, NOW).is_empty(), "not so fast");
+    let mut healthy_fleet = fleet_input(|agent, site| agent == 0 && site < 2);
+    healthy_fleet.agents.clone_from(&faulty_fleet.agents);
+    healthy_fleet.open_incidents.clone_from(&faulty_fleet.open_incidents);
+    let recovery_plan = plan_trust(&healthy_fleet, NOW);
+    assert_eq!((recovery_plan.to_trust.len(), recovery_plan.incidents_to_resolve.len()), (1, 1));
+    healthy_fleet.agents[0].distrusted_at = Some(distrusted_at + ms(1));
+    assert!(plan_trust(&healthy_fleet, NOW).is_empty(), "not so fast");
 
     // Old observations, missing observations and agreement with another faulty agent are not
     // evidence of recovery.
-    let mut stale = fleet_input(|agent, site| agent == 0 && site < 1);
-    stale.agents.clone_from(&broken.agents);
-    stale.open_incidents.clone_from(&broken.open_incidents);
-    for target in &mut stale.targets[1..] {
+    let mut stale_fleet = fleet_input(|agent, site| agent == 0 && site < 1);
+    stale_fleet.agents.clone_from(&faulty_fleet.agents);
+    stale_fleet.open_incidents.clone_from(&faulty_fleet.open_incidents);
+    for target in &mut stale_fleet.targets[1..] {
         target.observations[0].observed_at = distrusted_at - ms(1);
     }
-    assert!(plan_trust(&stale, NOW).is_empty());
-    let silent = TrustInput { targets: Vec::new(), ..broken.clone() };
-    assert!(plan_trust(&silent, NOW).is_empty());
+    assert!(plan_trust(&stale_fleet, NOW).is_empty());
+    let fleet_without_results = TrustInput { targets: Vec::new(), ..faulty_fleet.clone() };
+    assert!(plan_trust(&fleet_without_results, NOW).is_empty());
 
     let mut two_faulty = fleet_input(|agent, _| agent < 2);
-    two_faulty.agents.clone_from(&broken.agents);
-    two_faulty.open_incidents.clone_from(&broken.open_incidents);
+    two_faulty.agents.clone_from(&faulty_fleet.agents);
+    two_faulty.open_incidents.clone_from(&faulty_fleet.open_incidents);
     for target in &mut two_faulty.targets {
         target.observations[0].failing_since = Some(NOW - ms(600_000));
     }
     assert!(!plan_trust(&two_faulty, NOW).to_trust.contains(&"a".to_owned()));
 
-    let mut idle = silent;
-    idle.agents[0].has_assignments = false;
-    assert_eq!(plan_trust(&idle, NOW).to_trust, ["a"], "it watches nothing any more");
+    let mut idle_fleet = fleet_without_results;
+    idle_fleet.agents[0].has_assignments = false;
+    assert_eq!(plan_trust(&idle_fleet, NOW).to_trust, ["a"], "it watches nothing any more");
 }
 
 #[test]
@@ -382,16 +382,16 @@ fn agents_failing_together_open_one_region_incident() {
     let subjects = |plan: TrustPlan| {
         plan.incidents_to_open.iter().map(|fault| fault.subject).collect::<Vec<_>>()
     };
-    let simultaneous = plan_trust(&input, NOW);
-    assert_eq!(simultaneous.to_distrust, ["a", "a2"]);
-    assert_eq!(subjects(simultaneous), [SubjectKind::Region]);
+    let simultaneous_plan = plan_trust(&input, NOW);
+    assert_eq!(simultaneous_plan.to_distrust, ["a", "a2"]);
+    assert_eq!(subjects(simultaneous_plan), [SubjectKind::Region]);
 
     input.agents[0].distrusted_at = Some(NOW - ms(5_000));
     input.open_incidents.insert((SubjectKind::Agent, "a".to_owned()));
-    let staggered = plan_trust(&input, NOW);
+    let staggered_plan = plan_trust(&input, NOW);
     assert!(
-        staggered.incidents_to_resolve.is_empty(),
+        staggered_plan.incidents_to_resolve.is_empty(),
         "what is told of an agent stays the agent's"
     );
-    assert_eq!(subjects(staggered), [SubjectKind::Agent]);
+    assert_eq!(subjects(staggered_plan), [SubjectKind::Agent]);
 }

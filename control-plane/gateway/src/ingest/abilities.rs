@@ -14,10 +14,10 @@ use std::collections::BTreeMap;
 ///
 /// All maps are keyed by monitor ID and revision.
 #[derive(Debug, Default)]
-pub(super) struct AbilityChanges {
+pub(super) struct EligibilityChanges {
     /// Assignments with no successful or failed check yet. The value is `true` if the agent has
     /// rejected a check.
-    unproven: BTreeMap<(MonitorId, i64), bool>,
+    awaiting_first_check: BTreeMap<(MonitorId, i64), bool>,
     /// Start time of each assignment's first successful or failed check, or `None` if the agent
     /// rejected the check.
     pub(super) first_checks: BTreeMap<(MonitorId, i64), Option<Timestamp>>,
@@ -27,19 +27,19 @@ pub(super) struct AbilityChanges {
     pub(super) rejection_changes: BTreeMap<(MonitorId, i64), bool>,
 }
 
-impl AbilityChanges {
+impl EligibilityChanges {
     pub(super) fn new(assignments: &[AgentAssignment]) -> Self {
         let key = |assignment: &AgentAssignment| {
-            (assignment.assigned.monitor_id, assignment.assigned.revision)
+            (assignment.assigned_slots.monitor_id, assignment.assigned_slots.revision)
         };
-        let unproven = assignments
+        let awaiting_first_check = assignments
             .iter()
             .filter_map(|assignment| Some((key(assignment), assignment.has_rejected?)));
         let rejections = assignments
             .iter()
             .filter_map(|assignment| Some((key(assignment), assignment.is_rejection_current?)));
         Self {
-            unproven: unproven.collect(),
+            awaiting_first_check: awaiting_first_check.collect(),
             stored_rejections: rejections.collect(),
             ..Self::default()
         }
@@ -58,7 +58,7 @@ impl AbilityChanges {
             _ => {}
         }
 
-        let Some(has_rejected) = self.unproven.get(&key) else { return };
+        let Some(has_rejected) = self.awaiting_first_check.get(&key) else { return };
         match can_run {
             Some(true) => {
                 let first_started_at = self.first_checks.entry(key).or_default();

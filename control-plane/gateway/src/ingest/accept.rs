@@ -1,6 +1,6 @@
 //! Validates a batch's rows against the monitors and confirmation checks assigned to the agent.
 
-use super::abilities::AbilityChanges;
+use super::abilities::EligibilityChanges;
 use super::redact::redact_rows;
 use super::reports::PendingReports;
 use super::verify::VerifiedBatch;
@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct AcceptedRows {
     pub(super) rows: Vec<NewResult>,
-    pub(super) missed: Vec<NewMissedRange>,
+    pub(super) missed_ranges: Vec<NewMissedRange>,
     pub(super) rejected: i64,
 }
 
@@ -33,30 +33,30 @@ pub(super) async fn validate_rows(
     let batch = &verified.batch;
     let orders = load_confirmation_orders(tx, verified).await?;
     let boot_id = BootId::from_slice(&batch.boot_id).unwrap_or_default();
-    let mut abilities = AbilityChanges::new(&agent_assignments);
-    let assigned = agent_assignments.into_iter().map(|assignment| assignment.assigned);
+    let mut eligibility_changes = EligibilityChanges::new(&agent_assignments);
+    let assigned_monitors = agent_assignments.into_iter().map(|assignment| assignment.assigned_slots);
     let validator =
-        RowValidator::new(assigned, orders, verified.lacks_timestamps().then_some(boot_id), now);
+        RowValidator::new(assigned_monitors, orders, verified.lacks_timestamps().then_some(boot_id), now);
     let reference_boot = verified.reference_boot();
 
-    let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), rejected: 0 };
+    let mut accepted = AcceptedRows { rows: Vec::new(), missed_ranges: Vec::new(), rejected: 0 };
     let mut first_error = None;
     accepted.rows.reserve(batch.rows.len());
     for row in redact_rows(tx, verified).await?.iter() {
-        let dated_row = reference_boot.map(|boot| boot.resolve_times(row, &validator));
-        match validator.validate_row(dated_row.as_ref().unwrap_or(row)) {
-            Ok(valid) => {
-                if let Some(SlotReport::Check(check)) = &valid.report {
-                    abilities.record_check((valid.row.monitor_id, valid.row.revision), check);
-                    if dated_row.is_some()
-                        || now - valid.row.ended.to_millis() > LATE_RESULT_THRESHOLD
+        let timestamped_row = reference_boot.map(|boot| boot.resolve_times(row, &validator));
+        match validator.validate_row(timestamped_row.as_ref().unwrap_or(row)) {
+            Ok(validated_row) => {
+                if let Some(SlotReport::Check(check)) = &validated_row.report {
+                    eligibility_changes.record_check((validated_row.row.monitor_id, validated_row.row.revision), check);
+                    if timestamped_row.is_some()
+                        || now - validated_row.row.ended.to_millis() > LATE_RESULT_THRESHOLD
                     {
-                        reports.invalidate_history(source, valid.row.monitor_id, check.started_at);
+                        reports.invalidate_history(source, validated_row.row.monitor_id, check.started_at);
                     }
                 }
-                let report = valid.report.filter(|report| !report.is_too_old(now));
-                reports.add(source, valid.row.monitor_id, valid.row.revision, report);
-                accepted.rows.push(valid.row);
+                let report = validated_row.report.filter(|report| !report.is_too_old(now));
+                reports.add(source, validated_row.row.monitor_id, validated_row.row.revision, report);
+                accepted.rows.push(validated_row.row);
             }
             Err(error) => {
                 accepted.rejected += 1;
@@ -69,14 +69,14 @@ pub(super) async fn validate_rows(
     // timestamped. Verdict history treats those checks as unknown anyway.
     for range in batch.missed.iter().filter(|_| reference_boot.is_none()) {
         match validator.validate_missed(range) {
-            Ok(valid) => {
+            Ok(validated_range) => {
                 if let Some(due_at) =
-                    valid.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD)
+                    validated_range.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD)
                 {
-                    reports.invalidate_history(source, valid.range.monitor_id, due_at);
+                    reports.invalidate_history(source, validated_range.range.monitor_id, due_at);
                 }
-                reports.add(source, valid.range.monitor_id, valid.range.revision, valid.report);
-                accepted.missed.push(valid.range);
+                reports.add(source, validated_range.range.monitor_id, validated_range.range.revision, validated_range.report);
+                accepted.missed_ranges.push(validated_range.range);
             }
             Err(error) => {
                 accepted.rejected += 1;
@@ -93,8 +93,8 @@ pub(super) async fn validate_rows(
     }
 
     let agent = (source.region_id, source.agent_id.as_str());
-    votes::record_eligibility(tx, source.organisation_id, agent, &abilities.first_checks).await?;
-    assignments::record_rejections(tx, source.organisation_id, agent, &abilities.rejection_changes)
+    votes::record_eligibility(tx, source.organisation_id, agent, &eligibility_changes.first_checks).await?;
+    assignments::record_rejections(tx, source.organisation_id, agent, &eligibility_changes.rejection_changes)
         .await?;
     Ok(accepted)
 }
@@ -103,10 +103,10 @@ pub(super) async fn validate_rows(
 /// agent.
 async fn load_confirmation_orders(
     tx: &mut Tx,
-    verified: &VerifiedBatch,
+    verified_batch: &VerifiedBatch,
 ) -> Result<BTreeMap<ConfirmationId, ConfirmationOrder>, StoreError> {
-    let source = &verified.source;
-    let confirmation_rows = verified.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
+    let source = &verified_batch.source;
+    let confirmation_rows = verified_batch.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
     let ids: BTreeSet<ConfirmationId> = confirmation_rows
         .filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok())
         .collect();

@@ -39,12 +39,12 @@ pub(super) async fn store_batches(
     reports: &mut PendingReports,
     now: Timestamp,
 ) -> Result<Vec<CommitOutcome>, StoreError> {
-    let mut remaining: Vec<(usize, &VerifiedBatch)> = group.into_iter().enumerate().collect();
+    let mut remaining_batches: Vec<(usize, &VerifiedBatch)> = group.into_iter().enumerate().collect();
     let mut outcomes = BTreeMap::new();
-    while !remaining.is_empty() {
+    while !remaining_batches.is_empty() {
         let mut agent_ids = BTreeSet::new();
         let current_pass: Vec<_>;
-        (current_pass, remaining) = remaining
+        (current_pass, remaining_batches) = remaining_batches
             .into_iter()
             .partition(|(_, batch)| agent_ids.insert(batch.source.agent_id.clone()));
 
@@ -61,8 +61,8 @@ pub(super) async fn store_batches(
             }
         }
 
-        let stored = write::insert_batches(tx, &new_batches, reports, now).await?;
-        for ((index, (verified, _)), batch) in indices.into_iter().zip(new_batches).zip(stored) {
+        let stored_batches = write::insert_batches(tx, &new_batches, reports, now).await?;
+        for ((index, (verified, _)), batch) in indices.into_iter().zip(new_batches).zip(stored_batches) {
             outcomes.insert(index, CommitOutcome::Stored(batch_outcome(verified, &batch)));
         }
     }
@@ -73,10 +73,10 @@ pub(super) async fn store_batches(
 /// expected sequence number and should be stored.
 async fn check_sequence(
     tx: &mut Tx,
-    verified: &VerifiedBatch,
+    verified_batch: &VerifiedBatch,
     lane: Option<&LockedLane>,
 ) -> Result<Option<CommitOutcome>, StoreError> {
-    let Some(lane) = lane.filter(|lane| lane.organisation_id == verified.source.organisation_id)
+    let Some(lane) = lane.filter(|lane| lane.organisation_id == verified_batch.source.organisation_id)
     else {
         let rejection =
             IngestRejection::new(RefusalCode::NotEnrolled, "this agent is not enrolled");
@@ -88,21 +88,21 @@ async fn check_sequence(
 
     // Reject batches from a superseded session. The newer session has already been told the next
     // batch numbers, and an agent that lost its spool would use them for different batches.
-    if lane.session_id != verified.source.session_id {
+    if lane.session_id != verified_batch.source.session_id {
         return Ok(Some(CommitOutcome::Rejected(IngestRejection::busy(
             "the agent has a newer session",
         ))));
     }
 
-    let number = verified.db_number();
+    let number = verified_batch.db_number();
     if number < lane.next_number {
-        return handle_duplicate(tx, verified).await.map(Some);
+        return handle_duplicate(tx, verified_batch).await.map(Some);
     }
     Ok((number > lane.next_number).then(|| {
-        let expected = lane.next_number.unsigned_abs();
-        let message = format!("number must be {expected}");
+        let expected_number = lane.next_number.unsigned_abs();
+        let message = format!("number must be {expected_number}");
         let mut rejection = IngestRejection::new(RefusalCode::WrongNumber, message);
-        rejection.0.expected_number = expected;
+        rejection.0.expected_number = expected_number;
         CommitOutcome::Rejected(rejection)
     }))
 }
@@ -119,42 +119,42 @@ fn rejection_for_state(state: AgentState) -> Option<IngestRejection> {
 /// Handles a batch whose number is already stored, quarantining the agent if the content differs.
 async fn handle_duplicate(
     tx: &mut Tx,
-    verified: &VerifiedBatch,
+    verified_batch: &VerifiedBatch,
 ) -> Result<CommitOutcome, StoreError> {
-    let source = &verified.source;
-    let lane = verified.db_lane();
+    let source = &verified_batch.source;
+    let lane = verified_batch.db_lane();
     let organisation_id = source.organisation_id;
     let agent_id = source.agent_id.as_str();
-    let number = verified.db_number();
+    let number = verified_batch.db_number();
 
-    let existing = agents::find_batch(tx, organisation_id, agent_id, lane, number).await?;
-    match existing {
-        Some(batch) if batch.payload_hash != verified.payload_hash => {
+    let existing_batch = agents::find_batch(tx, organisation_id, agent_id, lane, number).await?;
+    match existing_batch {
+        Some(batch) if batch.payload_hash != verified_batch.payload_hash => {
             let reason = format!("sent two different batches as number {number} of lane {lane}");
             quarantine(tx, organisation_id, agent_id, &reason).await?;
             let message = "another batch with this number is stored; this agent is quarantined";
             let rejection = IngestRejection::new(RefusalCode::Quarantined, message);
             Ok(CommitOutcome::Rejected(rejection.into_fatal()))
         }
-        Some(batch) => Ok(CommitOutcome::Duplicate(batch_outcome(verified, &batch))),
+        Some(batch) => Ok(CommitOutcome::Duplicate(batch_outcome(verified_batch, &batch))),
         // The batch predates the retained batch records, but its number shows that it was stored.
         None => Ok(CommitOutcome::Duplicate(BatchOutcome {
-            lane: verified.lane,
-            number: verified.number,
-            stored: 0,
-            duplicates: u32::try_from(verified.batch.rows.len()).unwrap_or(u32::MAX),
-            rejected: 0,
+            lane: verified_batch.lane,
+            batch_number: verified_batch.number,
+            stored_rows: 0,
+            duplicate_rows: u32::try_from(verified_batch.batch.rows.len()).unwrap_or(u32::MAX),
+            rejected_rows: 0,
         })),
     }
 }
 
-fn batch_outcome(verified: &VerifiedBatch, batch: &Batch) -> BatchOutcome {
+fn batch_outcome(verified_batch: &VerifiedBatch, batch: &Batch) -> BatchOutcome {
     let to_u32 = |rows: i64| u32::try_from(rows).unwrap_or(u32::MAX);
     BatchOutcome {
-        lane: verified.lane,
-        number: verified.number,
-        stored: to_u32(batch.stored),
-        duplicates: to_u32(batch.duplicates),
-        rejected: to_u32(batch.refused),
+        lane: verified_batch.lane,
+        batch_number: verified_batch.number,
+        stored_rows: to_u32(batch.stored),
+        duplicate_rows: to_u32(batch.duplicates),
+        rejected_rows: to_u32(batch.refused),
     }
 }

@@ -29,9 +29,9 @@ pub(super) async fn run(
     mut queue: mpsc::Receiver<PendingBatch>,
     stop: CancellationToken,
 ) {
-    let mut pending = LaneQueues::new();
+    let mut pending_batches = LaneQueues::new();
     loop {
-        if pending.is_empty() {
+        if pending_batches.is_empty() {
             let first = tokio::select! {
                 biased;
                 () = stop.cancelled(), if !queue.is_closed() => {
@@ -42,16 +42,16 @@ pub(super) async fn run(
                 first = queue.recv() => first,
             };
             let Some(first) = first else { return };
-            pending.push(first);
+            pending_batches.push(first);
         }
         if stop.is_cancelled() {
             queue.close();
         }
 
-        pending.fill_from(&mut queue);
-        let started = clock::monotonic();
-        commit_group(&shared, pending.next_group()).await;
-        pending.record_commit_duration(started.elapsed());
+        pending_batches.fill_from(&mut queue);
+        let started_at = clock::monotonic();
+        commit_group(&shared, pending_batches.next_group()).await;
+        pending_batches.record_commit_duration(started_at.elapsed());
     }
 }
 
@@ -62,10 +62,10 @@ async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
     // is stable, so batches from the same agent queue stay in sequence.
     group.sort_by(|a, b| {
         let key = |pending: &PendingBatch| {
-            (pending.verified.source.organisation_id, pending.verified.db_lane())
+            (pending.verified_batch.source.organisation_id, pending.verified_batch.db_lane())
         };
-        let by_agent = a.verified.source.agent_id.cmp(&b.verified.source.agent_id);
-        by_agent.then_with(|| key(a).cmp(&key(b)))
+        let agent_ordering = a.verified_batch.source.agent_id.cmp(&b.verified_batch.source.agent_id);
+        agent_ordering.then_with(|| key(a).cmp(&key(b)))
     });
 
     let error = match commit_with_retry(shared, &group).await {
@@ -78,8 +78,8 @@ async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
     }
 
     warn!(batches = group.len(), "a group was not stored; trying batch by batch");
-    for pending in group {
-        let single_batch = [pending];
+    for pending_batch in group {
+        let single_batch = [pending_batch];
         match commit_with_retry(shared, &single_batch).await {
             Ok(results) => send_responses(single_batch, results),
             Err(error) => {
@@ -127,29 +127,29 @@ async fn try_commit(
     shared: &Shared,
     group: &[PendingBatch],
 ) -> Result<Vec<IngestResult>, CommitError> {
-    let started = clock::monotonic();
+    let started_at = clock::monotonic();
     let mut tx = shared.store.begin().await.map_err(CommitError::Begin)?;
     let transaction = async {
         let now = tx.now().await?;
         let mut reports = PendingReports::default();
-        reports.stored_checks = StoredChecks::new(shared.spans.get());
-        let batches = group.iter().map(|pending| &pending.verified).collect();
+        reports.stored_checks = StoredChecks::new(shared.span_exporter.get());
+        let batches = group.iter().map(|pending| &pending.verified_batch).collect();
         let outcomes = commit::store_batches(&mut tx, batches, &mut reports, now).await?;
 
-        let group_wait_ms = shared.settings().correlator.group_wait();
+        let group_wait = shared.settings().correlator.group_wait();
         let mut checks = std::mem::take(&mut reports.stored_checks);
         let (summary, confirmation_stats) =
-            reports.evaluate_monitors(&mut tx, group_wait_ms, now).await?;
+            reports.evaluate_monitors(&mut tx, group_wait, now).await?;
         checks.link_events(&mut tx, &summary.events).await?;
 
         tx.commit().await?;
-        checks.export(shared.spans.get(), started.elapsed());
+        checks.export(shared.span_exporter.get(), started_at.elapsed());
         Ok((outcomes, summary, confirmation_stats))
     };
     let (outcomes, summary, confirmation_stats) =
         transaction.await.map_err(CommitError::Transaction)?;
 
-    shared.metrics.ingest_commit_duration_seconds.observe(started.elapsed().as_secs_f64());
+    shared.metrics.ingest_commit_duration_seconds.observe(started_at.elapsed().as_secs_f64());
     record_metrics(shared, group, &outcomes);
     report_evaluation(shared, &summary);
     report_confirmations(shared, &confirmation_stats);
@@ -158,7 +158,7 @@ async fn try_commit(
 
 fn record_metrics(shared: &Shared, group: &[PendingBatch], outcomes: &[CommitOutcome]) {
     let metrics = &shared.metrics;
-    for (pending, commit_outcome) in group.iter().zip(outcomes) {
+    for (pending_batch, commit_outcome) in group.iter().zip(outcomes) {
         let label = match commit_outcome {
             CommitOutcome::Stored(_) => IngestOutcome::Stored.into(),
             CommitOutcome::Duplicate(_) => IngestOutcome::Duplicate.into(),
@@ -168,23 +168,23 @@ fn record_metrics(shared: &Shared, group: &[PendingBatch], outcomes: &[CommitOut
 
         let CommitOutcome::Stored(outcome) = commit_outcome else { continue };
         let row_counts = [
-            (IngestOutcome::Stored, outcome.stored),
-            (IngestOutcome::Duplicate, outcome.duplicates),
-            (IngestOutcome::Refused, outcome.rejected),
+            (IngestOutcome::Stored, outcome.stored_rows),
+            (IngestOutcome::Duplicate, outcome.duplicate_rows),
+            (IngestOutcome::Refused, outcome.rejected_rows),
         ];
         for (label, count) in row_counts {
             metrics.ingest_rows_total.with_label_values(&[label]).inc_by(u64::from(count));
         }
 
-        for row in &pending.verified.batch.rows {
+        for row in &pending_batch.verified_batch.batch.rows {
             let label = labels::outcome(row.outcome());
             metrics.monitor_checks_executed_total.with_label_values(&[label]).inc();
         }
-        for range in &pending.verified.batch.missed {
-            let slots = range.last_slot.saturating_sub(range.first_slot).saturating_add(1);
-            let slots = u64::try_from(slots).unwrap_or(0);
+        for range in &pending_batch.verified_batch.batch.missed {
+            let missed_count = range.last_slot.saturating_sub(range.first_slot).saturating_add(1);
+            let missed_count = u64::try_from(missed_count).unwrap_or(0);
             let reason = labels::missed_reason(range.reason());
-            metrics.missed_slots_total.with_label_values(&[reason]).inc_by(slots);
+            metrics.missed_slots_total.with_label_values(&[reason]).inc_by(missed_count);
         }
     }
 }
@@ -192,35 +192,35 @@ fn record_metrics(shared: &Shared, group: &[PendingBatch], outcomes: &[CommitOut
 /// Records evaluation metrics, and wakes the correlator if a notification may be needed.
 pub(crate) fn report_evaluation(shared: &Shared, summary: &EvaluationSummary) {
     summary.record_metrics(&shared.metrics);
-    if summary.intents > 0 {
-        shared.wake.correlator.notify_one();
+    if summary.queued_notifications > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
 }
 
 /// Records metrics for confirmation checks. Wakes the signing task if checks were requested, and
 /// the correlator if a confirmation has completed.
 fn report_confirmations(shared: &Shared, stats: &ConfirmationStats) {
-    shared.metrics.confirmations_requested_total.inc_by(stats.requested);
-    for (reason, count) in &stats.skipped {
+    shared.metrics.confirmations_requested_total.inc_by(stats.requested_count);
+    for (reason, count) in &stats.skipped_by_reason {
         shared.metrics.confirmations_skipped_total.with_label_values(&[reason]).inc_by(*count);
     }
-    if stats.requested > 0 {
-        shared.wake.confirmations.notify_one();
+    if stats.requested_count > 0 {
+        shared.wake_signals.confirmations.notify_one();
     }
-    if stats.completed > 0 {
-        shared.wake.correlator.notify_one();
+    if stats.completed_count > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
 }
 
 fn send_responses(group: impl IntoIterator<Item = PendingBatch>, results: Vec<IngestResult>) {
-    for (pending, result) in group.into_iter().zip(results) {
+    for (pending_batch, result) in group.into_iter().zip(results) {
         // If the session has closed, the agent resends the batch when it reconnects.
-        let _send_result = pending.response_tx.send(result);
+        let _send_result = pending_batch.response_tx.send(result);
     }
 }
 
 fn reject_all(group: impl IntoIterator<Item = PendingBatch>, error: &CommitError) {
-    for pending in group {
+    for pending_batch in group {
         let rejection = match error {
             CommitError::Transaction(StoreError::Column { .. }) => {
                 let mut rejection = IngestRejection::busy("this batch cannot be stored now");
@@ -231,7 +231,7 @@ fn reject_all(group: impl IntoIterator<Item = PendingBatch>, error: &CommitError
                 IngestRejection::busy("the database cannot store results now")
             }
         };
-        let _send_result = pending.response_tx.send(Err(rejection));
+        let _send_result = pending_batch.response_tx.send(Err(rejection));
     }
 }
 

@@ -43,7 +43,7 @@ impl LaneQueues {
     }
 
     pub(super) fn push(&mut self, batch: PendingBatch) {
-        match batch.verified.lane {
+        match batch.verified_batch.lane {
             Lane::Backlog => self.backlog.push_back(batch),
             _ => self.live.push_back(batch),
         }
@@ -63,7 +63,7 @@ impl LaneQueues {
     /// Every group includes part of the backlog, so that the backlog drains under any load.
     pub(super) fn next_group(&mut self) -> Vec<PendingBatch> {
         let mut group = take_batches(&mut self.live, usize::MAX, self.max_weight);
-        let live_rows = group.iter().map(|pending| pending.verified.batch.rows.len()).sum();
+        let live_rows = group.iter().map(|pending| pending.verified_batch.batch.rows.len()).sum();
         let backlog_rows = BACKLOG_ROWS_PER_COMMIT.max(live_rows);
         group.extend(take_batches(&mut self.backlog, backlog_rows, self.max_weight));
         group
@@ -71,7 +71,7 @@ impl LaneQueues {
 }
 
 fn take_batches(
-    lane: &mut VecDeque<PendingBatch>,
+    queue: &mut VecDeque<PendingBatch>,
     max_rows: usize,
     max_weight: usize,
 ) -> Vec<PendingBatch> {
@@ -79,12 +79,12 @@ fn take_batches(
     let mut rows = 0;
     let mut weight = 0;
     while batches.len() < MAX_GROUP_BATCHES && rows < max_rows && weight < max_weight {
-        let Some(pending) = lane.pop_front() else { break };
-        for row in &pending.verified.batch.rows {
+        let Some(pending_batch) = queue.pop_front() else { break };
+        for row in &pending_batch.verified_batch.batch.rows {
             rows += 1;
             weight += if row.outcome() == Outcome::Ok { 1 } else { FAILURE_ROW_WEIGHT };
         }
-        batches.push(pending);
+        batches.push(pending_batch);
     }
     batches
 }
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slow_commits_reduce_group_size() {
+    fn slow_commits_reduce_rows_per_transaction() {
         let mut lanes = LaneQueues::new();
         let weights = [1, 9, 9, 9, 1].map(|seconds| {
             lanes.record_commit_duration(Duration::from_secs(seconds));

@@ -69,23 +69,23 @@ pub struct Source {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchOutcome {
     pub lane: Lane,
-    pub number: u64,
+    pub batch_number: u64,
     /// Number of rows stored.
-    pub stored: u32,
+    pub stored_rows: u32,
     /// Number of rows skipped because a result for the same scheduled check was already stored.
-    pub duplicates: u32,
+    pub duplicate_rows: u32,
     /// Number of rows that failed validation.
-    pub rejected: u32,
+    pub rejected_rows: u32,
 }
 
 impl From<BatchOutcome> for Body {
     fn from(outcome: BatchOutcome) -> Self {
         Self::Acknowledged(BatchAcknowledged {
             lane: outcome.lane.into(),
-            number: outcome.number,
-            stored: outcome.stored,
-            duplicates: outcome.duplicates,
-            refused: outcome.rejected,
+            number: outcome.batch_number,
+            stored: outcome.stored_rows,
+            duplicates: outcome.duplicate_rows,
+            refused: outcome.rejected_rows,
         })
     }
 }
@@ -121,7 +121,7 @@ impl IngestRejection {
 type IngestResult = Result<BatchOutcome, IngestRejection>;
 
 struct PendingBatch {
-    verified: VerifiedBatch,
+    verified_batch: VerifiedBatch,
     response_tx: oneshot::Sender<IngestResult>,
 }
 
@@ -152,7 +152,7 @@ impl IngestHandle {
     /// Waits while the ingest queue is full, which applies backpressure to the sender.
     pub async fn submit(&self, source: &Source, envelope: &Envelope) -> IngestResult {
         match VerifiedBatch::from_envelope(source, envelope) {
-            Ok(verified) => self.enqueue_and_wait(verified).await,
+            Ok(verified_batch) => self.enqueue_and_wait(verified_batch).await,
             Err(rejection) => {
                 let label = rejection.0.code().as_str_name();
                 self.shared.metrics.ingest_batches_total.with_label_values(&[label]).inc();
@@ -169,15 +169,15 @@ impl IngestHandle {
         }
     }
 
-    async fn enqueue_and_wait(&self, verified: VerifiedBatch) -> IngestResult {
-        let lane = verified.lane;
-        let number = verified.number;
+    async fn enqueue_and_wait(&self, verified_batch: VerifiedBatch) -> IngestResult {
+        let lane = verified_batch.lane;
+        let number = verified_batch.number;
         let shutdown_error =
             || IngestRejection::busy("this control plane is stopping").for_batch(lane, number);
 
         let (response_tx, response_rx) = oneshot::channel();
         self.shared.metrics.ingest_queue_batches.inc();
-        let send_result = self.queue.send(PendingBatch { verified, response_tx }).await;
+        let send_result = self.queue.send(PendingBatch { verified_batch, response_tx }).await;
         let result = match send_result {
             Ok(()) => response_rx.await.map_err(|_| shutdown_error()).flatten(),
             Err(_) => Err(shutdown_error()),

@@ -12,25 +12,25 @@ use std::borrow::Cow;
 /// Returns the batch's rows with secrets redacted, so that they are safe to store.
 pub(super) async fn redact_rows<'a>(
     tx: &mut Tx,
-    verified: &'a VerifiedBatch,
+    verified_batch: &'a VerifiedBatch,
 ) -> Result<Cow<'a, [ResultRow]>, StoreError> {
-    let rows = &verified.batch.rows;
-    if verified.batch.redacted {
+    let rows = &verified_batch.batch.rows;
+    if verified_batch.batch.redacted {
         return Ok(Cow::from(rows));
     }
 
-    let mut truncates_before_redacting =
+    let mut may_have_truncated_secrets =
         rows.iter().any(|row| redact_cut_message(&row.message).is_some());
-    if truncates_before_redacting
-        && let Some(agent) = agents::find(tx, &verified.source.agent_id).await?
+    if may_have_truncated_secrets
+        && let Some(agent) = agents::find(tx, &verified_batch.source.agent_id).await?
     {
-        truncates_before_redacting =
+        may_have_truncated_secrets =
             !agent.capabilities.iter().any(|capability| capability == REDACTION_CAPABILITY);
     }
 
     let mut rows = rows.clone();
     for row in &mut rows {
-        if truncates_before_redacting && let Some(message) = redact_cut_message(&row.message) {
+        if may_have_truncated_secrets && let Some(message) = redact_cut_message(&row.message) {
             row.message = message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)].to_owned();
         }
         redact_row(row);

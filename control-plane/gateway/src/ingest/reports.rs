@@ -31,7 +31,7 @@ pub(super) struct PendingReports {
     by_region: BTreeMap<RegionKey, ReportsByMonitor>,
     /// For each monitor, the last agent that reported anything other than a successful scheduled
     /// check.
-    non_routine: BTreeMap<RegionKey, BTreeMap<MonitorId, String>>,
+    non_routine_senders: BTreeMap<RegionKey, BTreeMap<MonitorId, String>>,
     /// Results of confirmation checks, keyed by organisation ID, confirmation ID and region ID.
     confirmation_results:
         BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>>,
@@ -40,7 +40,7 @@ pub(super) struct PendingReports {
     previous_checks: BTreeMap<RegionKey, BTreeMap<MonitorRevision, LatestCheck>>,
     /// Monitors already handled by `load_previous_checks`. They must not be looked up again,
     /// because the query could then return the newly inserted results.
-    looked_up: BTreeSet<(RegionKey, MonitorId)>,
+    loaded_monitors: BTreeSet<(RegionKey, MonitorId)>,
     /// History invalidated by late reports, keyed by organisation ID and then by monitor ID.
     outdated_history: BTreeMap<OrganisationId, BTreeMap<MonitorId, OutdatedHistory>>,
     /// Results retained for trace export.
@@ -63,13 +63,13 @@ impl PendingReports {
         let region = (source.organisation_id, source.region_id);
 
         if !report.is_routine() {
-            let non_routine = self.non_routine.entry(region).or_default();
-            non_routine.insert(monitor_id, source.agent_id.clone());
+            let senders = self.non_routine_senders.entry(region).or_default();
+            senders.insert(monitor_id, source.agent_id.clone());
         }
 
-        if let SlotReport::Check(CheckReport { confirmation: Some(round), outcome, .. }) = &report {
-            let rounds = self.confirmation_results.entry(source.organisation_id).or_default();
-            let regions = rounds.entry(round.id).or_default();
+        if let SlotReport::Check(CheckReport { confirmation: Some(confirmation), outcome, .. }) = &report {
+            let results_by_confirmation = self.confirmation_results.entry(source.organisation_id).or_default();
+            let regions = results_by_confirmation.entry(confirmation.id).or_default();
             let tally = regions.entry(source.region_id).or_default();
             match outcome {
                 Outcome::Ok | Outcome::Degraded => tally.succeeded = true,
@@ -87,12 +87,12 @@ impl PendingReports {
         &mut self,
         source: &Source,
         monitor_id: MonitorId,
-        from: Timestamp,
+        start_time: Timestamp,
     ) {
         let monitors = self.outdated_history.entry(source.organisation_id).or_default();
-        let outdated =
-            monitors.entry(monitor_id).or_insert(OutdatedHistory { from, is_late: true });
-        outdated.from = outdated.from.min(from);
+        let outdated_range =
+            monitors.entry(monitor_id).or_insert(OutdatedHistory { from: start_time, is_late: true });
+        outdated_range.from = outdated_range.from.min(start_time);
     }
 
     /// Loads the latest stored check of each monitor that reported anything other than a successful
@@ -104,10 +104,10 @@ impl PendingReports {
         region_id: RegionId,
     ) -> Result<(), StoreError> {
         let region = (organisation_id, region_id);
-        let Some(non_routine) = self.non_routine.get(&region) else { return Ok(()) };
-        let ids: Vec<MonitorId> = non_routine
+        let Some(senders) = self.non_routine_senders.get(&region) else { return Ok(()) };
+        let ids: Vec<MonitorId> = senders
             .keys()
-            .filter(|id| self.looked_up.insert((region, **id)))
+            .filter(|id| self.loaded_monitors.insert((region, **id)))
             .copied()
             .collect();
         if ids.is_empty() {
@@ -116,14 +116,14 @@ impl PendingReports {
 
         // A revision that is already failing needs no lookup, because its region state includes the
         // latest check.
-        let failing =
+        let failing_revisions =
             states::find_failing_in_region(tx, organisation_id, region_id, ids.clone()).await?;
         let region_reports = self.by_region.get(&region);
         let needs_lookup = |id: &MonitorId| {
             let revisions = region_reports
                 .into_iter()
                 .flat_map(|reports| reports.range((*id, i64::MIN)..=(*id, i64::MAX)));
-            revisions.map(|(key, _)| key).any(|key| !failing.contains(key))
+            revisions.map(|(key, _)| key).any(|key| !failing_revisions.contains(key))
         };
 
         let ids: Vec<MonitorId> = ids.into_iter().filter(needs_lookup).collect();
@@ -154,18 +154,18 @@ impl PendingReports {
             .collect();
 
         for organisation_id in organisations {
-            let mut outdated = self.outdated_history.remove(&organisation_id).unwrap_or_default();
-            let locked = self.lock_monitors_to_evaluate(tx, organisation_id, now).await?;
+            let mut outdated_ranges = self.outdated_history.remove(&organisation_id).unwrap_or_default();
+            let locked_states = self.lock_monitors_to_evaluate(tx, organisation_id, now).await?;
 
             let mut monitors = Vec::new();
-            if !locked.is_empty() {
-                monitors = evaluation::load(tx, organisation_id, locked).await?;
+            if !locked_states.is_empty() {
+                monitors = evaluation::load(tx, organisation_id, locked_states).await?;
                 for monitor in &mut monitors {
                     let reports = self.take_reports(organisation_id, &monitor.snapshot.monitor);
                     monitor.changes = evaluate(&mut monitor.snapshot, &reports, group_wait, now);
                     if let Some(range) = monitor.changes.outdated_history {
                         monitor.changes.outdated_history =
-                            range.merge(outdated.remove(&monitor.snapshot.state.monitor_id));
+                            range.merge(outdated_ranges.remove(&monitor.snapshot.state.monitor_id));
                     }
                 }
                 summary.merge(
@@ -173,11 +173,11 @@ impl PendingReports {
                 );
             }
 
-            record::mark_outdated(tx, organisation_id, &outdated, record::MarkReason::Backlog, now)
+            record::mark_outdated(tx, organisation_id, &outdated_ranges, record::RecalculationReason::Backlog, now)
                 .await?;
-            if let Some(rounds) = self.confirmation_results.remove(&organisation_id) {
-                confirmation_stats.completed +=
-                    confirmations::record_results(tx, organisation_id, &rounds, now).await?;
+            if let Some(results_by_confirmation) = self.confirmation_results.remove(&organisation_id) {
+                confirmation_stats.completed_count +=
+                    confirmations::record_results(tx, organisation_id, &results_by_confirmation, now).await?;
             }
             confirmation_stats
                 .add(confirm::request_checks(tx, organisation_id, &monitors, now).await?);
@@ -194,35 +194,35 @@ impl PendingReports {
         now: Timestamp,
     ) -> Result<Vec<states::MonitorState>, StoreError> {
         let mut candidates = BTreeSet::new();
-        let mut by_region = Vec::new();
+        let mut reports_by_region = Vec::new();
         for ((organisation, region_id), reports) in &self.by_region {
             if *organisation != organisation_id {
                 continue;
             }
 
             let region = (organisation_id, *region_id);
-            let non_routine = self.non_routine.get(&region).cloned().unwrap_or_default();
+            let non_routine_senders = self.non_routine_senders.get(&region).cloned().unwrap_or_default();
             let routine_ids: BTreeSet<MonitorId> = reports
                 .keys()
                 .map(|(monitor_id, _)| *monitor_id)
-                .filter(|id| !non_routine.contains_key(id))
+                .filter(|id| !non_routine_senders.contains_key(id))
                 .collect();
             let routine_ids = routine_ids.into_iter().collect();
             candidates.extend(
-                states::find_unsteady(tx, organisation_id, *region_id, routine_ids, now).await?,
+                states::find_monitors_affected_by_success(tx, organisation_id, *region_id, routine_ids, now).await?,
             );
-            candidates.extend(non_routine.into_keys());
-            by_region.push((*region_id, reports));
+            candidates.extend(non_routine_senders.into_keys());
+            reports_by_region.push((*region_id, reports));
         }
 
         if candidates.is_empty() {
             return Ok(Vec::new());
         }
-        ongoing_outages::lock_and_apply_repeats(
+        ongoing_outages::lock_and_record_repeated_failures(
             tx,
             organisation_id,
             candidates.into_iter().collect(),
-            by_region,
+            reports_by_region,
             now,
         )
         .await
@@ -235,16 +235,16 @@ impl PendingReports {
         monitor: &MonitorWithRegions,
     ) -> Vec<RegionReports> {
         let key = (monitor.monitor_id, monitor.revision);
-        let regions = monitor.regions.iter().filter_map(|vote| vote.region_id);
+        let regions = monitor.regions.iter().filter_map(|region| region.region_id);
         let reports = regions.filter_map(|region_id| {
             let region = (organisation_id, region_id);
             let previous_checks = self.previous_checks.get(&region);
-            let non_routine = self.non_routine.get(&region);
+            let senders = self.non_routine_senders.get(&region);
             Some(RegionReports {
                 region_id,
                 reports: self.by_region.get_mut(&region)?.remove(&key)?,
                 previous_check: previous_checks.and_then(|checks| checks.get(&key)).copied(),
-                failing_agent: non_routine
+                failing_agent: senders
                     .and_then(|agents| agents.get(&monitor.monitor_id))
                     .cloned(),
             })

@@ -36,21 +36,21 @@ impl VerifiedBatch {
 
         let payload = envelope::open(Purpose::ResultBatch, envelope, &source.public_key)
             .map_err(|error| IngestRejection::new(RefusalCode::BadSignature, error.to_string()))?;
-        let malformed = |message: &str| IngestRejection::new(RefusalCode::Malformed, message);
+        let malformed_error = |message: &str| IngestRejection::new(RefusalCode::Malformed, message);
         let batch = ResultBatch::decode(payload.clone())
-            .map_err(|_| malformed("payload must be a ResultBatch"))?;
+            .map_err(|_| malformed_error("payload must be a ResultBatch"))?;
         let lane = match batch.lane() {
-            Lane::Unspecified => return Err(malformed("lane must be live or backlog")),
+            Lane::Unspecified => return Err(malformed_error("lane must be live or backlog")),
             lane => lane,
         };
 
         let number = batch.number;
-        let malformed_batch = |message: &str| malformed(message).for_batch(lane, number);
+        let malformed_batch_error = |message: &str| malformed_error(message).for_batch(lane, number);
         if hex::encode(&batch.agent_id) != source.agent_id {
-            return Err(malformed_batch("agent_id must name the key that signed"));
+            return Err(malformed_batch_error("agent_id must name the key that signed"));
         }
         if !(1..=i64::MAX.unsigned_abs()).contains(&number) {
-            return Err(malformed_batch("number must be 1 or more"));
+            return Err(malformed_batch_error("number must be 1 or more"));
         }
         if batch.rows.len() > MAX_BATCH_ROWS || batch.missed.len() > MAX_MISSED_RANGES {
             let message = format!(

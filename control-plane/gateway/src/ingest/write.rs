@@ -32,18 +32,18 @@ pub(super) async fn insert_batches(
     }
 
     let max_timestamp = now.saturating_add(MAX_CLOCK_SKEW);
-    let mut by_region = load_assignments(tx, new_batches).await?;
-    let mut accepted = Vec::new();
+    let mut assignments_by_region = load_assignments(tx, new_batches).await?;
+    let mut accepted_batches = Vec::new();
     for &(verified, content_version) in new_batches {
         let source = &verified.source;
-        let region_assignments = by_region.get_mut(&(source.organisation_id, source.region_id));
+        let region_assignments = assignments_by_region.get_mut(&(source.organisation_id, source.region_id));
         let agent_assignments = region_assignments
             .and_then(|by_agent| by_agent.remove(&source.agent_id))
             .unwrap_or_default();
         let rows = validate_rows(tx, verified, agent_assignments, reports, now).await?;
 
         // A rejected row leaves a gap, so its batch can't mark the agent's results as complete.
-        let watermark = complete_through(verified, content_version).filter(|_| rows.rejected == 0);
+        let watermark = batch_watermark(verified, content_version).filter(|_| rows.rejected == 0);
         let origin = Origin {
             organisation_id: source.organisation_id,
             region_id: source.region_id,
@@ -52,30 +52,30 @@ pub(super) async fn insert_batches(
             received_at: now,
             complete_through: watermark.map(|watermark| watermark.min(max_timestamp)),
         };
-        accepted.push((origin, rows));
+        accepted_batches.push((origin, rows));
     }
 
     // Load the previous checks before inserting the new results.
-    for (organisation_id, region_id) in by_region.into_keys() {
+    for (organisation_id, region_id) in assignments_by_region.into_keys() {
         reports.load_previous_checks(tx, organisation_id, region_id).await?;
     }
     let rows: Vec<_> =
-        accepted.iter().map(|(origin, batch)| (origin, batch.rows.as_slice())).collect();
+        accepted_batches.iter().map(|(origin, batch)| (origin, batch.rows.as_slice())).collect();
     let counts = results::insert_all(tx, &rows).await?;
 
     let mut records = Vec::new();
     let mut watermarks = Vec::new();
-    for (((verified, _), (origin, accepted)), stored) in
-        new_batches.iter().zip(accepted).zip(counts)
+    for (((verified, _), (origin, accepted)), stored_count) in
+        new_batches.iter().zip(accepted_batches).zip(counts)
     {
-        results::insert_missed(tx, &origin, &accepted.missed).await?;
+        results::insert_missed(tx, &origin, &accepted.missed_ranges).await?;
         certificates::track_expiring(tx, origin.organisation_id, &accepted.rows, now).await?;
         let record = Batch {
             lane: verified.db_lane(),
             number: verified.db_number(),
             payload_hash: verified.payload_hash.to_vec(),
-            stored: stored.cast_signed(),
-            duplicates: (accepted.rows.len() as u64).saturating_sub(stored).cast_signed(),
+            stored: stored_count.cast_signed(),
+            duplicates: (accepted.rows.len() as u64).saturating_sub(stored_count).cast_signed(),
             refused: accepted.rejected,
             complete_through: origin.complete_through,
         };
@@ -85,7 +85,7 @@ pub(super) async fn insert_batches(
         reports.stored_checks.add(origin, accepted.rows);
     }
 
-    agents::advance_complete_through(tx, &watermarks, max_timestamp).await?;
+    agents::advance_watermarks(tx, &watermarks, max_timestamp).await?;
     agents::insert_batches(tx, &records, now).await?;
     Ok(records.into_iter().map(|(_, _, record)| record).collect())
 }
@@ -94,10 +94,10 @@ pub(super) async fn insert_batches(
 ///
 /// Returns `None` if the batch was produced under outdated assignments. Such a batch doesn't cover
 /// monitors added since then, which would wrongly be considered healthy.
-fn complete_through(verified: &VerifiedBatch, content_version: Option<i64>) -> Option<Timestamp> {
-    let set_version = i64::try_from(verified.batch.set_version).unwrap_or(0);
-    let is_current = content_version.is_none_or(|current| set_version >= current);
-    if is_current && !verified.batch.undated { verified.batch.complete_through_ms } else { None }
+fn batch_watermark(verified_batch: &VerifiedBatch, content_version: Option<i64>) -> Option<Timestamp> {
+    let assignments_version = i64::try_from(verified_batch.batch.set_version).unwrap_or(0);
+    let is_current = content_version.is_none_or(|current| assignments_version >= current);
+    if is_current && !verified_batch.batch.undated { verified_batch.batch.complete_through_ms } else { None }
         .map(Timestamp::from_millis)
 }
 
@@ -109,16 +109,16 @@ async fn load_assignments(
         BTreeMap::new();
     for (VerifiedBatch { source, batch, .. }, _) in new_batches {
         let rows = batch.rows.iter().map(|row| &row.monitor_id);
-        let missed = batch.missed.iter().map(|range| &range.monitor_id);
-        let ids = rows.chain(missed).filter_map(|id| MonitorId::from_slice(id).ok());
+        let missed_monitor_ids = batch.missed.iter().map(|range| &range.monitor_id);
+        let ids = rows.chain(missed_monitor_ids).filter_map(|id| MonitorId::from_slice(id).ok());
         monitor_ids.entry((source.organisation_id, source.region_id)).or_default().extend(ids);
     }
 
-    let mut by_region = AssignmentsByRegion::new();
+    let mut assignments_by_region = AssignmentsByRegion::new();
     for (region @ (organisation_id, region_id), ids) in monitor_ids {
         let ids = Vec::from_iter(ids);
-        by_region
+        assignments_by_region
             .insert(region, assignments::load_by_agent(tx, organisation_id, region_id, ids).await?);
     }
-    Ok(by_region)
+    Ok(assignments_by_region)
 }

@@ -13,7 +13,7 @@ use prost::Message;
 pub(super) fn signed_frame(settings: &Settings, keys: &Keys, agent_id: &str) -> Body {
     let url = (!settings.server.is_url_guessed).then(|| settings.server.public_url.clone());
     let is_configured = url.is_some() || !settings.link.advertise.is_empty();
-    let statement = Addresses {
+    let message = Addresses {
         agent_id: hex::decode(agent_id).unwrap_or_default().into(),
         addresses: if is_configured { settings.advertised_addresses() } else { Vec::new() },
         url,
@@ -26,7 +26,7 @@ pub(super) fn signed_frame(settings: &Settings, keys: &Keys, agent_id: &str) -> 
 
     Body::Addresses(envelope::seal(
         Purpose::Addresses,
-        statement.encode_to_vec().into(),
+        message.encode_to_vec().into(),
         &keys.link_key(),
     ))
 }

@@ -55,9 +55,9 @@ pub(super) fn rejection_for_key(agent: &Agent, key: &VerifyingKey) -> Option<Ref
 pub(super) fn require_active_key(
     keys: &Keys,
     kind: KeyKind,
-    trusted: &Fingerprints,
+    trusted_keys: &Fingerprints,
 ) -> Result<(), Refusal> {
-    if keys.has_trusted_key(kind, trusted) {
+    if keys.has_trusted_key(kind, trusted_keys) {
         Ok(())
     } else {
         let message = format!("this agent knows only a retired {kind} key of the control plane");
@@ -71,13 +71,13 @@ pub(super) async fn store_next_key(
     agent: &Agent,
     envelope: &Envelope,
 ) -> Result<Result<(), Refusal>, StoreError> {
-    let malformed = |message| Ok(Err(refusal::malformed(&FieldProblem::new("next_key", message))));
-    let statement = NextKey::decode(envelope.payload.clone()).ok();
-    let statement = statement.filter(|next_key| hex::encode(&next_key.agent_id) == agent.id);
-    let key = statement.and_then(|next_key| identity::public_key(&next_key.public_key).ok());
+    let reject_as_malformed = |message| Ok(Err(refusal::malformed(&FieldProblem::new("next_key", message))));
+    let announcement = NextKey::decode(envelope.payload.clone()).ok();
+    let announcement = announcement.filter(|next_key| hex::encode(&next_key.agent_id) == agent.id);
+    let key = announcement.and_then(|next_key| identity::public_key(&next_key.public_key).ok());
     let Some(key) = key.filter(|key| envelope::open(Purpose::NextKey, envelope, key).is_ok())
     else {
-        return malformed("must name this agent, and be signed with the next key");
+        return reject_as_malformed("must name this agent, and be signed with the next key");
     };
 
     let key_id = Fingerprint::from_key(&key).to_string();
@@ -86,7 +86,7 @@ pub(super) async fn store_next_key(
     if owner
         .is_some_and(|owner| owner.id != agent.id || owner.next_key_id.as_ref() != Some(&key_id))
     {
-        return malformed("must be a new key");
+        return reject_as_malformed("must be a new key");
     }
 
     agents::announce_key(&mut tx, agent, &key_id).await?;

@@ -17,7 +17,7 @@ use hyperverge_protocol::wire::{Hello, Lane};
 pub(super) struct Divergence {
     lost_batches: Vec<LostBatches>,
     /// The version of the agent's assignment set, if it is newer than any in the database.
-    set_version: Option<u64>,
+    assignments_version: Option<u64>,
 }
 
 /// An inclusive range of batch numbers that neither the agent nor the database has.
@@ -40,24 +40,24 @@ pub(super) async fn reconcile(
     hello: &Hello,
 ) -> Result<Divergence, StoreError> {
     let mut divergence = Divergence::default();
-    for stored in agents::lane_cursors(tx, organisation_id, agent_id).await? {
-        let reported = hello.lanes.iter().find(|reported| i64::from(reported.lane) == stored.lane);
-        let Some(reported) = reported else { continue };
-        let next = i64::try_from(reported.next_number).unwrap_or(0);
-        if next > stored.next_number
-            && agents::advance_lane(tx, organisation_id, agent_id, stored.lane, next).await?
+    for stored_cursor in agents::lane_cursors(tx, organisation_id, agent_id).await? {
+        let reported_cursor = hello.lanes.iter().find(|reported_cursor| i64::from(reported_cursor.lane) == stored_cursor.lane);
+        let Some(reported_cursor) = reported_cursor else { continue };
+        let next_number = i64::try_from(reported_cursor.next_number).unwrap_or(0);
+        if next_number > stored_cursor.next_number
+            && agents::advance_lane(tx, organisation_id, agent_id, stored_cursor.lane, next_number).await?
         {
             divergence.lost_batches.push(LostBatches {
-                lane: reported.lane(),
-                from: stored.next_number,
-                to: next - 1,
+                lane: reported_cursor.lane(),
+                from: stored_cursor.next_number,
+                to: next_number - 1,
             });
         }
     }
 
     let agent_version = i64::try_from(hello.set_version).unwrap_or(0);
     if assignments::invalidate_set(tx, organisation_id, agent_id, agent_version).await? {
-        divergence.set_version = Some(hello.set_version);
+        divergence.assignments_version = Some(hello.set_version);
     }
     Ok(divergence)
 }
@@ -75,7 +75,7 @@ impl Divergence {
                  them on its disk"
             );
         }
-        if let Some(version) = self.set_version {
+        if let Some(version) = self.assignments_version {
             warn!(
                 agent,
                 version,

@@ -46,10 +46,10 @@ pub(super) async fn serve_connection(
         Err(end) => end,
         Ok(hello) => match admit(gateway, &key, &hello).await {
             Err(end) => end,
-            Ok(admitted) => {
+            Ok(admitted_agent) => {
                 drop(permit);
                 let end;
-                (end, send) = run_session(gateway, key, &hello, &admitted, send, recv, stop).await;
+                (end, send) = run_session(gateway, key, &hello, &admitted_agent, send, recv, stop).await;
                 end
             }
         },
@@ -163,7 +163,7 @@ async fn handle_enrolment(
             record_result(if is_new { Enrolment::Enrolled } else { Enrolment::Again });
             if is_new {
                 info!(agent = agent_id, region, "agent enrolled");
-                shared.wake.planner.notify_one();
+                shared.wake_signals.planner.notify_one();
             }
             Ok(enrolled_response(&agent_id, region))
         }
@@ -195,36 +195,36 @@ async fn admit(
 
     // Read the clock first, because admission may block on the database.
     let boot = HostBoot::from_hello(hello, gateway.clock.now());
-    let admitted =
+    let admitted_agent =
         admission::admit(&gateway.shared, key, hello).await?.map_err(CloseReason::Rejected)?;
-    Ok(AdmittedAgent { boot, ..admitted })
+    Ok(AdmittedAgent { boot, ..admitted_agent })
 }
 
 async fn run_session(
     gateway: &Gateway,
     key: VerifyingKey,
     hello: &Hello,
-    admitted: &AdmittedAgent,
+    admitted_agent: &AdmittedAgent,
     mut send: Writer,
     recv: Reader,
     stop: &CancellationToken,
 ) -> (CloseReason, Writer) {
-    let agent = &admitted.agent;
-    let session_id = admitted.session_id;
-    let (guard, signals) = SessionGuard::register(gateway, admitted, &key);
+    let agent = &admitted_agent.agent;
+    let session_id = admitted_agent.session_id;
+    let (guard, signals) = SessionGuard::register(gateway, admitted_agent, &key);
     info!(agent = agent.id, region = agent.region, version = hello.version, "agent connected");
 
-    let set_version = i64::try_from(hello.set_version).unwrap_or(i64::MAX);
-    if set_version > 0 {
+    let assignments_version = i64::try_from(hello.set_version).unwrap_or(i64::MAX);
+    if assignments_version > 0 {
         gateway
             .registry
-            .update_report(&agent.id, session_id, |report| report.accepted_set = Some(set_version));
+            .update_report(&agent.id, session_id, |report| report.accepted_assignments_version = Some(assignments_version));
     }
 
     let welcome = Welcome {
         control_time_ms: gateway.clock.now().as_millis(),
         boot_time_ms: hello.boot_time_ms,
-        lanes: admitted.lanes.clone(),
+        lanes: admitted_agent.lanes.clone(),
         region: agent.region.clone(),
         control_version: env!("CARGO_PKG_VERSION").into(),
         heartbeat_interval_ms: u32::try_from(HEARTBEAT_INTERVAL.as_millis()).unwrap_or(u32::MAX),
@@ -234,10 +234,10 @@ async fn run_session(
         Err(error) => (CloseReason::from(error), send),
         Ok(()) => {
             // Wake the poll loop so that the new session gets its assignment set immediately.
-            gateway.shared.wake.gateway.notify_one();
+            gateway.shared.wake_signals.gateway.notify_one();
             // Replan, because the agent may have been offline or may have gained capabilities.
-            gateway.shared.wake.planner.notify_one();
-            let session = Session::new(gateway, admitted, key, signals, send, hello);
+            gateway.shared.wake_signals.planner.notify_one();
+            let session = Session::new(gateway, admitted_agent, key, signals, send, hello);
             session.run(recv, stop).await
         }
     };
@@ -250,31 +250,31 @@ async fn run_session(
 /// Keeps a session registered and counted in the metrics until dropped.
 struct SessionGuard<'g> {
     gateway: &'g Gateway,
-    admitted: &'g AdmittedAgent,
+    admitted_agent: &'g AdmittedAgent,
 }
 
 impl<'g> SessionGuard<'g> {
     fn register(
         gateway: &'g Gateway,
-        admitted: &'g AdmittedAgent,
+        admitted_agent: &'g AdmittedAgent,
         key: &VerifyingKey,
     ) -> (Self, SessionSignals) {
-        let agent = &admitted.agent;
+        let agent = &admitted_agent.agent;
         let key_id = Fingerprint::from_key(key).to_string();
         let signals = gateway.registry.register(
             &agent.id,
             key_id,
             agent.organisation_id,
-            admitted.session_id,
+            admitted_agent.session_id,
         );
         gateway.shared.metrics.link_agents_connected.inc();
-        (Self { gateway, admitted }, signals)
+        (Self { gateway, admitted_agent }, signals)
     }
 }
 
 impl Drop for SessionGuard<'_> {
     fn drop(&mut self) {
-        self.gateway.registry.unregister(&self.admitted.agent.id, self.admitted.session_id);
+        self.gateway.registry.unregister(&self.admitted_agent.agent.id, self.admitted_agent.session_id);
         self.gateway.shared.metrics.link_agents_connected.dec();
     }
 }
@@ -284,9 +284,9 @@ async fn close_connection(
     gateway: &Gateway,
     quic: Option<quinn::Connection>,
     mut send: Writer,
-    end: &CloseReason,
+    close_reason: &CloseReason,
 ) {
-    let (rejection, code, reason) = session::close_details(end);
+    let (rejection, code, reason) = session::close_details(close_reason);
     if let Some(rejection) = rejection {
         send_rejection(gateway, &mut send, rejection).await;
     }

@@ -29,9 +29,9 @@ impl ControlClock {
     pub(super) async fn sync(&self, store: &Store) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
         let start_us = self.elapsed_us();
-        let now_ms = tx.now().await?;
+        let database_time = tx.now().await?;
         let midpoint_us = i64::midpoint(start_us, self.elapsed_us());
-        self.offset_ms.store(now_ms.as_millis() - midpoint_us / 1_000, Ordering::Relaxed);
+        self.offset_ms.store(database_time.as_millis() - midpoint_us / 1_000, Ordering::Relaxed);
         Ok(())
     }
 

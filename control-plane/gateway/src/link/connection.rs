@@ -28,34 +28,34 @@ impl Connection {
             return None;
         };
 
-        let accepted = tokio::time::timeout(FIRST_FRAME_TIMEOUT, connection.accept_bi()).await;
-        let Ok(Ok((send, recv))) = accepted else {
+        let accept_result = tokio::time::timeout(FIRST_FRAME_TIMEOUT, connection.accept_bi()).await;
+        let Ok(Ok((send, recv))) = accept_result else {
             connection.close(VarInt::from_u32(0), b"no stream was opened in time");
             return None;
         };
 
-        let delivered = send.stopped().map(drop).boxed();
+        let delivery_future = send.stopped().map(drop).boxed();
         Some(Self {
             key,
             address: connection.remote_address().ip(),
             recv: Box::new(recv),
-            send: Writer::new(Box::new(send), delivered),
+            send: Writer::new(Box::new(send), delivery_future),
             quic: Some(connection),
         })
     }
 
     /// Performs the TLS handshake inside a WebSocket.
     pub(super) async fn from_websocket(
-        upgraded: impl Stream,
+        upgraded_stream: impl Stream,
         address: IpAddr,
         tls: &TlsAcceptor,
     ) -> std::io::Result<Self> {
-        let (stream, pump) = websocket::accept(upgraded).await;
+        let (stream, io_task) = websocket::accept(upgraded_stream).await;
         let stream = tls.accept(stream).await?;
         let key = stream.get_ref().1.peer_certificates().and_then(tls::peer_key);
         let key = key.ok_or_else(|| std::io::Error::other("no raw public key was shown"))?;
         let (recv, send) = tokio::io::split(stream);
-        let send = Writer::new(Box::new(send), pump.closed().boxed());
+        let send = Writer::new(Box::new(send), io_task.closed().boxed());
         Ok(Self { key, address, recv: Box::new(recv), send, quic: None })
     }
 }

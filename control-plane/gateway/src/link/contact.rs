@@ -15,29 +15,29 @@ use std::time::{Duration, Instant};
 /// Tracks when the gateway last wrote to the database successfully.
 #[derive(Debug)]
 pub(super) struct DatabaseHealth {
-    last_write: Mutex<Instant>,
+    last_write_at: Mutex<Instant>,
     /// When session reports were last flushed, including flushes with nothing to write.
-    last_flush: Mutex<Instant>,
+    last_flush_at: Mutex<Instant>,
     has_replicas: bool,
 }
 
 impl DatabaseHealth {
     pub(super) fn new(dialect: Dialect) -> Self {
         let now = || Mutex::new(clock::monotonic());
-        Self { last_write: now(), last_flush: now(), has_replicas: dialect == Dialect::Postgres }
+        Self { last_write_at: now(), last_flush_at: now(), has_replicas: dialect == Dialect::Postgres }
     }
 
     /// Records a successful database write.
     pub(super) fn record_write(&self) {
-        *self.last_write.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
+        *self.last_write_at.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
     }
 
     pub(super) fn record_flush(&self) {
-        *self.last_flush.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
+        *self.last_flush_at.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
     }
 
     pub(super) fn are_reports_delayed(&self) -> bool {
-        self.last_flush.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
+        self.last_flush_at.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
             > HEARTBEAT_DELAY_THRESHOLD
     }
 
@@ -58,7 +58,7 @@ impl DatabaseHealth {
     }
 
     fn time_since_write(&self) -> Duration {
-        self.last_write.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
+        self.last_write_at.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
     }
 
     pub(super) fn is_unreachable(&self) -> bool {

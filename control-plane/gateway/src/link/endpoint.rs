@@ -70,7 +70,7 @@ pub struct Gateway {
     pub(super) registry: Registry,
     pub(super) clock: ControlClock,
     pub(super) token_throttle: TokenThrottle,
-    pub(super) submit: SubmitFn,
+    pub(super) submit_batch: SubmitFn,
     pub(super) db_health: Arc<DatabaseHealth>,
     endpoint: Endpoint,
     /// Accepts TLS connections tunnelled through WebSockets.
@@ -130,7 +130,7 @@ impl Gateway {
     pub async fn new(
         shared: Arc<Shared>,
         endpoint: Endpoint,
-        submit: SubmitFn,
+        submit_batch: SubmitFn,
     ) -> Result<Self, BindError> {
         let clock = ControlClock::new(&shared.store).await?;
         let registry = Registry::default();
@@ -145,7 +145,7 @@ impl Gateway {
             registry,
             clock,
             token_throttle,
-            submit,
+            submit_batch,
             db_health,
             endpoint,
             tls,
@@ -241,12 +241,12 @@ impl Gateway {
         stop: &CancellationToken,
     ) {
         let Some(mut upgrades) = upgrades else { return };
-        while let Some(PendingUpgrade { upgraded, address, permit }) = upgrades.recv().await {
+        while let Some(PendingUpgrade { on_upgrade, address, permit }) = upgrades.recv().await {
             let gateway = self.clone();
             let stop = stop.clone();
             sessions.spawn(async move {
                 let handshake = async {
-                    let upgraded = TokioIo::new(upgraded.await.map_err(std::io::Error::other)?);
+                    let upgraded = TokioIo::new(on_upgrade.await.map_err(std::io::Error::other)?);
                     Connection::from_websocket(upgraded, address, &gateway.tls).await
                 };
                 if let Some(connection) = gateway.run_handshake(handshake, &stop).await {

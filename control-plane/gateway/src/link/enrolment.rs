@@ -60,22 +60,22 @@ async fn try_enroll(
         return Ok(reject(RefusalCode::TokenUnknown, "token is not known here"));
     };
 
-    let existing = agents::find_by_key(&mut tx, &key_id).await?;
-    let agent_id = existing.as_ref().map_or(key_id, |agent| agent.id.clone());
+    let existing_agent = agents::find_by_key(&mut tx, &key_id).await?;
+    let agent_id = existing_agent.as_ref().map_or(key_id, |agent| agent.id.clone());
     let now = tx.now().await?;
     let key_rejection =
-        existing.as_ref().and_then(|agent| agent_keys::rejection_for_key(agent, key));
+        existing_agent.as_ref().and_then(|agent| agent_keys::rejection_for_key(agent, key));
     if let Some(rejection) =
-        key_rejection.or_else(|| rejection_for_token(&token, existing.as_ref(), now))
+        key_rejection.or_else(|| rejection_for_token(&token, existing_agent.as_ref(), now))
     {
         return Ok(EnrolmentOutcome::Rejected(rejection));
     }
 
-    let is_new = existing.is_none();
+    let is_new = existing_agent.is_none();
     if is_new {
         insert_agent(&mut tx, &token, &agent_id, key, request, now).await?;
     }
-    if !has_used_token(&token, existing.as_ref()) {
+    if !has_used_token(&token, existing_agent.as_ref()) {
         tokens::record_use(&mut tx, &token, &agent_id, now).await?;
     }
     agents::set_trusted_keys(&mut tx, &agent_id, &token.trusted_keys).await?;
@@ -86,8 +86,8 @@ async fn try_enroll(
     Ok(EnrolmentOutcome::Enrolled { agent_id, region, is_new })
 }
 
-fn has_used_token(token: &LockedToken, existing: Option<&Agent>) -> bool {
-    existing.is_some_and(|agent| {
+fn has_used_token(token: &LockedToken, existing_agent: Option<&Agent>) -> bool {
+    existing_agent.is_some_and(|agent| {
         agent.token_id == Some(token.id) || token.used_by.as_ref() == Some(&agent.id)
     })
 }
@@ -95,10 +95,10 @@ fn has_used_token(token: &LockedToken, existing: Option<&Agent>) -> bool {
 /// Returns a rejection if the token can't be used to enrol this agent.
 fn rejection_for_token(
     token: &LockedToken,
-    existing: Option<&Agent>,
+    existing_agent: Option<&Agent>,
     now: Timestamp,
 ) -> Option<Refusal> {
-    if has_used_token(token, existing) {
+    if has_used_token(token, existing_agent) {
         return None;
     }
 
@@ -113,7 +113,7 @@ fn rejection_for_token(
         return Some(refusal::fatal(RefusalCode::TokenExpired, "token is expired"));
     }
 
-    let conflicting_agent = existing.filter(|agent| {
+    let conflicting_agent = existing_agent.filter(|agent| {
         agent.organisation_id != token.organisation || agent.region_id != token.region_id
     })?;
     let location = if conflicting_agent.organisation_id == token.organisation {

@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 /// A connection that is being upgraded to a WebSocket.
 #[derive(Debug)]
 pub(super) struct PendingUpgrade {
-    pub(super) upgraded: OnUpgrade,
+    pub(super) on_upgrade: OnUpgrade,
     pub(super) address: IpAddr,
     pub(super) permit: OwnedSemaphorePermit,
 }
@@ -46,8 +46,8 @@ impl WebSocketAcceptor {
         let permit = self.permits.clone().try_acquire_owned().ok();
         let is_accepted =
             permit.filter(|_| !self.db_health.should_fail_over()).is_some_and(|permit| {
-                let upgraded = hyper::upgrade::on(&mut request);
-                self.upgrades.try_send(PendingUpgrade { upgraded, address, permit }).is_ok()
+                let on_upgrade = hyper::upgrade::on(&mut request);
+                self.upgrades.try_send(PendingUpgrade { on_upgrade, address, permit }).is_ok()
             });
         if is_accepted { response } else { StatusCode::SERVICE_UNAVAILABLE.into_response() }
     }

@@ -58,7 +58,7 @@ async fn read_exact(stream: &mut Reader, buf: &mut [u8]) -> Result<(), ReadError
 pub(super) struct Writer {
     stream: Box<dyn AsyncWrite + Send + Unpin>,
     /// Resolves once the peer has received the end of the stream.
-    delivered: BoxFuture<'static, ()>,
+    delivery_future: BoxFuture<'static, ()>,
     /// Set while a frame is partially written. Nothing else may be sent, because the peer would
     /// parse it as the rest of that frame.
     has_partial_frame: bool,
@@ -67,9 +67,9 @@ pub(super) struct Writer {
 impl Writer {
     pub(super) fn new(
         stream: Box<dyn AsyncWrite + Send + Unpin>,
-        delivered: BoxFuture<'static, ()>,
+        delivery_future: BoxFuture<'static, ()>,
     ) -> Self {
-        Self { stream, delivered, has_partial_frame: false }
+        Self { stream, delivery_future, has_partial_frame: false }
     }
 
     /// Sends a message, failing if the write doesn't complete within [`FRAME_WRITE_TIMEOUT`].
@@ -101,7 +101,7 @@ impl Writer {
     pub(super) async fn finish(mut self) {
         let shutdown = async {
             if !self.has_partial_frame && self.stream.shutdown().await.is_ok() {
-                self.delivered.await;
+                self.delivery_future.await;
             }
         };
         let received = tokio::time::timeout(CLOSE_TIMEOUT, shutdown).await;

@@ -43,7 +43,7 @@ pub(super) struct SessionSignals {
 pub(super) struct Report {
     /// The agent's wall-clock skew as of its latest heartbeat.
     pub(super) heartbeat_skew: Option<TimeDelta>,
-    pub(super) accepted_set: Option<i64>,
+    pub(super) accepted_assignments_version: Option<i64>,
     pub(super) trusted_keys: Option<Fingerprints>,
     /// IDs of the confirmation check requests that have been sent to the agent.
     pub(super) sent_confirmations: Vec<ConfirmationId>,
@@ -52,7 +52,7 @@ pub(super) struct Report {
 impl Report {
     fn is_empty(&self) -> bool {
         self.heartbeat_skew.is_none()
-            && self.accepted_set.is_none()
+            && self.accepted_assignments_version.is_none()
             && self.trusted_keys.is_none()
             && self.sent_confirmations.is_empty()
     }
@@ -92,7 +92,7 @@ impl Registry {
         session_id: AgentSessionId,
     ) -> SessionSignals {
         let (eviction, eviction_rx) = watch::channel(None);
-        let (latest_set_version, set_version_rx) = watch::channel(0);
+        let (latest_set_version, assignments_version_rx) = watch::channel(0);
         let report = Report::default();
         let (orders, orders_rx) = watch::channel(Vec::new());
         let entry = Entry {
@@ -104,12 +104,12 @@ impl Registry {
             orders,
             report,
         };
-        if let Some(previous) = self.entries().insert(agent_id.to_owned(), entry) {
-            previous.eviction.send_replace(Some(EvictionReason::Superseded));
+        if let Some(previous_session) = self.entries().insert(agent_id.to_owned(), entry) {
+            previous_session.eviction.send_replace(Some(EvictionReason::Superseded));
         }
         SessionSignals {
             eviction: eviction_rx,
-            latest_set_version: set_version_rx,
+            latest_set_version: assignments_version_rx,
             orders: orders_rx,
         }
     }
@@ -127,23 +127,23 @@ impl Registry {
         &self,
         agent_id: &str,
         session_id: AgentSessionId,
-        note: impl FnOnce(&mut Report),
+        update: impl FnOnce(&mut Report),
     ) {
         let mut entries = self.entries();
         if let Some(entry) =
             entries.get_mut(agent_id).filter(|entry| entry.session_id == session_id)
         {
-            note(&mut entry.report);
+            update(&mut entry.report);
         }
     }
 
     /// Removes and returns all non-empty reports.
     pub(super) fn take_reports(&self) -> Vec<PendingReport> {
-        let mut pending = Vec::new();
+        let mut pending_reports = Vec::new();
         for (agent_id, entry) in self.entries().iter_mut() {
             let report = std::mem::take(&mut entry.report);
             if !report.is_empty() {
-                pending.push(PendingReport {
+                pending_reports.push(PendingReport {
                     agent_id: agent_id.clone(),
                     organisation_id: entry.organisation_id,
                     session_id: entry.session_id,
@@ -151,15 +151,15 @@ impl Registry {
                 });
             }
         }
-        pending
+        pending_reports
     }
 
     /// Requeues reports after a failed write. Values recorded in the meantime take precedence.
-    pub(super) fn requeue_reports(&self, pending: Vec<PendingReport>) {
-        for PendingReport { agent_id, session_id, report, .. } in pending {
+    pub(super) fn requeue_reports(&self, pending_reports: Vec<PendingReport>) {
+        for PendingReport { agent_id, session_id, report, .. } in pending_reports {
             self.update_report(&agent_id, session_id, |current| {
                 current.heartbeat_skew = current.heartbeat_skew.or(report.heartbeat_skew);
-                current.accepted_set = current.accepted_set.or(report.accepted_set);
+                current.accepted_assignments_version = current.accepted_assignments_version.or(report.accepted_assignments_version);
                 current.trusted_keys = current.trusted_keys.take().or(report.trusted_keys);
                 current.sent_confirmations.extend(report.sent_confirmations);
             });
@@ -206,7 +206,7 @@ impl Registry {
     }
 
     /// Notifies the agent's session of the latest assignment set version.
-    pub(super) fn announce_set(&self, agent_id: &str, version: i64) {
+    pub(super) fn announce_assignments_version(&self, agent_id: &str, version: i64) {
         if let Some(entry) = self.entries().get(agent_id) {
             entry.latest_set_version.send_if_modified(|current| {
                 let is_newer = version > *current;
@@ -242,19 +242,19 @@ mod tests {
     fn new_session_supersedes_previous_session() {
         let registry = Registry::default();
         let organisation = hyperverge_control_base::clock::new_id();
-        let [first, second] =
+        let [first_session_id, second_session_id] =
             [hyperverge_control_base::clock::new_id(), hyperverge_control_base::clock::new_id()];
-        let older = registry.register("a", "a".into(), organisation, first);
-        let newer = registry.register("a", "a".into(), organisation, second);
-        assert_eq!(*older.eviction.borrow(), Some(EvictionReason::Superseded));
-        assert_eq!(*newer.eviction.borrow(), None);
+        let old_signals = registry.register("a", "a".into(), organisation, first_session_id);
+        let new_signals = registry.register("a", "a".into(), organisation, second_session_id);
+        assert_eq!(*old_signals.eviction.borrow(), Some(EvictionReason::Superseded));
+        assert_eq!(*new_signals.eviction.borrow(), None);
 
-        registry.unregister("a", first);
-        registry.update_report("a", first, |report| report.accepted_set = Some(1));
+        registry.unregister("a", first_session_id);
+        registry.update_report("a", first_session_id, |report| report.accepted_assignments_version = Some(1));
         assert_eq!(registry.len(), 1);
         assert!(registry.take_reports().is_empty(), "the older one cannot speak for the newer");
 
-        registry.unregister("a", second);
+        registry.unregister("a", second_session_id);
         assert_eq!(registry.len(), 0);
     }
 
@@ -267,15 +267,15 @@ mod tests {
         registry.update_report("a", session, |report| {
             report.heartbeat_skew = Some(TimeDelta::from_millis(5))
         });
-        registry.update_report("a", session, |report| report.accepted_set = Some(7));
+        registry.update_report("a", session, |report| report.accepted_assignments_version = Some(7));
 
-        let pending = registry.take_reports();
-        registry.update_report("a", session, |report| report.accepted_set = Some(8));
-        registry.requeue_reports(pending);
+        let pending_reports = registry.take_reports();
+        registry.update_report("a", session, |report| report.accepted_assignments_version = Some(8));
+        registry.requeue_reports(pending_reports);
 
         let report = registry.take_reports().remove(0).report;
         assert_eq!(
-            (report.heartbeat_skew, report.accepted_set),
+            (report.heartbeat_skew, report.accepted_assignments_version),
             (Some(TimeDelta::from_millis(5)), Some(8))
         );
     }

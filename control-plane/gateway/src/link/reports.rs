@@ -17,19 +17,19 @@ use tokio_util::sync::CancellationToken;
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     let mut is_failing = false;
     loop {
-        let is_last =
+        let is_final_flush =
             stop.run_until_cancelled(tokio::time::sleep(GATEWAY_POLL_INTERVAL)).await.is_none();
-        let pending = gateway.registry.take_reports();
-        match write_reports(&gateway.shared.store, &pending).await {
+        let pending_reports = gateway.registry.take_reports();
+        match write_reports(&gateway.shared.store, &pending_reports).await {
             Ok(current_sessions) => {
                 is_failing = false;
                 gateway.db_health.record_flush();
-                for superseded in
-                    pending.iter().filter(|report| !current_sessions.contains(&report.session_id))
+                for superseded_report in
+                    pending_reports.iter().filter(|report| !current_sessions.contains(&report.session_id))
                 {
                     gateway.registry.evict(
-                        &superseded.agent_id,
-                        Some(superseded.session_id),
+                        &superseded_report.agent_id,
+                        Some(superseded_report.session_id),
                         EvictionReason::Superseded,
                     );
                 }
@@ -39,11 +39,11 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
                     let error = telemetry::error_chain(&error);
                     warn!(error, "the heartbeats of agents wait for the database");
                 }
-                gateway.registry.requeue_reports(pending);
+                gateway.registry.requeue_reports(pending_reports);
             }
         }
 
-        if is_last {
+        if is_final_flush {
             return;
         }
     }
@@ -52,22 +52,22 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
 /// Writes the reports and returns the IDs of the sessions that haven't been superseded.
 async fn write_reports(
     store: &Store,
-    pending: &[PendingReport],
+    pending_reports: &[PendingReport],
 ) -> Result<BTreeSet<AgentSessionId>, StoreError> {
-    if pending.is_empty() {
+    if pending_reports.is_empty() {
         return Ok(BTreeSet::new());
     }
 
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
-    let reports: Vec<_> = pending.iter().map(session_report).collect();
+    let reports: Vec<_> = pending_reports.iter().map(session_report).collect();
     let current_sessions = agents::store_reports(&mut tx, &reports, now).await?;
 
     // Update confirmation requests after the agent rows. Ingest locks them in the same sequence,
     // which avoids deadlocks.
-    for PendingReport { agent_id, organisation_id, report, .. } in pending {
-        if let Some(trusted) = &report.trusted_keys {
-            agents::set_trusted_keys(&mut tx, agent_id, trusted).await?;
+    for PendingReport { agent_id, organisation_id, report, .. } in pending_reports {
+        if let Some(trusted_keys) = &report.trusted_keys {
+            agents::set_trusted_keys(&mut tx, agent_id, trusted_keys).await?;
         }
         if !report.sent_confirmations.is_empty() {
             let ids = report.sent_confirmations.clone();
@@ -79,11 +79,11 @@ async fn write_reports(
     Ok(current_sessions)
 }
 
-fn session_report(pending: &PendingReport) -> agents::SessionReport<'_> {
+fn session_report(pending_report: &PendingReport) -> agents::SessionReport<'_> {
     agents::SessionReport {
-        agent_id: &pending.agent_id,
-        session_id: pending.session_id,
-        wall_skew: pending.report.heartbeat_skew,
-        accepted_version: pending.report.accepted_set,
+        agent_id: &pending_report.agent_id,
+        session_id: pending_report.session_id,
+        wall_skew: pending_report.report.heartbeat_skew,
+        accepted_version: pending_report.report.accepted_assignments_version,
     }
 }

@@ -70,7 +70,7 @@ mod tests {
     use quinn::ConnectionIdGenerator;
 
     #[test]
-    fn reset_tokens_are_determined_by_link_key() {
+    fn stateless_reset_tokens_are_derived_from_server_key() {
         let key = SigningKey::from_bytes(&[1; 32]);
         let other_key = SigningKey::from_bytes(&[2; 32]);
         let token = |link_key: &SigningKey| {

@@ -26,9 +26,9 @@ const POLL_DELAY_PER_SESSION: Duration = Duration::from_micros(400);
 /// Polls until `stop` is cancelled, then polls one final time.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     let mut is_failing = false;
-    let mut heartbeat = GatewayHeartbeat { run_id: clock::new_id(), last_written: None };
+    let mut heartbeat = GatewayHeartbeat { run_id: clock::new_id(), last_written_at: None };
     loop {
-        let is_last = stop.is_cancelled();
+        let is_final_poll = stop.is_cancelled();
         let result = poll_once(gateway, &mut heartbeat).await;
 
         // Log only the start and end of a database outage.
@@ -41,7 +41,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
             _ => {}
         }
         is_failing = result.is_err();
-        if is_last {
+        if is_final_poll {
             return;
         }
 
@@ -50,7 +50,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
             POLL_DELAY_PER_SESSION.saturating_mul(session_count).min(GATEWAY_POLL_INTERVAL);
         let wakeup = async {
             tokio::time::sleep(min_delay).await;
-            gateway.shared.wake.gateway.notified().await;
+            gateway.shared.wake_signals.gateway.notified().await;
         };
         tokio::select! {
             () = stop.cancelled() => {}
@@ -66,14 +66,14 @@ struct GatewayHeartbeat {
     /// A unique ID generated each time the gateway starts.
     run_id: ProcessId,
     /// When the heartbeat was last written to the database.
-    last_written: Option<Instant>,
+    last_written_at: Option<Instant>,
 }
 
 impl GatewayHeartbeat {
     /// Returns `true` if a full poll interval has passed since the last write. Early polls don't
     /// need to write a heartbeat.
     fn is_due(&self) -> bool {
-        self.last_written.is_none_or(|written_at| written_at.elapsed() >= GATEWAY_POLL_INTERVAL)
+        self.last_written_at.is_none_or(|written_at| written_at.elapsed() >= GATEWAY_POLL_INTERVAL)
     }
 }
 
@@ -104,7 +104,7 @@ async fn write_heartbeat(
     }
     tx.commit().await?;
 
-    heartbeat.last_written = Some(clock::monotonic());
+    heartbeat.last_written_at = Some(clock::monotonic());
     gateway.db_health.record_write();
     Ok(())
 }
@@ -118,14 +118,14 @@ async fn refresh_sessions(gateway: &Gateway) -> Result<(), StoreError> {
     }
 
     let mut tx = gateway.shared.store.read().await?;
-    for (agent_id, state) in agents::find_barred(&mut tx, ids.clone()).await? {
+    for (agent_id, state) in agents::find_quarantined_or_revoked(&mut tx, ids.clone()).await? {
         gateway.registry.evict(&agent_id, None, EvictionReason::Blocked(state));
     }
     for (agent_id, key_id) in agents::rotated_keys(&mut tx, ids.clone()).await? {
         gateway.registry.evict_if_key_changed(&agent_id, &key_id);
     }
-    for (agent_id, version) in assignments::latest_set_versions(&mut tx, ids.clone()).await? {
-        gateway.registry.announce_set(&agent_id, version);
+    for (agent_id, version) in assignments::latest_assignment_versions(&mut tx, ids.clone()).await? {
+        gateway.registry.announce_assignments_version(&agent_id, version);
     }
 
     let now = tx.now().await?;

@@ -16,7 +16,7 @@ use super::endpoint::Gateway;
 use super::frames::{self, ReadError, Reader, Writer};
 use super::refusal;
 use super::registry::SessionSignals;
-use super::set_delivery::SetDelivery;
+use super::set_delivery::AssignmentDelivery;
 use super::{BatchSource, SubmitFn};
 use crate::limits::{
     BACKLOG_CREDIT_RANGE, CLOSE_TIMEOUT, MAX_IN_FLIGHT_BATCHES, SESSION_IDLE_TIMEOUT,
@@ -47,12 +47,12 @@ use uuid::Uuid;
 /// An established session with an admitted agent.
 pub(super) struct Session<'g> {
     gateway: &'g Gateway,
-    admitted: &'g AdmittedAgent,
+    admitted_agent: &'g AdmittedAgent,
     key: VerifyingKey,
     signals: SessionSignals,
     send: Writer,
     in_flight: FuturesOrdered<BoxFuture<'static, Body>>,
-    set_delivery: SetDelivery,
+    set_delivery: AssignmentDelivery,
     settings: watch::Receiver<Arc<Settings>>,
     supports_address_updates: bool,
     key_changes: KeyChanges,
@@ -70,13 +70,13 @@ type FrameResult = Result<agent_frame::Body, ReadError>;
 impl<'g> Session<'g> {
     pub(super) fn new(
         gateway: &'g Gateway,
-        admitted: &'g AdmittedAgent,
+        admitted_agent: &'g AdmittedAgent,
         key: VerifyingKey,
         signals: SessionSignals,
         send: Writer,
         hello: &Hello,
     ) -> Self {
-        let set_delivery = SetDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
+        let set_delivery = AssignmentDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
         let supports_address_updates =
             hello.capabilities.iter().any(|capability| capability == ADDRESSES_CAPABILITY);
         let mut settings = gateway.shared.watch_settings();
@@ -87,7 +87,7 @@ impl<'g> Session<'g> {
 
         Self {
             gateway,
-            admitted,
+            admitted_agent,
             key,
             signals,
             send,
@@ -96,7 +96,7 @@ impl<'g> Session<'g> {
             settings,
             supports_address_updates,
             key_changes: gateway.shared.keys.subscribe(),
-            trusted_keys: admitted.agent.trusted_keys.clone(),
+            trusted_keys: admitted_agent.agent.trusted_keys.clone(),
             sent_orders,
             last_frame_at,
         }
@@ -115,7 +115,7 @@ impl<'g> Session<'g> {
         let reader = tokio::spawn(read_frames(recv, sender));
         let mut eviction = self.signals.eviction.clone();
 
-        let end = loop {
+        let close_reason = loop {
             // Eviction must take effect immediately, even if a write is blocked on an agent that
             // has stopped reading.
             let result = tokio::select! {
@@ -126,16 +126,16 @@ impl<'g> Session<'g> {
                 },
                 result = self.step(&mut frames, stop) => result,
             };
-            if let Err(end) = result {
-                break end;
+            if let Err(close_reason) = result {
+                break close_reason;
             }
         };
 
         reader.abort();
-        if matches!(end, CloseReason::Shutdown | CloseReason::Disconnected(_)) {
+        if matches!(close_reason, CloseReason::Shutdown | CloseReason::Disconnected(_)) {
             self.drain_in_flight().await;
         }
-        (end, self.send)
+        (close_reason, self.send)
     }
 
     async fn step(
@@ -180,7 +180,7 @@ impl<'g> Session<'g> {
                 Ok(())
             }
             agent_frame::Body::SetAccepted(accepted) => {
-                self.handle_set_accepted(i64::try_from(accepted.version).ok())
+                self.handle_assignments_accepted(i64::try_from(accepted.version).ok())
             }
             agent_frame::Body::Trial(response) => {
                 self.handle_trial_result(response).await;
@@ -192,11 +192,11 @@ impl<'g> Session<'g> {
             }
             agent_frame::Body::TrustedKeys(keys) => self.handle_trusted_keys(&keys),
             agent_frame::Body::Leaving(_) => {
-                let has_successor = self.hand_over().await;
+                let has_successor = self.hand_over_monitors().await;
                 Ok(self.send.write(Body::Leaving(LeavingReply { has_successor })).await?)
             }
             agent_frame::Body::Goodbye(goodbye) => {
-                self.hand_over().await;
+                self.hand_over_monitors().await;
                 Err(CloseReason::Disconnected(goodbye.reason.chars().take(200).collect()))
             }
             agent_frame::Body::Hello(_)
@@ -224,16 +224,16 @@ impl<'g> Session<'g> {
     }
 
     fn submit_batch(&mut self, envelope: Envelope) {
-        let agent = &self.admitted.agent;
+        let agent = &self.admitted_agent.agent;
         let source = BatchSource {
             organisation_id: agent.organisation_id,
             agent_id: agent.id.clone(),
             region_id: agent.region_id,
             public_key: self.key,
-            boot: self.admitted.boot,
-            session_id: Some(self.admitted.session_id),
+            boot: self.admitted_agent.boot,
+            session_id: Some(self.admitted_agent.session_id),
         };
-        let submit: &SubmitFn = &self.gateway.submit;
+        let submit: &SubmitFn = &self.gateway.submit_batch;
         self.in_flight.push_back(submit(source, envelope));
     }
 
@@ -253,9 +253,9 @@ impl<'g> Session<'g> {
     /// agent can take over.
     ///
     /// If this fails, the monitors are reassigned once the agent has missed its heartbeats.
-    async fn hand_over(&mut self) -> bool {
+    async fn hand_over_monitors(&mut self) -> bool {
         let shared = &self.gateway.shared;
-        let AdmittedAgent { agent, session_id, .. } = self.admitted;
+        let AdmittedAgent { agent, session_id, .. } = self.admitted_agent;
         let mark_leaving = async {
             let mut tx = shared.store.begin().await?;
             let has_other_agent =
@@ -265,23 +265,23 @@ impl<'g> Session<'g> {
         };
         let has_successor =
             matches!(tokio::time::timeout(CLOSE_TIMEOUT, mark_leaving).await, Ok(Ok(true)));
-        shared.wake.planner.notify_one();
+        shared.wake_signals.planner.notify_one();
         has_successor
     }
 
-    fn handle_set_accepted(&mut self, version: Option<i64>) -> Result<(), CloseReason> {
+    fn handle_assignments_accepted(&mut self, version: Option<i64>) -> Result<(), CloseReason> {
         let valid_version = version.filter(|version| self.set_delivery.handle_accepted(*version));
         let Some(version) = valid_version else {
             let problem = FieldProblem::new("set_accepted.version", "must be a set that was sent");
             return Err(CloseReason::Rejected(refusal::malformed(&problem)));
         };
-        self.update_report(|report| report.accepted_set = Some(version));
+        self.update_report(|report| report.accepted_assignments_version = Some(version));
         Ok(())
     }
 
-    fn update_report(&self, note: impl FnOnce(&mut super::registry::Report)) {
-        let admitted = self.admitted;
-        self.gateway.registry.update_report(&admitted.agent.id, admitted.session_id, note);
+    fn update_report(&self, update: impl FnOnce(&mut super::registry::Report)) {
+        let admitted_agent = self.admitted_agent;
+        self.gateway.registry.update_report(&admitted_agent.agent.id, admitted_agent.session_id, update);
     }
 
     /// Waits for in-flight batches to commit and acknowledges them if the agent is still reading.

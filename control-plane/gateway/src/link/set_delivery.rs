@@ -3,7 +3,7 @@
 //! An agent doesn't respond if it fails to store its assignments, so they are resent until it
 //! accepts them.
 
-use crate::limits::SET_RESEND_BACKOFF;
+use crate::limits::ASSIGNMENTS_RESEND_BACKOFF;
 use std::time::{Duration, Instant};
 
 /// Delay between assignment updates, per kilobyte of the previous update, because the agent reads
@@ -12,25 +12,25 @@ const DELAY_PER_KILOBYTE: Duration = Duration::from_micros(250);
 
 /// The delivery state of a session's assignment sets.
 #[derive(Debug)]
-pub(super) struct SetDelivery {
+pub(super) struct AssignmentDelivery {
     /// Version of the assignments that the agent is currently running.
     pub(super) accepted_version: i64,
     /// Highest version that the agent already has or has been sent.
     pub(super) sent_version: i64,
     /// The next resend deadline and the current backoff delay.
-    resend: Option<(Instant, Duration)>,
+    next_resend: Option<(Instant, Duration)>,
     /// The earliest time at which the next assignment update may be sent.
     not_before: Option<Instant>,
     /// Whether newer assignments are waiting to be sent at `not_before`.
     is_postponed: bool,
 }
 
-impl SetDelivery {
+impl AssignmentDelivery {
     pub(super) fn new(accepted_version: i64) -> Self {
         Self {
             accepted_version,
             sent_version: accepted_version,
-            resend: None,
+            next_resend: None,
             not_before: None,
             is_postponed: false,
         }
@@ -48,10 +48,10 @@ impl SetDelivery {
         let kilobytes = u32::try_from(bytes / 1_000).unwrap_or(u32::MAX);
         self.not_before = Some(now + DELAY_PER_KILOBYTE * kilobytes);
         self.is_postponed = false;
-        let previous_resend = self.resend.filter(|_| version == self.sent_version);
+        let previous_resend = self.next_resend.filter(|_| version == self.sent_version);
         let backoff = previous_resend
-            .map_or(SET_RESEND_BACKOFF.0, |(_, backoff)| (2 * backoff).min(SET_RESEND_BACKOFF.1));
-        (self.sent_version, self.resend) = (version, Some((now + backoff, backoff)));
+            .map_or(ASSIGNMENTS_RESEND_BACKOFF.0, |(_, backoff)| (2 * backoff).min(ASSIGNMENTS_RESEND_BACKOFF.1));
+        (self.sent_version, self.next_resend) = (version, Some((now + backoff, backoff)));
     }
 
     /// Records that the agent accepted `version`. Returns `false` if that version hasn't been sent.
@@ -61,19 +61,19 @@ impl SetDelivery {
         }
         self.accepted_version = self.accepted_version.max(version);
         if version == self.sent_version {
-            self.resend = None;
+            self.next_resend = None;
         }
         true
     }
 
     /// Cancels any pending send, because there are no longer any new assignments to deliver.
     pub(super) fn cancel_pending(&mut self) {
-        self.resend = None;
+        self.next_resend = None;
         self.is_postponed = false;
     }
 
     fn due_at(&self) -> Option<Instant> {
-        if self.is_postponed { self.not_before } else { self.not_before.max(Some(self.resend?.0)) }
+        if self.is_postponed { self.not_before } else { self.not_before.max(Some(self.next_resend?.0)) }
     }
 
     /// Waits until the assignments are due to be sent or resent.
@@ -90,8 +90,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_set_postpones_next_set() {
-        let mut delivery = SetDelivery::new(0);
+    fn large_assignment_update_delays_next_update() {
+        let mut delivery = AssignmentDelivery::new(0);
         let now = hyperverge_control_base::clock::monotonic();
         assert!(delivery.handle_announced(1, now));
         delivery.handle_sent(1, 8_000_000, now);

@@ -38,11 +38,11 @@ impl TokenThrottle {
             windows.retain(|_, window| now.saturating_duration_since(window.started_at) < WINDOW);
         }
         if windows.len() >= MAX_THROTTLED_ADDRESSES && !windows.contains_key(&address) {
-            let oldest = windows
+            let oldest_address = windows
                 .iter()
                 .min_by_key(|(_, window)| window.started_at)
                 .map(|(address, _)| *address);
-            windows.remove(&oldest.unwrap_or(address));
+            windows.remove(&oldest_address.unwrap_or(address));
         }
 
         let window = windows.entry(address).or_insert(Window { started_at: now, count: 0 });

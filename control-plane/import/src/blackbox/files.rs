@@ -11,11 +11,11 @@ pub(super) fn read_matching(
     pattern: &str,
     configuration: &Document,
     entry_name: &str,
-    imported: &mut ImportOutput,
+    output: &mut ImportOutput,
 ) -> Vec<Document> {
     let Document { path, origin, .. } = configuration;
     let Origin::Upload { documents, budget } = origin else {
-        return read_from_disk(pattern, path, entry_name, imported);
+        return read_from_disk(pattern, path, entry_name, output);
     };
 
     // Uploads have no directories, so match on file names only. A pattern like `*.yml` would then
@@ -28,30 +28,30 @@ pub(super) fn read_matching(
             && matches_glob(&name_pattern, &file_name(candidate))
             && budget.consume(value)
     });
-    let matched: Vec<_> =
+    let matching_documents: Vec<_> =
         matches.map(|(path, value)| origin.document(path, value.clone())).collect();
-    if matched.is_empty() {
-        imported.add_omission(entry_name, format!("the file `{pattern}`: upload it too"));
+    if matching_documents.is_empty() {
+        output.add_omission(entry_name, format!("the file `{pattern}`: upload it too"));
     }
-    matched
+    matching_documents
 }
 
 fn read_from_disk(
     pattern: &str,
-    configuration: &Path,
+    config_path: &Path,
     entry_name: &str,
-    imported: &mut ImportOutput,
+    output: &mut ImportOutput,
 ) -> Vec<Document> {
-    let paths = find_files(Path::new(pattern), configuration);
+    let paths = find_files(Path::new(pattern), config_path);
     if paths.is_empty() {
-        let message = format!("the file `{pattern}`: put it beside {}", configuration.display());
-        imported.add_omission(entry_name, message);
+        let message = format!("the file `{pattern}`: put it beside {}", config_path.display());
+        output.add_omission(entry_name, message);
     }
 
     let mut documents = Vec::new();
     for path in paths {
         let values = file::read_documents(&path)
-            .map_err(|error| imported.add_omission(entry_name, format!("{error:#}")));
+            .map_err(|error| output.add_omission(entry_name, format!("{error:#}")));
         let values = values.unwrap_or_default().into_iter();
         documents.extend(values.map(|value| Origin::Disk.document(&path, value)));
     }
@@ -62,8 +62,8 @@ fn read_from_disk(
 ///
 /// Patterns often use paths inside a container, so this tries successively shorter path suffixes
 /// relative to the configuration file.
-fn find_files(pattern: &Path, configuration: &Path) -> Vec<PathBuf> {
-    let base_dir = Path::new(".").join(configuration.parent().unwrap_or(Path::new("")));
+fn find_files(pattern: &Path, config_path: &Path) -> Vec<PathBuf> {
+    let base_dir = Path::new(".").join(config_path.parent().unwrap_or(Path::new("")));
     let parts: Vec<_> = pattern.iter().collect();
     let suffixes =
         (0..parts.len()).map(|start| (start, parts[start..].iter().collect::<PathBuf>()));

@@ -151,6 +151,6 @@ impl WebsocketProber {
 fn join_header_values(
     headers: &BTreeMap<String, Header>,
 ) -> impl Iterator<Item = (String, String)> {
-    let inline = headers.iter().filter(|(_, header)| !header.values.is_empty());
-    inline.map(|(name, header)| (name.clone(), header.values.join(", ")))
+    let inline_headers = headers.iter().filter(|(_, header)| !header.values.is_empty());
+    inline_headers.map(|(name, header)| (name.clone(), header.values.join(", ")))
 }

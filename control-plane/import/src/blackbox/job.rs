@@ -46,32 +46,32 @@ impl ScrapeJob {
         mut self,
         name: &str,
         document: &Document,
-        global: &ScrapeTiming,
+        global_timing: &ScrapeTiming,
         modules: &mut ModuleRegistry,
-        imported: &mut ImportOutput,
+        output: &mut ImportOutput,
     ) {
         let rules = match RelabelRules::parse(&self.relabel_configs) {
             Ok(rules) => rules,
-            Err(error) => return imported.add_omission(name, error),
+            Err(error) => return output.add_omission(name, error),
         };
-        self.load_file_sd_targets(name, document, imported);
+        self.load_file_sd_targets(name, document, output);
         let scrape_interval = self.scrape_interval.take();
         let scrape_timeout = self.scrape_timeout.take();
-        let timing = ScrapeTiming { scrape_interval, scrape_timeout }.with_defaults(global);
+        let timing = ScrapeTiming { scrape_interval, scrape_timeout }.with_defaults(global_timing);
 
-        let mut seen = BTreeSet::new();
+        let mut seen_label_sets = BTreeSet::new();
         for (address, labels) in self.targets(name) {
             let Some(labels) = rules.apply(labels) else {
-                imported.add_omission(&format!("{name} {address}"), "`relabel_configs` drops it");
+                output.add_omission(&format!("{name} {address}"), "`relabel_configs` drops it");
                 continue;
             };
-            if !seen.insert(labels.clone()) {
+            if !seen_label_sets.insert(labels.clone()) {
                 continue;
             }
 
             let target = labels.get(TARGET_LABEL).map_or(address, String::as_str).trim();
             let module = labels.get("__param_module").map_or("http_2xx", |name| name.trim());
-            let draft = modules.convert(module, target, imported).map(|mut draft| {
+            let draft = modules.convert(module, target, output).map(|mut draft| {
                 // Real targets never contain `${`, so treat it as a variable that a tool such as
                 // Flux substitutes.
                 draft.has_variables = has_variable(target);
@@ -81,7 +81,7 @@ impl ScrapeJob {
             });
             let display_target =
                 target.trim_start_matches("https://").trim_start_matches("http://");
-            imported.add_monitor(&format!("{name} {display_target}"), draft);
+            output.add_monitor(&format!("{name} {display_target}"), draft);
         }
     }
 
@@ -89,13 +89,13 @@ impl ScrapeJob {
         &mut self,
         name: &str,
         document: &Document,
-        imported: &mut ImportOutput,
+        output: &mut ImportOutput,
     ) {
         for pattern in self.file_sd_configs.iter().flat_map(|config| &config.files) {
-            for file in files::read_matching(pattern, document, name, imported) {
+            for file in files::read_matching(pattern, document, name, output) {
                 let file_path = file.path.display().to_string();
                 let groups: Option<Vec<TargetGroup>> =
-                    imported.parse_section(&file_path, &file.value, |_, _| false);
+                    output.parse_section(&file_path, &file.value, |_, _| false);
                 for mut group in groups.unwrap_or_default() {
                     group.labels.insert("__meta_filepath".to_owned(), file_path.clone());
                     self.static_configs.push(group);

@@ -65,37 +65,37 @@ const IGNORED_JOB_KEYS: [&str; 15] = [
 struct RawJob<'a> {
     job: Value,
     document: &'a Document,
-    global: ScrapeTiming,
+    global_timing: ScrapeTiming,
 }
 
-pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
+pub(super) fn import(documents: &[Document], output: &mut ImportOutput) {
     let mut modules = ModuleRegistry::default();
     let mut entries = Vec::new();
     for document in documents {
         modules.has_full_config |= (MODULE_SEARCH.is_match)(&document.value);
-        for section in MODULE_SEARCH.find_all(document, imported) {
+        for section in MODULE_SEARCH.find_all(document, output) {
             modules.entries.extend(section["modules"].as_object().cloned().unwrap_or_default());
         }
-        for section in JOB_SEARCH.find_all(document, imported) {
-            entries.extend(collect_jobs(&section, document, imported));
+        for section in JOB_SEARCH.find_all(document, output) {
+            entries.extend(collect_jobs(&section, document, output));
         }
     }
 
     // Deduplicate the jobs, because a file listed in `scrape_config_files` may also have been
     // passed in directly.
-    let mut seen = std::collections::BTreeSet::new();
-    entries.sort_by_key(|entry| entry.global.is_empty());
-    entries.retain(|entry| is_blackbox_job(&entry.job) && seen.insert(entry.job.to_string()));
+    let mut seen_jobs = std::collections::BTreeSet::new();
+    entries.sort_by_key(|entry| entry.global_timing.is_empty());
+    entries.retain(|entry| is_blackbox_job(&entry.job) && seen_jobs.insert(entry.job.to_string()));
     if entries.is_empty() {
-        imported.add_omission("Prometheus", "no job or `Probe` in these files asks the exporter");
+        output.add_omission("Prometheus", "no job or `Probe` in these files asks the exporter");
     }
 
-    for RawJob { job, document, global } in entries {
+    for RawJob { job, document, global_timing } in entries {
         let name = string_field_or(&job, "job_name", "job");
-        if let Some(job) = imported
+        if let Some(job) = output
             .parse_section::<ScrapeJob>(&name, &job, |key, _| IGNORED_JOB_KEYS.contains(&key))
         {
-            job.import_targets(&name, document, &global, &mut modules, imported);
+            job.import_targets(&name, document, &global_timing, &mut modules, output);
         }
     }
 }
@@ -103,7 +103,7 @@ pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
 fn collect_jobs<'a>(
     section: &Value,
     document: &'a Document,
-    imported: &mut ImportOutput,
+    output: &mut ImportOutput,
 ) -> Vec<RawJob<'a>> {
     let scrape_configs = |section: &Value| -> Vec<Value> {
         lenient::from_value(&section["scrape_configs"]).unwrap_or_default()
@@ -112,13 +112,13 @@ fn collect_jobs<'a>(
     jobs.extend(kubernetes::extract_jobs(section));
     jobs.extend(section.get("job_name").map(|_| section.clone()));
     for pattern in array_items(&section["scrape_config_files"]).iter().filter_map(Value::as_str) {
-        let included = files::read_matching(pattern, document, "Prometheus", imported);
-        jobs.extend(included.iter().flat_map(|file| scrape_configs(&file.value)));
+        let included_files = files::read_matching(pattern, document, "Prometheus", output);
+        jobs.extend(included_files.iter().flat_map(|file| scrape_configs(&file.value)));
     }
 
     let global: ScrapeTiming =
-        imported.parse_section("global", &section["global"], |_, _| true).unwrap_or_default();
-    let to_raw_job = |job| RawJob { job, document, global: global.clone() };
+        output.parse_section("global", &section["global"], |_, _| true).unwrap_or_default();
+    let to_raw_job = |job| RawJob { job, document, global_timing: global.clone() };
     jobs.into_iter().map(to_raw_job).collect()
 }
 

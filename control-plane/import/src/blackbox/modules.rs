@@ -22,7 +22,7 @@ pub(super) struct ModuleRegistry {
     pub(super) has_full_config: bool,
     /// Cache of parsed modules, each with a flag that is set if an essential option could not be
     /// converted.
-    parsed: BTreeMap<String, Option<(Module, bool)>>,
+    parsed_modules: BTreeMap<String, Option<(Module, bool)>>,
 }
 
 impl ModuleRegistry {
@@ -32,17 +32,17 @@ impl ModuleRegistry {
         &mut self,
         name: &str,
         target: &str,
-        imported: &mut ImportOutput,
+        output: &mut ImportOutput,
     ) -> Result<Draft, String> {
-        if !self.parsed.contains_key(name) {
-            let module = self.parse_module(name, imported);
-            self.parsed.insert(name.to_owned(), module);
+        if !self.parsed_modules.contains_key(name) {
+            let module = self.parse_module(name, output);
+            self.parsed_modules.insert(name.to_owned(), module);
         }
 
         let missing_module_error =
             || format!("the whole monitor: the module `{name}` is missing or unreadable");
         let (module, is_partial) =
-            self.parsed.get(name).and_then(Option::as_ref).ok_or_else(missing_module_error)?;
+            self.parsed_modules.get(name).and_then(Option::as_ref).ok_or_else(missing_module_error)?;
         let mut draft = module.convert(target)?;
         draft.set_interval_and_timeout(None, module.timeout.clone());
         if *is_partial {
@@ -51,14 +51,14 @@ impl ModuleRegistry {
         Ok(draft)
     }
 
-    fn parse_module(&self, name: &str, imported: &mut ImportOutput) -> Option<(Module, bool)> {
+    fn parse_module(&self, name: &str, output: &mut ImportOutput) -> Option<(Module, bool)> {
         let entry_name = format!("module {name}");
         let entry = self.entries.get(name).cloned().or_else(|| {
             if self.has_full_config {
                 return None;
             }
             let definition = builtin_module(name)?;
-            imported.add_omission(&entry_name, "its definition: the exporter's default is used");
+            output.add_omission(&entry_name, "its definition: the exporter's default is used");
             Some(definition)
         })?;
 
@@ -68,14 +68,14 @@ impl ModuleRegistry {
         let mut relevant_config = json!({ "prober": prober, "timeout": entry["timeout"] });
         relevant_config[&prober] = entry[&prober].clone();
 
-        let prior_omissions = imported.omissions.len();
-        let module = imported.parse_section(&entry_name, &relevant_config, module::is_ignorable)?;
+        let prior_omission_count = output.omissions.len();
+        let module = output.parse_section(&entry_name, &relevant_config, module::is_ignorable)?;
         let is_nonessential = |message: &str| {
             NONESSENTIAL_OPTIONS.iter().any(|key| message.ends_with(&format!(".{key}`")))
         };
         Some((
             module,
-            imported.omissions[prior_omissions..]
+            output.omissions[prior_omission_count..]
                 .iter()
                 .any(|(_, message)| !is_nonessential(message)),
         ))

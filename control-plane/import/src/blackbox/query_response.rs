@@ -32,8 +32,8 @@ pub(super) fn to_tcp_steps(exchanges: &[QueryResponse]) -> Result<Vec<Step>, Str
             let flags = if pattern.contains(['^', '$']) { "(?mR)" } else { "" };
             let pattern = format!("{flags}{pattern}");
             match steps.last_mut() {
-                Some(Step::ExpectRegex(last)) => {
-                    *last = format!("(?:{last}){SKIP_LINES_PATTERN}(?:{pattern})")
+                Some(Step::ExpectRegex(previous_pattern)) => {
+                    *previous_pattern = format!("(?:{previous_pattern}){SKIP_LINES_PATTERN}(?:{pattern})")
                 }
                 _ => steps.push(Step::ExpectRegex(pattern)),
             }

@@ -74,16 +74,16 @@ impl RelabelRules {
                 ));
             }
 
-            let anchored = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
-            let regex = Regex::new(&anchored).map_err(|_| "`regex` is no regular expression")?;
+            let anchored_pattern = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
+            let regex = Regex::new(&anchored_pattern).map_err(|_| "`regex` is no regular expression")?;
             Ok::<_, String>((rule, regex))
         };
 
-        let parsed = rules.iter().enumerate().map(|(index, rule)| {
+        let parsed_rules = rules.iter().enumerate().map(|(index, rule)| {
             parse_rule(rule)
                 .map_err(|error| format!("the whole job: in `relabel_configs[{index}]`, {error}"))
         });
-        parsed.collect::<Result<_, _>>().map(Self)
+        parsed_rules.collect::<Result<_, _>>().map(Self)
     }
 
     /// Applies the rules to a target's labels. Returns `None` if the target is dropped or ends up

@@ -54,7 +54,7 @@ scrape_configs:
 }
 
 #[test]
-fn note_shared_by_monitors_is_reported_once() {
+fn import_note_for_multiple_monitors_is_reported_once() {
     let modules = r#"
 modules:
   web: { prober: http, http: { fail_if_body_matches_regexp: [ERROR] } }

@@ -52,7 +52,7 @@ impl ScrapeTiming {
         let max_timeout = Span(scrape_timeout.saturating_sub(TIMEOUT_OFFSET).max(TIMEOUT_MIN));
         draft.spec.timeout = match module_timeout.filter(|timeout| *timeout < max_timeout) {
             None if scrape_timeout == DEFAULT_SCRAPE_TIMEOUT => None,
-            shorter => shorter.or(Some(max_timeout)),
+            shorter_timeout => shorter_timeout.or(Some(max_timeout)),
         };
     }
 }

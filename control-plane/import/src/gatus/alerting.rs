@@ -49,7 +49,7 @@ struct Alert {
 pub(super) struct AlertProviders(BTreeMap<String, (Option<String>, Alert)>);
 
 impl AlertProviders {
-    pub(super) fn import(section: BTreeMap<String, Value>, imported: &mut ImportOutput) -> Self {
+    pub(super) fn import(section: BTreeMap<String, Value>, output: &mut ImportOutput) -> Self {
         let mut providers = BTreeMap::new();
         for (provider, mut settings) in section {
             let title = format!("alerting {provider}");
@@ -58,9 +58,9 @@ impl AlertProviders {
                 channel.has_variables = true;
                 Ok(channel)
             });
-            let name = imported.add_channel(&provider, &title, channel);
+            let name = output.add_channel(&provider, &title, channel);
             if name.is_some() && !lenient::is_empty(&settings["overrides"]) {
-                imported.add_omission(&title, "its overrides: create a route for each group");
+                output.add_omission(&title, "its overrides: create a route for each group");
             }
             let default_alert = lenient::from_value(&settings["default-alert"]).unwrap_or_default();
             providers.insert(provider, (name, default_alert));
@@ -79,17 +79,17 @@ impl AlertProviders {
         let mut success_thresholds = Vec::new();
         for alert in alerts {
             // Skip alerts whose provider is not configured, as Gatus does.
-            let Some((channel, default)) = self.0.get(&alert.r#type) else {
+            let Some((channel, default_alert)) = self.0.get(&alert.r#type) else {
                 continue;
             };
-            if alert.enabled.or(default.enabled) == Some(false) {
+            if alert.enabled.or(default_alert.enabled) == Some(false) {
                 continue;
             }
 
             let threshold =
                 |explicit: Option<u32>, fallback| explicit.or(fallback).filter(|count| *count > 0);
-            let failure_threshold = threshold(alert.failure_threshold, default.failure_threshold);
-            let success_threshold = threshold(alert.success_threshold, default.success_threshold);
+            let failure_threshold = threshold(alert.failure_threshold, default_alert.failure_threshold);
+            let success_threshold = threshold(alert.success_threshold, default_alert.success_threshold);
             failure_thresholds.push(failure_threshold.unwrap_or(DEFAULT_FAILURE_THRESHOLD));
             success_thresholds.push(success_threshold.unwrap_or(DEFAULT_SUCCESS_THRESHOLD));
 

@@ -57,12 +57,12 @@ pub(super) fn expected_bool(operator: &str, right: &str) -> Option<bool> {
 
 impl Operand {
     fn parse(text: &str) -> Option<Self> {
-        let unguarded = |value: &str, value_type| {
+        let operand_without_guards = |value: &str, value_type| {
             Some(Self { expression: value.to_owned(), value_type, guards: vec![] })
         };
         match (text, call_argument("len", text)) {
-            ("[STATUS]", _) => unguarded("response.status", ValueType::Number),
-            ("[BODY]", _) => unguarded("response.body.trim()", ValueType::Text),
+            ("[STATUS]", _) => operand_without_guards("response.status", ValueType::Number),
+            ("[BODY]", _) => operand_without_guards("response.body.trim()", ValueType::Text),
             (_, Some(inner)) => {
                 let Self { expression, guards, .. } = Self::from_json_path(inner)?;
                 Some(Self {

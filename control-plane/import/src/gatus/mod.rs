@@ -70,22 +70,22 @@ fn is_gatus_config(value: &Value) -> bool {
 
 /// Imports all Gatus configurations in `documents`, merging them the way Gatus merges the files in
 /// a directory.
-pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
-    let mut merged = Value::Null;
+pub(super) fn import(documents: &[Document], output: &mut ImportOutput) {
+    let mut merged_config = Value::Null;
     for document in documents {
-        for part in CONFIG_SEARCH.find_all(document, imported) {
-            documents::merge(&mut merged, part);
+        for part in CONFIG_SEARCH.find_all(document, output) {
+            documents::merge(&mut merged_config, part);
         }
     }
 
     // Also ignore keys that are conventionally used to hold YAML anchors.
-    let parsed = imported.parse_section("the file", &merged, |key, _| {
+    let parsed = output.parse_section("the file", &merged_config, |key, _| {
         IGNORED_SERVER_KEYS.contains(&key) || key.starts_with("x-") || key.starts_with(['.', '_'])
     });
     let configuration: Configuration = parsed.unwrap_or_default();
 
-    let providers = AlertProviders::import(configuration.alerting, imported);
-    let mut importer = EntryImporter { providers, imported };
+    let providers = AlertProviders::import(configuration.alerting, output);
+    let mut importer = EntryImporter { providers, output };
     for entry in configuration.endpoints.into_iter().chain(configuration.services) {
         importer.add(entry, endpoint::convert);
     }
@@ -96,13 +96,13 @@ pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
         importer.add(entry, suite::convert);
     }
     if configuration.maintenance.is_some() {
-        imported.add_omission("maintenance", "create a maintenance window");
+        output.add_omission("maintenance", "create a maintenance window");
     }
 }
 
 struct EntryImporter<'a> {
     providers: AlertProviders,
-    imported: &'a mut ImportOutput,
+    output: &'a mut ImportOutput,
 }
 
 impl EntryImporter<'_> {
@@ -118,7 +118,7 @@ impl EntryImporter<'_> {
         );
         let title = title.trim();
         if let Err(error) = variables::rewrite(&mut entry) {
-            return self.imported.add_omission(title, error);
+            return self.output.add_omission(title, error);
         }
 
         let domain_monitor = domain::extract_monitor(&mut entry);
@@ -127,11 +127,11 @@ impl EntryImporter<'_> {
             draft
         };
         if domain_monitor.is_none() || !lenient::is_empty(&entry["conditions"]) {
-            self.imported
+            self.output
                 .add_entry(title, &entry, is_ignorable, |parsed| convert(parsed).map(with_alerts));
         }
         if let Some(domain) = domain_monitor {
-            self.imported.add_monitor(&format!("{title} domain"), Ok(with_alerts(domain)));
+            self.output.add_monitor(&format!("{title} domain"), Ok(with_alerts(domain)));
         }
     }
 }

@@ -38,10 +38,10 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
     for mut entry in suite.endpoints {
         for_each_string(&mut entry, &mut |text| *text = substitute_context(text, &suite.context));
         let name = string_field_or(&entry, "name", "step");
-        let stored: BTreeMap<String, String> =
+        let values_to_store: BTreeMap<String, String> =
             lenient::from_value(&entry["store"]).unwrap_or_default();
-        suite.context.extend(stored.keys().map(|key| (key.clone(), format!("{{{{{key}}}}}"))));
-        add_step(&name, &entry, &stored, &mut draft)
+        suite.context.extend(values_to_store.keys().map(|key| (key.clone(), format!("{{{{{key}}}}}"))));
+        add_step(&name, &entry, &values_to_store, &mut draft)
             .map_err(|error| format!("the whole suite, because of `{name}`: {error}"))?;
     }
     Ok(draft)
@@ -65,7 +65,7 @@ fn substitute_context(text: &str, context: &BTreeMap<String, String>) -> String 
 fn add_step(
     name: &str,
     entry: &Value,
-    stored: &BTreeMap<String, String>,
+    values_to_store: &BTreeMap<String, String>,
     flow: &mut Draft,
 ) -> Result<(), String> {
     let is_ignorable = |key: &str, value: &Value| {
@@ -95,7 +95,7 @@ fn add_step(
     assert.extend(forbidden_text.map(|text| format!("!response.body.contains({})", json!(text))));
     assert.extend(expect.latency.map(|limit| format!("phases.total < {}", limit.as_millis())));
     let mut captures = BTreeMap::new();
-    for (key, source) in stored {
+    for (key, source) in values_to_store {
         captures.insert(
             key,
             assertion::placeholder_to_cel(source).ok_or(format!("it stores `{source}`"))?,

@@ -97,7 +97,7 @@ fn converted_assertions_match_gatus_semantics() {
 }
 
 #[test]
-fn negated_conditions_invert_and_unsupported_conditions_pause() {
+fn negated_condition_inverts_monitor_and_unsupported_condition_pauses_it() {
     let file = r#"
 endpoints:
   - { name: closed, url: "tcp://a.example:23", conditions: ["[CONNECTED] == false"] }

@@ -24,8 +24,8 @@ pub struct Bundle {
     location: Url,
     /// Maps each file name to its contents, or to a string explaining why it wasn't loaded.
     files: Map<String, Value>,
-    seen: BTreeSet<Url>,
-    pending: Vec<Url>,
+    seen_urls: BTreeSet<Url>,
+    pending_urls: Vec<Url>,
     total_bytes: usize,
 }
 
@@ -37,13 +37,13 @@ impl Bundle {
             root.map_err(|error| anyhow!("it is neither YAML nor JSON: {error}"))?,
         );
 
-        let (files, seen, pending) = Default::default();
+        let (files, seen_urls, pending_urls) = Default::default();
         let mut bundle = Self {
             root: Value::Null,
             location: location.clone(),
             files,
-            seen,
-            pending,
+            seen_urls,
+            pending_urls,
             total_bytes: content.len(),
         };
         bundle.rewrite_references(&mut root, &location);
@@ -53,7 +53,7 @@ impl Bundle {
     /// Returns the next file for the caller to read. The file is always under the root document's
     /// directory, or on the same HTTP origin.
     pub fn next_file(&mut self) -> Option<Url> {
-        self.pending.pop()
+        self.pending_urls.pop()
     }
 
     /// Adds a file's contents to the bundle, or records the error from reading it.
@@ -63,7 +63,7 @@ impl Bundle {
             self.total_bytes <= MAX_BUNDLE_BYTES,
             "the document and its files have more than {MAX_BUNDLE_BYTES} bytes"
         );
-        ensure!(self.seen.len() <= MAX_FILES, "the document refers to more than {MAX_FILES} files");
+        ensure!(self.seen_urls.len() <= MAX_FILES, "the document refers to more than {MAX_FILES} files");
 
         let content = content.map_err(|error| error.to_string());
         let file =
@@ -122,10 +122,10 @@ impl Bundle {
         let key = self.relative_name(&location);
         let escaped_key = key.replace('~', "~0").replace('/', "~1").replace('%', "%25");
         *reference = format!("#/{FILES_KEY}/{escaped_key}{pointer}");
-        if self.seen.insert(location.clone()) {
+        if self.seen_urls.insert(location.clone()) {
             match self.rejection_reason(&location) {
                 Some(reason) => drop(self.files.insert(key, reason.into())),
-                None => self.pending.push(location),
+                None => self.pending_urls.push(location),
             }
         }
     }

@@ -57,7 +57,7 @@ fn bearer_token_is_preferred_unless_scheme_is_specified() {
 }
 
 #[test]
-fn warns_about_examples_unused_filters_and_credentials() {
+fn import_warns_about_example_values_unused_filters_and_auth_choice() {
     let imported = import(&parse_yaml(SHOP_SPEC), "exclude: [typo]");
     let topics: Vec<_> = imported.warnings.iter().map(|(topic, _)| topic.as_str()).collect();
     assert_eq!(topics, ["GET /orders/{id}", "--exclude typo", "the credentials"]);

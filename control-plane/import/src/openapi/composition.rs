@@ -10,13 +10,13 @@ const MAX_COMPOSED_SCHEMAS: usize = 64;
 /// Returns `schema` and all the schemas that it includes through `$ref` or `allOf`.
 fn composed_schemas<'a>(document: Document<'a>, schema: &'a Value) -> Vec<&'a Value> {
     let mut parts = vec![schema];
-    let mut next = 0;
-    while let Some(&part) = parts.get(next) {
-        let referenced =
+    let mut next_index = 0;
+    while let Some(&part) = parts.get(next_index) {
+        let referenced_schema =
             part["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
-        let remaining = MAX_COMPOSED_SCHEMAS - parts.len();
-        parts.extend(referenced.into_iter().chain(array_items(&part["allOf"])).take(remaining));
-        next += 1;
+        let remaining_capacity = MAX_COMPOSED_SCHEMAS - parts.len();
+        parts.extend(referenced_schema.into_iter().chain(array_items(&part["allOf"])).take(remaining_capacity));
+        next_index += 1;
     }
     parts
 }

@@ -62,10 +62,10 @@ pub(crate) fn extract_document(root: Value) -> Value {
     if Document::new(&root).is_ok() {
         return root;
     }
-    let outer = documents::Document { value: root, ..Default::default() };
+    let wrapper = documents::Document { value: root, ..Default::default() };
     let matches = ConfigSearch { marker_keys: &["paths"], is_match }
-        .find_all(&outer, &mut ImportOutput::default());
-    matches.into_iter().next().unwrap_or(outer.value)
+        .find_all(&wrapper, &mut ImportOutput::default());
+    matches.into_iter().next().unwrap_or(wrapper.value)
 }
 
 pub(crate) fn parse(text: &str, max_nodes: usize) -> Result<Value, String> {
@@ -118,9 +118,9 @@ impl<'a> Document<'a> {
         let Some(pointer) = reference.strip_prefix('#') else {
             return Err(format!("`{reference}` is in another file, which is not read"));
         };
-        let decoded =
+        let decoded_target =
             percent_decode(pointer).and_then(|pointer| self.lookup_pointer(&pointer, &mut 0));
-        let target = decoded.or_else(|| self.lookup_pointer(pointer, &mut 0));
+        let target = decoded_target.or_else(|| self.lookup_pointer(pointer, &mut 0));
         let Some(file_pointer) = pointer.strip_prefix(&format!("/{FILES_KEY}/")) else {
             return target.ok_or_else(|| format!("`{reference}` is not in the document"));
         };
@@ -165,11 +165,11 @@ impl<'a> Document<'a> {
 
     /// Lists all operations by path. Paths that can't be resolved are skipped and added to the
     /// import report.
-    pub(super) fn operations(self, imported: &mut ImportOutput) -> Vec<Operation<'a>> {
+    pub(super) fn operations(self, output: &mut ImportOutput) -> Vec<Operation<'a>> {
         let mut operations = Vec::new();
         let paths = self
             .resolve(&self.root["paths"])
-            .map_err(|error| imported.add_omission("paths", error));
+            .map_err(|error| output.add_omission("paths", error));
         for (path, item) in object_entries(paths.unwrap_or(&Value::Null)) {
             let item = match self.resolve(item) {
                 _ if path.starts_with("x-") => continue,
@@ -178,7 +178,7 @@ impl<'a> Document<'a> {
                 _ if !path.starts_with('/') => Err("a path must begin with /".to_owned()),
                 item => item,
             };
-            let Ok(path_item) = item.map_err(|error| imported.add_omission(path, error)) else {
+            let Ok(path_item) = item.map_err(|error| output.add_omission(path, error)) else {
                 continue;
             };
 
@@ -188,7 +188,7 @@ impl<'a> Document<'a> {
                 let operation = Operation { method, path, path_item, fields };
                 match self.resolve(fields) {
                     Ok(fields) => operations.push(Operation { fields, ..operation }),
-                    Err(error) => imported.add_omission(&operation.title(), error),
+                    Err(error) => output.add_omission(&operation.title(), error),
                 }
             }
         }

@@ -46,9 +46,9 @@ fn search(document: Document<'_>, fields: &Value, depth: usize) -> Option<Value>
     if let Some(item) = fields.get("items") {
         return search(document, item, depth).map(|item| json!([item]));
     }
-    let referenced =
+    let referenced_schema =
         fields["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
-    let inner = fields.get("schema").or(referenced).or_else(|| fields["allOf"].get(0));
+    let inner = fields.get("schema").or(referenced_schema).or_else(|| fields["allOf"].get(0));
     search(document, inner?, depth)
 }
 

@@ -39,9 +39,9 @@ pub(super) fn translate_constraints(
         _ => None,
     };
 
-    let translated =
+    let translated_keywords =
         schema.iter().filter_map(|(key, value)| Some((key.clone(), translate(key, value)?)));
-    let mut constraints: Map<String, Value> = translated.collect();
+    let mut constraints: Map<String, Value> = translated_keywords.collect();
     for (flag, bound) in [("exclusiveMinimum", "minimum"), ("exclusiveMaximum", "maximum")] {
         if schema.get(flag) == Some(&Value::Bool(true))
             && let Some(number) = constraints.remove(bound)

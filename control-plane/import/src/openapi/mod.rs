@@ -61,7 +61,7 @@ struct Importer<'a> {
     options: &'a Options,
     servers: ServerSelector,
     values: ParameterValues<'a>,
-    dialect: SchemaSupport,
+    schema_support: SchemaSupport,
     credentials: CredentialSelector<'a>,
     prefix: String,
 }
@@ -80,10 +80,10 @@ pub(crate) fn convert_into(
     root: &Value,
     location: Option<&Url>,
     options: &Options,
-    mut imported: ImportOutput,
+    mut output: ImportOutput,
 ) -> Result<ImportOutput> {
     let document = Document::new(root)?;
-    let operations = document.operations(&mut imported);
+    let operations = document.operations(&mut output);
     ensure!(
         operations.len() <= MAX_OPERATIONS,
         "the document has more than {MAX_OPERATIONS} operations"
@@ -100,15 +100,15 @@ pub(crate) fn convert_into(
             &get_operations,
         )?,
         values: ParameterValues::new(&options.values),
-        dialect: SchemaSupport::new(!options.no_formats),
+        schema_support: SchemaSupport::new(!options.no_formats),
         credentials: CredentialSelector::new(document, options.credentials.as_deref())?,
-        prefix: imported.choose_prefix(options.prefix.as_deref(), title(root)),
+        prefix: output.choose_prefix(options.prefix.as_deref(), title(root)),
     };
 
     for operation in
         other_operations.into_iter().filter(|operation| selection::is_selected(options, operation))
     {
-        imported.add_omission(&operation.title(), "only GET operations are imported");
+        output.add_omission(&operation.title(), "only GET operations are imported");
     }
     // Generate names for all GET operations before filtering, so that names don't depend on the
     // selection.
@@ -116,7 +116,7 @@ pub(crate) fn convert_into(
         get_operations.iter().zip(name::monitor_names(&importer.prefix, &get_operations))
     {
         if selection::is_selected(options, operation) {
-            imported.add_named_monitor(
+            output.add_named_monitor(
                 &name,
                 &operation.title(),
                 importer.convert_operation(operation),
@@ -125,21 +125,21 @@ pub(crate) fn convert_into(
     }
 
     for name in importer.values.unused() {
-        imported.add_omission(&format!("--value {name}"), "no GET operation has this parameter");
+        output.add_omission(&format!("--value {name}"), "no GET operation has this parameter");
     }
     for selector in selection::unmatched_filters(options, &operations) {
-        imported.warn(&selector, "it matches no operation");
+        output.warn(&selector, "it matches no operation");
     }
     let warnings = importer.servers.warning().into_iter().map(|message| ("the server", message));
     let warnings = warnings.chain(
         importer.credentials.warnings.into_iter().map(|message| ("the credentials", message)),
     );
     for (topic, message) in
-        warnings.chain(importer.dialect.warning().map(|warning| ("the schemas", warning)))
+        warnings.chain(importer.schema_support.warning().map(|warning| ("the schemas", warning)))
     {
-        imported.warn(topic, message);
+        output.warn(topic, message);
     }
-    Ok(imported)
+    Ok(output)
 }
 
 impl<'a> Importer<'a> {
@@ -161,7 +161,7 @@ impl<'a> Importer<'a> {
         request.apply_to(&mut draft);
         security::note_unredacted_secrets(&mut draft);
         if let Some(response_schema) = response_schema {
-            schema::attach(document, &response_schema, &mut self.dialect, &mut draft);
+            schema::attach(document, &response_schema, &mut self.schema_support, &mut draft);
         }
         draft.spec.labels.insert("api".to_owned(), self.prefix.clone());
         Ok(draft)

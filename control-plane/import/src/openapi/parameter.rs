@@ -12,19 +12,19 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug)]
 pub(super) struct ParameterValues<'a> {
     overrides: &'a [(String, String)],
-    used: BTreeSet<&'a str>,
+    used_names: BTreeSet<&'a str>,
 }
 
 impl<'a> ParameterValues<'a> {
     pub(super) fn new(overrides: &'a [(String, String)]) -> Self {
-        Self { overrides, used: BTreeSet::new() }
+        Self { overrides, used_names: BTreeSet::new() }
     }
 
     pub(super) fn unused(&self) -> impl Iterator<Item = &str> {
         self.overrides
             .iter()
             .map(|(name, _)| name.as_str())
-            .filter(|name| !self.used.contains(name))
+            .filter(|name| !self.used_names.contains(name))
     }
 
     /// Looks up a parameter's value and marks it as used. An operation-specific value takes
@@ -38,7 +38,7 @@ impl<'a> ParameterValues<'a> {
         let overrides = self.overrides;
         let find = |name: &str| overrides.iter().rfind(|(key, _)| key == name);
         let candidates = [operation.id().and_then(|id| find(&format!("{id}.{name}"))), find(name)];
-        self.used.extend(candidates.iter().flatten().map(|(name, _)| name.as_str()));
+        self.used_names.extend(candidates.iter().flatten().map(|(name, _)| name.as_str()));
         let (_, value) = candidates.into_iter().flatten().next()?;
         Some(json!(values::resolve(value, draft)))
     }
@@ -54,12 +54,12 @@ pub(super) fn add_to_request(
     draft: &mut Draft,
 ) -> Result<(), String> {
     let parameters = declared_parameters(document, operation)?;
-    let mut missing = Vec::new();
-    let mut from_examples = Vec::new();
+    let mut missing_names = Vec::new();
+    let mut names_using_examples = Vec::new();
     for name in request.placeholders() {
         let parameter = parameters.get(&("path", name.as_str())).copied().unwrap_or(&Value::Null);
         let value = values.lookup(operation, &name, draft);
-        from_examples.extend(
+        names_using_examples.extend(
             (value.is_none() && !example::is_known_valid(document, parameter))
                 .then(|| name.clone()),
         );
@@ -68,7 +68,7 @@ pub(super) fn add_to_request(
         let text = value.map(|value| style::serialize_path(parameter, &name, &value));
         match text.filter(|text| !matches!(text.as_str(), "" | "." | "..")) {
             Some(text) => request.path = request.path.replace(&format!("{{{name}}}"), &text),
-            None => missing.push(name),
+            None => missing_names.push(name),
         }
     }
 
@@ -94,7 +94,7 @@ pub(super) fn add_to_request(
         );
         if value.is_none() && is_required && is_id && !example::is_known_valid(document, parameter)
         {
-            from_examples.push(name.to_owned());
+            names_using_examples.push(name.to_owned());
         }
 
         match value.or_else(|| is_required.then(example).flatten()) {
@@ -109,7 +109,7 @@ pub(super) fn add_to_request(
                 request.add(location, name.to_owned(), style::serialize_header(parameter, &value))
             }
             None if !is_required || is_header("accept") || is_header("content-type") => {}
-            None => missing.push(name.to_owned()),
+            None => missing_names.push(name.to_owned()),
         }
     }
 
@@ -119,15 +119,15 @@ pub(super) fn add_to_request(
     let suggest_flags = |names: &[String]| {
         names.iter().map(|name| format!("--value {name}=VALUE")).collect::<Vec<_>>().join(" ")
     };
-    if !missing.is_empty() {
+    if !missing_names.is_empty() {
         return Err(format!(
             "a required parameter has no known value. Add {}",
-            suggest_flags(&missing)
+            suggest_flags(&missing_names)
         ));
     }
-    if !from_examples.is_empty() {
+    if !names_using_examples.is_empty() {
         let message = "it asks for the document's example, which may not exist";
-        draft.warnings.push(format!("{message}. Add {}", suggest_flags(&from_examples)));
+        draft.warnings.push(format!("{message}. Add {}", suggest_flags(&names_using_examples)));
     }
     Ok(())
 }

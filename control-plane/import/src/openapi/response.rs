@@ -46,16 +46,16 @@ pub(super) fn apply_expectations(
 
         // Don't trust a JSON media type without a usable schema, because generators declare JSON
         // for any response that they can't describe.
-        let is_vague = |body: &ResponseBody<'_>| {
+        let has_uncertain_media_type = |body: &ResponseBody<'_>| {
             body.media_type.contains('*')
                 || (base_media_type(body).ends_with("json")
                     && (crate::lenient::is_empty(body.schema) || !is_json(document, body)))
         };
-        let is_known = !representations.is_empty() && !representations.iter().any(is_vague);
-        if !is_known {
+        let media_types_are_known = !representations.is_empty() && !representations.iter().any(has_uncertain_media_type);
+        if !media_types_are_known {
             media_types = None;
-        } else if let Some(collected) = &mut media_types {
-            collected.extend(representations.iter().map(base_media_type));
+        } else if let Some(known_media_types) = &mut media_types {
+            known_media_types.extend(representations.iter().map(base_media_type));
         }
 
         let has_json_schema =
@@ -68,17 +68,17 @@ pub(super) fn apply_expectations(
         draft.spec.warn.headers.insert("Content-Type".to_owned(), content_type_regex(&media_types));
     }
 
-    let Some(first) = bodies.iter().flatten().next() else { return Ok(None) };
+    let Some(first_body) = bodies.iter().flatten().next() else { return Ok(None) };
     match request.get(ParameterLocation::Header, "accept") {
         Some(accept) if !accept.contains("json") && !accept.contains('*') => {
             draft.add_omission("the schema: the header `Accept` does not ask for JSON");
             return Ok(None);
         }
-        None if !first.media_type.contains('*') => {
+        None if !first_body.media_type.contains('*') => {
             request.add(
                 ParameterLocation::Header,
                 "Accept".to_owned(),
-                first.media_type.to_owned(),
+                first_body.media_type.to_owned(),
             );
         }
         _ => {}
@@ -112,13 +112,13 @@ fn set_expected_status<'a>(
     responses: &'a Value,
     draft: &mut Draft,
 ) -> Result<Vec<&'a Value>, String> {
-    let by_status = || {
+    let responses_by_status = || {
         object_entries(responses)
             .filter_map(|(key, response)| Some((key.parse::<StatusRange>().ok()?, response)))
     };
     let (statuses, successes): (Vec<_>, Vec<_>) =
-        by_status().filter(|(status, _)| (200..300).contains(&status.first)).unzip();
-    let all_statuses = by_status().map(|(status, _)| status);
+        responses_by_status().filter(|(status, _)| (200..300).contains(&status.first)).unzip();
+    let all_statuses = responses_by_status().map(|(status, _)| status);
     let redirects: Vec<_> =
         all_statuses.filter(|status| REDIRECT_STATUSES.contains(&status.first)).collect();
 
@@ -129,7 +129,7 @@ fn set_expected_status<'a>(
         draft.spec.http.redirects = 0;
     } else if responses.get("101").is_some() {
         return Err("it switches protocols: write a monitor with `type: websocket`".to_owned());
-    } else if by_status().next().is_none() {
+    } else if responses_by_status().next().is_none() {
         // Only use `default` if it is the sole response, because otherwise it usually describes
         // errors.
         return Ok(Vec::from_iter(responses.get("default")));

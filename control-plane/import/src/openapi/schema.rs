@@ -80,7 +80,7 @@ Unused: { type: string }
     }
 
     #[test]
-    fn annotations_are_removed_but_same_named_properties_kept() {
+    fn schema_cleanup_keeps_properties_named_like_annotations() {
         let schemas = r#"
 A: { description: a, x-a: 1, format: int64, $id: a, example: { $ref: a },
      properties: { description: { title: a, const: { title: a } }, x-a: {}, $ref: true } }

@@ -34,7 +34,7 @@ enum SchemePreference<'a> {
 }
 
 impl<'a> CredentialSelector<'a> {
-    pub(super) fn new(document: Document<'a>, requested: Option<&str>) -> Result<Self> {
+    pub(super) fn new(document: Document<'a>, requested_scheme: Option<&str>) -> Result<Self> {
         let definitions = document.lookup_reference(match document.version {
             Version::Swagger2 => "#/securityDefinitions",
             Version::OpenApi30 | Version::OpenApi31 => "#/components/securitySchemes",
@@ -43,17 +43,17 @@ impl<'a> CredentialSelector<'a> {
             definitions.and_then(|value| document.resolve(value)).unwrap_or(&Value::Null);
 
         let names: Vec<&str> = object_entries(definitions).map(|(name, _)| name).collect();
-        let preference = match requested.map(str::trim) {
+        let preference = match requested_scheme.map(str::trim) {
             None => SchemePreference::Auto,
             Some(requested) => {
-                let matched =
+                let matching_name =
                     names.iter().copied().find(|name| name.eq_ignore_ascii_case(requested));
                 let valid_names = [names.as_slice(), &["none"]].concat().join(", ");
                 ensure!(
-                    matched.is_some() || requested.eq_ignore_ascii_case("none"),
+                    matching_name.is_some() || requested.eq_ignore_ascii_case("none"),
                     "--credentials must be one of {valid_names}"
                 );
-                matched.map_or(SchemePreference::Anonymous, SchemePreference::Scheme)
+                matching_name.map_or(SchemePreference::Anonymous, SchemePreference::Scheme)
             }
         };
         Ok(Self { document, definitions, preference, warnings: BTreeSet::new() })
@@ -83,9 +83,9 @@ impl<'a> CredentialSelector<'a> {
         operation: &Operation<'a>,
         base: &Url,
     ) -> Result<Requirement<'a>, String> {
-        let declared =
+        let declared_requirements =
             operation.fields.get("security").or_else(|| self.document.root.get("security"));
-        let mut candidates: Vec<_> = match (declared, self.preference) {
+        let mut candidates: Vec<_> = match (declared_requirements, self.preference) {
             (_, SchemePreference::Anonymous) | (None, SchemePreference::Auto) => Vec::new(),
             // Use the requested scheme anyway, because many documents define a scheme without
             // saying which operations need it.
@@ -111,7 +111,7 @@ impl<'a> CredentialSelector<'a> {
             Ok(schemes) => Some(schemes.iter().map(|(_, scheme)| scheme.rank()).max().unwrap_or(0)),
             Err(_) => Some(u8::MAX),
         };
-        let Some(best) = (0..candidates.len()).min_by_key(|index| rank(&candidates[*index])) else {
+        let Some(best_index) = (0..candidates.len()).min_by_key(|index| rank(&candidates[*index])) else {
             return Ok(Vec::new());
         };
 
@@ -124,27 +124,27 @@ impl<'a> CredentialSelector<'a> {
                     .any(|(_, scheme)| matches!(scheme, SecurityScheme::InteractiveToken))
             })
         };
-        let chosen = describe(&candidates[best]);
+        let chosen_name = describe(&candidates[best_index]);
         let first = candidates.iter().find(is_non_interactive).map(describe);
         if let Some(first) = first.filter(|first_name| {
-            self.preference == SchemePreference::Auto && !chosen.is_empty() && *first_name != chosen
+            self.preference == SchemePreference::Auto && !chosen_name.is_empty() && *first_name != chosen_name
         }) {
             let message = format!(
-                "`{chosen}` is used, although `{first}` comes first. --credentials chooses another"
+                "`{chosen_name}` is used, although `{first}` comes first. --credentials chooses another"
             );
             self.warnings.insert(message);
         }
-        candidates.swap_remove(best)
+        candidates.swap_remove(best_index)
     }
 
     /// Resolves a security requirement, given as `(scheme name, scopes)` pairs.
     fn resolve_requirement(
         &self,
-        required: impl IntoIterator<Item = (&'a str, &'a Value)>,
+        required_schemes: impl IntoIterator<Item = (&'a str, &'a Value)>,
         base: &Url,
     ) -> Result<Requirement<'a>, String> {
         let mut schemes = Vec::new();
-        for (name, scopes) in required {
+        for (name, scopes) in required_schemes {
             let error = |reason: &str| format!("its security scheme `{name}` {reason}");
             let fields =
                 self.definitions.get(name).ok_or_else(|| error("is not in the document"))?;

@@ -58,20 +58,20 @@ impl ServerSelector {
             is_ambiguous: false,
         };
 
-        let declared = match document.version {
+        let document_servers = match document.version {
             Version::Swagger2 => vec![swagger_server(document.root, location)],
             Version::OpenApi30 | Version::OpenApi31 => declared_servers(document.root),
         };
-        let relative = || Server { is_relative: true, ..Server::default() };
-        selector.default_server = selector.pick_best(&declared).unwrap_or_else(relative);
+        let relative_server = || Server { is_relative: true, ..Server::default() };
+        selector.default_server = selector.pick_best(&document_servers).unwrap_or_else(relative_server);
         selector.is_ambiguous = match &selector.override_url {
             Some(override_url) => {
                 override_url.path() == "/"
-                    && declared
+                    && document_servers
                         .iter()
                         .any(|candidate| candidate.path != selector.default_server.path)
             }
-            None => declared.len() > 1,
+            None => document_servers.len() > 1,
         };
 
         ensure!(

@@ -187,9 +187,9 @@ paths:
         field_values(&imported, "/target")[0],
         "https://a.example/a?appid=${API_A_QUERY_KEY}"
     );
-    let reported: Vec<&str> =
+    let reported_entries: Vec<&str> =
         imported.omissions.iter().map(|(entry_name, _)| entry_name.as_str()).collect();
-    assert_eq!(reported, ["GET /a", "GET /d"], "the visible key, and the fixed token");
+    assert_eq!(reported_entries, ["GET /a", "GET /d"], "the visible key, and the fixed token");
 }
 
 #[test]

@@ -32,14 +32,14 @@ pub(super) struct SchemaTranslator<'a, 'p> {
     document: Document<'a>,
     support: &'p mut SchemaSupport,
     /// The kinds of constraint that a previous translation of the same schema had to drop.
-    known_loss: TranslationLoss,
+    previous_pass_loss: TranslationLoss,
     has_formats: bool,
     dropped_formats: usize,
     /// Maps each `$ref` to its name in `$defs`.
     definition_names: BTreeMap<&'a str, String>,
     used_names: UniqueNames,
     /// Referenced schemas that have not been translated yet.
-    pending: Vec<(String, &'a Value)>,
+    pending_definitions: Vec<(String, &'a Value)>,
     /// A lower bound on the output size so far, used to abort early on oversized schemas.
     output_bytes: usize,
     omissions: BTreeSet<String>,
@@ -49,19 +49,19 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
     pub(super) fn new(
         document: Document<'a>,
         support: &'p mut SchemaSupport,
-        known_loss: TranslationLoss,
+        previous_pass_loss: TranslationLoss,
     ) -> Self {
-        let (definition_names, used_names, pending, omissions, has_formats, dropped_formats) =
+        let (definition_names, used_names, pending_definitions, omissions, has_formats, dropped_formats) =
             Default::default();
         Self {
             document,
             support,
-            known_loss,
+            previous_pass_loss,
             has_formats,
             dropped_formats,
             definition_names,
             used_names,
-            pending,
+            pending_definitions,
             output_bytes: 0,
             omissions,
         }
@@ -74,7 +74,7 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         source: &'a Value,
     ) -> Result<(Value, TranslationLoss, Vec<String>), String> {
         let mut schema = self.translate_schema(source, &BTreeSet::new(), 0)?;
-        while let Some((name, source)) = self.pending.pop() {
+        while let Some((name, source)) = self.pending_definitions.pop() {
             schema["$defs"][name] = self.translate_schema(source, &BTreeSet::new(), 0)?;
         }
         if self.has_formats {
@@ -94,7 +94,7 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
     fn translate_schema(
         &mut self,
         source: &'a Value,
-        inherited: &BTreeSet<&'a str>,
+        inherited_write_only: &BTreeSet<&'a str>,
         depth: usize,
     ) -> Result<Value, String> {
         self.output_bytes += "{}".len();
@@ -110,11 +110,11 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         let reference = source["$ref"].as_str();
         // Before OpenAPI 3.1, keywords alongside a `$ref` are ignored.
         if reference.is_none() || self.document.version == Version::OpenApi31 {
-            let write_only = &composition::write_only_properties(self.document, source) | inherited;
+            let write_only = &composition::write_only_properties(self.document, source) | inherited_write_only;
             constraints = keyword::translate_constraints(fields, &write_only);
             self.output_bytes += json!(constraints).to_string().len() - "{}".len();
             for (keyword, value) in object_entries(source) {
-                let dropped_before = self.dropped_formats;
+                let previous_dropped_formats = self.dropped_formats;
                 constraints.extend(self.translate_subschemas(
                     source,
                     keyword,
@@ -122,7 +122,7 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
                     &write_only,
                     depth + 1,
                 )?);
-                if matches!(keyword, "not" | "if") && self.dropped_formats > dropped_before {
+                if matches!(keyword, "not" | "if") && self.dropped_formats > previous_dropped_formats {
                     self.omissions
                         .insert(format!("`{keyword}` of the schema: its format is not checked"));
                 }
@@ -152,16 +152,16 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         write_only: &BTreeSet<&'a str>,
         depth: usize,
     ) -> Result<Option<(String, Value)>, String> {
-        let empty = BTreeSet::new();
+        let empty_set = BTreeSet::new();
         // With a discriminator, the branch is selected explicitly, so a value may be valid against
         // several branches.
         let may_overlap =
-            self.known_loss > TranslationLoss::None || parent.get("discriminator").is_some();
+            self.previous_pass_loss > TranslationLoss::None || parent.get("discriminator").is_some();
         let keyword = match keyword {
             "oneOf" if may_overlap && parent.get("anyOf").is_some() => return Ok(None),
             "oneOf" if may_overlap => "anyOf",
             "not" | "if" | "then" | "else" | "unevaluatedItems" | "unevaluatedProperties"
-                if self.known_loss == TranslationLoss::Constraints =>
+                if self.previous_pass_loss == TranslationLoss::Constraints =>
             {
                 return Ok(None);
             }
@@ -175,9 +175,9 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
                 return Ok(None);
             }
             "allOf" | "anyOf" | "oneOf" | "prefixItems" if value.get(0).is_some() => {
-                let inherited = if keyword == "prefixItems" { &empty } else { write_only };
+                let inherited_write_only = if keyword == "prefixItems" { &empty_set } else { write_only };
                 array_items(value)
-                    .map(|subschema| self.translate_schema(subschema, inherited, depth))
+                    .map(|subschema| self.translate_schema(subschema, inherited_write_only, depth))
                     .collect::<Result<_, _>>()?
             }
             "properties" | "patternProperties" | "dependentSchemas" if value.is_object() => {
@@ -185,7 +185,7 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
                 for (name, subschema) in object_entries(value) {
                     self.output_bytes += name.len() + "\"\":".len();
                     schemas
-                        .insert(name.to_owned(), self.translate_schema(subschema, &empty, depth)?);
+                        .insert(name.to_owned(), self.translate_schema(subschema, &empty_set, depth)?);
                 }
                 schemas.into()
             }
@@ -201,7 +201,7 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
             | "unevaluatedProperties"
                 if value.is_object() || value.is_boolean() =>
             {
-                self.translate_schema(value, &empty, depth)?
+                self.translate_schema(value, &empty_set, depth)?
             }
             _ => return Ok(None),
         };
@@ -259,7 +259,7 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
             let report = |error| self.omissions.insert(format!("a part of the schema: {error}"));
             let target = target.map_err(report).ok()?;
             let name = self.used_names.allocate(&definition_name(reference), '_');
-            self.pending.push((name.clone(), target));
+            self.pending_definitions.push((name.clone(), target));
             self.definition_names.insert(reference, name);
         }
 

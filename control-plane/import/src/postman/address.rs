@@ -81,7 +81,7 @@ pub(super) fn build_url(
         let value = match string_or_empty(&pair["value"]) {
             value if !is_type_placeholder(&value) => variables.expand(&value, draft)?,
             _ => match variables.use_override(&name) {
-                Some(supplied) => values::resolve(&supplied, draft),
+                Some(override_value) => values::resolve(&override_value, draft),
                 None => {
                     draft.add_omission(format!(
                         "the parameter `{name}`, which has no value. Add --value {name}=VALUE"
@@ -109,15 +109,15 @@ fn resolve_path_variable(
     draft: &mut Draft,
 ) -> Result<String, String> {
     let (name, extension) = segment.split_at(segment.find('.').unwrap_or(segment.len()));
-    let declared = array_items(&url["variable"])
+    let declared_value = array_items(&url["variable"])
         .iter()
         .find(|variable| variable["key"] == name)
         .map(|variable| string_or_empty(&variable["value"]));
     let value = match (
         variables.use_override(name),
-        declared.filter(|value| !value.is_empty() && !is_type_placeholder(value)),
+        declared_value.filter(|value| !value.is_empty() && !is_type_placeholder(value)),
     ) {
-        (Some(supplied), _) => values::resolve(&supplied, draft),
+        (Some(override_value), _) => values::resolve(&override_value, draft),
         (None, Some(declared)) => variables.expand(&declared, draft)?,
         (None, None) => {
             return Err(format!("`:{name}` of its path has no value. Add --value {name}=VALUE"));

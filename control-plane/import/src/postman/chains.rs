@@ -20,7 +20,7 @@ pub(super) fn build_monitors(
     requests: &[ConvertedRequest],
     all_methods: bool,
 ) -> impl Iterator<Item = (&ConvertedRequest, Result<Draft, String>)> {
-    group_dependent_requests(requests).into_iter().map(move |(primary, chain)| {
+    group_dependent_requests(requests).into_iter().map(move |(primary_index, chain)| {
         let members: Vec<&ConvertedRequest> = chain.iter().map(|index| &requests[*index]).collect();
         let mut draft = match members[..] {
             [request] => Ok(build_http_monitor(request)),
@@ -34,13 +34,13 @@ pub(super) fn build_monitors(
                 draft.notes.extend(&request_draft.notes);
                 draft.omissions.extend(request_draft.omissions.clone());
             }
-            draft.spec.title = display_title(&requests[primary].title);
+            draft.spec.title = display_title(&requests[primary_index].title);
             if let Some(side_effect) = members.iter().find_map(|request| describe_side_effect(request)).filter(|_| !all_methods) {
                 draft.spec.enabled = false;
                 draft.warnings.push(format!("it is paused, because each check would {side_effect}. Add --all-methods, or enable it in its file"));
             }
         }
-        (&requests[primary], draft)
+        (&requests[primary_index], draft)
     })
 }
 
@@ -70,7 +70,7 @@ fn group_dependent_requests(requests: &[ConvertedRequest]) -> BTreeMap<usize, BT
 
     // Split groups that exceed the flow step limit. Each request that no other request depends on
     // gets its own flow, together with its dependencies.
-    let oversized: Vec<usize> = chains
+    let oversized_chain_indices: Vec<usize> = chains
         .extract_if(.., |_, chain| chain.len() > MAX_FLOW_STEPS)
         .flat_map(|(_, chain)| chain)
         .collect();
@@ -80,7 +80,7 @@ fn group_dependent_requests(requests: &[ConvertedRequest]) -> BTreeMap<usize, BT
         .map(|(index, _)| *index)
         .collect();
     chains.extend(
-        oversized
+        oversized_chain_indices
             .into_iter()
             .filter(|index| !sources.contains(index))
             .map(|index| (index, with_dependencies(requests, index))),

@@ -77,13 +77,13 @@ pub(crate) fn convert_into(
     root: &Value,
     environments: &[Value],
     options: &Options,
-    mut imported: ImportOutput,
+    mut output: ImportOutput,
 ) -> Result<ImportOutput> {
     ensure!(
         environments.iter().all(is_environment),
         "the environment must be one that Postman has exported, with `values`"
     );
-    let prefix = imported.choose_prefix(options.prefix.as_deref(), title(root));
+    let prefix = output.choose_prefix(options.prefix.as_deref(), title(root));
     let root = unwrap_envelope(root, "collection");
     ensure!(
         root["item"].is_array(),
@@ -105,32 +105,32 @@ pub(crate) fn convert_into(
         .collect();
 
     let mut requests = Vec::new();
-    let mut reported = BTreeSet::new();
+    let mut reported_omissions = BTreeSet::new();
     for (entry, name) in entries.iter().zip(make_unique(&names)) {
         let mut script_omissions = Vec::new();
         match request::convert(entry, requests.len(), name, &mut variables, &mut script_omissions)
         {
             Ok(request) => requests.push(request),
-            Err(error) => imported.add_omission(&entry.title, error),
+            Err(error) => output.add_omission(&entry.title, error),
         }
         // A folder's script runs for each request in the folder, so report each unsupported
         // statement only once.
         for (owner, description) in
-            script_omissions.into_iter().filter(|omission| reported.insert(omission.clone()))
+            script_omissions.into_iter().filter(|omission| reported_omissions.insert(omission.clone()))
         {
-            imported.add_omission(&owner, description);
+            output.add_omission(&owner, description);
         }
     }
 
-    for (primary, draft) in chains::build_monitors(&requests, options.all_methods) {
+    for (primary_request, draft) in chains::build_monitors(&requests, options.all_methods) {
         let draft = draft.map(|mut draft| {
             draft.spec.labels.insert("api".to_owned(), prefix.clone());
             draft
         });
-        imported.add_named_monitor(&primary.name, &primary.title, draft);
+        output.add_named_monitor(&primary_request.name, &primary_request.title, draft);
     }
     for name in variables.unused_overrides() {
-        imported.add_omission(&format!("--value {name}"), "no request uses this variable");
+        output.add_omission(&format!("--value {name}"), "no request uses this variable");
     }
-    Ok(imported)
+    Ok(output)
 }

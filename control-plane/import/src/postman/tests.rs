@@ -86,15 +86,15 @@ item:
         monitors,
         &[],
     );
-    let paused = import_collection(items, &Options::default());
+    let default_import = import_collection(items, &Options::default());
     assert_eq!(
-        paused.monitors.iter().map(|monitor| monitor.spec.enabled).collect::<Vec<_>>(),
+        default_import.monitors.iter().map(|monitor| monitor.spec.enabled).collect::<Vec<_>>(),
         [false, true]
     );
 }
 
 #[test]
-fn common_tests_convert_to_statuses_and_assertions() {
+fn postman_test_scripts_convert_to_expected_statuses_and_assertions() {
     let script = r#"
 pm.test("status; of it", function () { pm.expect(pm.response.code).to.be.oneOf([200, 201, 404]); });
 pm.test('body', () => {
@@ -138,19 +138,19 @@ tests["id"] = data.id == 42;"#;
 }
 
 #[test]
-fn unsupported_statements_are_reported_without_string_literals() {
+fn unsupported_statement_report_omits_string_literals() {
     let script = "pm.sendRequest('https://b.example/?key=secret', function (error, answer) {
     pm.expect(answer.code).to.eql(500);
 });
 if (pm.response.code === 404) { pm.response.to.have.status(404) }
 pm.response.to.have.status(204)";
-    let skipped = [
+    let skipped_lines = [
         "line 1 of its test script: `pm.sendRequest(`",
         "line 4 of its test script: `pm.response.to.have.status(404) }`",
     ];
     assert_eq!(
         convert_test_script(script),
-        (json!(["204"]), Vec::new(), skipped.map(String::from).into())
+        (json!(["204"]), Vec::new(), skipped_lines.map(String::from).into())
     );
 }
 

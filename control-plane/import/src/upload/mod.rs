@@ -69,8 +69,8 @@ pub async fn convert(
     let mut unset_variables = BTreeSet::new();
     ensure!(!imported.is_full(), TOO_LARGE_MESSAGE);
     for (name, mut resource) in imported.resources() {
-        let missing = variables::expand(&mut resource, &lookup).context(name)?;
-        unset_variables.extend(missing.into_iter().map(|reference| reference.variable));
+        let unset_references = variables::expand(&mut resource, &lookup).context(name)?;
+        unset_variables.extend(unset_references.into_iter().map(|reference| reference.variable));
         resources.push(resource);
     }
 
@@ -103,8 +103,8 @@ async fn import(format: Format, files: Vec<File>, budget: &MemoryBudget) -> Resu
             imported = openapi::convert_into(&root, None, &options, imported)?;
         }
         Format::Postman(options) => {
-            let parsed = files.into_iter().map(|upload| parse_document(upload, file::parse));
-            let (environments, collections) = parsed
+            let parsed_files = files.into_iter().map(|upload| parse_document(upload, file::parse));
+            let (environments, collections) = parsed_files
                 .collect::<Result<Vec<_>>>()?
                 .into_iter()
                 .partition::<Vec<_>, _>(postman::is_environment);
@@ -144,11 +144,11 @@ fn parse_file(file: &File, parse: ParseFn, budget: &MemoryBudget) -> Result<Vec<
 }
 
 fn parse_documents(files: &[File], budget: &MemoryBudget) -> Result<Vec<Document>> {
-    let mut parsed = Vec::new();
+    let mut parsed_documents = Vec::new();
     for file in files {
         let values = parse_file(file, file::parse, budget)?;
-        parsed.extend(values.into_iter().map(|value| (PathBuf::from(&file.name), value)));
+        parsed_documents.extend(values.into_iter().map(|value| (PathBuf::from(&file.name), value)));
     }
-    let origin = Origin::Upload { documents: Rc::from(parsed.as_slice()), budget: budget.clone() };
-    Ok(parsed.into_iter().map(|(path, value)| origin.document(&path, value)).collect())
+    let origin = Origin::Upload { documents: Rc::from(parsed_documents.as_slice()), budget: budget.clone() };
+    Ok(parsed_documents.into_iter().map(|(path, value)| origin.document(&path, value)).collect())
 }

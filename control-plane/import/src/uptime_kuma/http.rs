@@ -30,7 +30,7 @@ pub(super) fn convert(entry: &KumaMonitor, monitor_type: &str) -> Result<Draft, 
     if !entry.accepted_statuscodes_json.is_empty() {
         let codes = entry.accepted_statuscodes_json.iter().flat_map(|text| text.split(','));
         let codes: Result<_, &str> = codes.map(str::parse).collect();
-        spec.expect.status = codes.map_err(|rule| format!("each accepted status {rule}"))?;
+        spec.expect.status = codes.map_err(|message| format!("each accepted status {message}"))?;
     }
     if entry.expiry_notification && spec.target.starts_with("https:") {
         spec.warn.certificate_days = Some(CERTIFICATE_WARNING_DAYS);

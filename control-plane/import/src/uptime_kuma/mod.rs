@@ -76,9 +76,9 @@ pub(super) fn convert(file: &Value) -> ImportOutput {
     import_into(file, ImportOutput::default())
 }
 
-pub(super) fn import_into(file: &Value, mut imported: ImportOutput) -> ImportOutput {
+pub(super) fn import_into(file: &Value, mut output: ImportOutput) -> ImportOutput {
     let parsed =
-        imported.parse_section("the file", &to_backup_format(file), |key, _| key == "version");
+        output.parse_section("the file", &to_backup_format(file), |key, _| key == "version");
     let backup: Backup = parsed.unwrap_or_default();
     let entries = match backup.monitor_list {
         Value::Null => Vec::new(),
@@ -87,7 +87,7 @@ pub(super) fn import_into(file: &Value, mut imported: ImportOutput) -> ImportOut
         other => vec![other],
     };
 
-    let channels = Channels::import(&backup.notification_list, &mut imported);
+    let channels = Channels::import(&backup.notification_list, &mut output);
     let mut names = MonitorNames::new();
     let paused_ids = paused_group_descendants(&entries);
     for mut entry in entries.into_iter().map(entry::normalise) {
@@ -97,24 +97,24 @@ pub(super) fn import_into(file: &Value, mut imported: ImportOutput) -> ImportOut
         if paused_by_group {
             entry["active"] = false.into();
         }
-        let name = imported.add_entry(&title, &entry, entry::is_ignorable, |entry| {
+        let name = output.add_entry(&title, &entry, entry::is_ignorable, |entry| {
             monitor::convert(entry, &channels)
         });
         if paused_by_group && name.is_some() {
-            imported.add_omission(&title, "its group, which is paused. The monitor is paused");
+            output.add_omission(&title, "its group, which is paused. The monitor is paused");
         }
         names.extend(name.map(|name| (id, (title, name))));
     }
 
     for entry in &backup.pages {
-        let page = imported.parse_section(
+        let page = output.parse_section(
             &string_field_or(entry, "name", "status page"),
             entry,
             |_, _| false,
         );
-        imported.pages.extend(page.map(|page| convert_status_page(page, &names)));
+        output.pages.extend(page.map(|page| convert_status_page(page, &names)));
     }
-    imported
+    output
 }
 
 /// Normalises a file to the backup format. Export scripts may write a bare array, an object keyed
@@ -143,8 +143,8 @@ fn paused_group_descendants(entries: &[Value]) -> BTreeSet<String> {
     }
     children.remove("");
 
-    let paused = entries.iter().filter(|entry| is_paused(entry));
-    let mut stack: Vec<String> = paused.map(|entry| string_field_or(entry, "id", "")).collect();
+    let paused_entries = entries.iter().filter(|entry| is_paused(entry));
+    let mut stack: Vec<String> = paused_entries.map(|entry| string_field_or(entry, "id", "")).collect();
     let mut descendants = BTreeSet::new();
     while let Some(group) = stack.pop() {
         let child_ids = children.remove(&group).unwrap_or_default();

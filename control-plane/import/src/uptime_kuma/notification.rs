@@ -6,7 +6,7 @@ use crate::lenient;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-const SERVICES: [ProviderMapping; 11] = [
+const PROVIDER_MAPPINGS: [ProviderMapping; 11] = [
     ("discord", "discord", &[("url", "discordWebhookUrl")]),
     ("GoogleChat", "google_chat", &[("url", "googleChatWebhookURL")]),
     ("mattermost", "mattermost", &[("url", "mattermostWebhookUrl")]),
@@ -45,27 +45,27 @@ const SIGNIFICANT_SETTINGS: [&str; 5] =
 pub(super) struct Channels(BTreeMap<String, String>);
 
 impl Channels {
-    pub(super) fn import(notifications: &[Value], imported: &mut ImportOutput) -> Self {
+    pub(super) fn import(notifications: &[Value], output: &mut ImportOutput) -> Self {
         let mut names = BTreeMap::new();
         for entry in notifications {
             // Stored entries have their settings in a JSON string, whereas entries from the Uptime
             // Kuma API have them inline.
-            let parsed = entry["config"].as_str().and_then(|text| serde_json::from_str(text).ok());
-            let settings: Value = parsed.unwrap_or_else(|| entry.clone());
+            let parsed_config = entry["config"].as_str().and_then(|text| serde_json::from_str(text).ok());
+            let settings: Value = parsed_config.unwrap_or_else(|| entry.clone());
             let name = string_field_or(entry, "name", "channel");
             let channel =
-                Channel::new(&SERVICES, &string_field_or(&settings, "type", ""), &settings);
+                Channel::new(&PROVIDER_MAPPINGS, &string_field_or(&settings, "type", ""), &settings);
             let channel = channel.map(|mut channel| {
                 channel.enabled = lenient::from_value(&entry["active"]).unwrap_or(true);
                 channel
             });
-            let Some(channel) = imported.add_channel(&name, &name, channel) else {
+            let Some(channel) = output.add_channel(&name, &name, channel) else {
                 continue;
             };
 
             for key in SIGNIFICANT_SETTINGS.iter().filter(|key| !lenient::is_empty(&settings[key]))
             {
-                imported.add_omission(&name, format!("the option `{key}`"));
+                output.add_omission(&name, format!("the option `{key}`"));
             }
             names.insert(string_field_or(entry, "id", ""), channel);
         }

@@ -27,7 +27,7 @@ monitorList:
 }
 
 #[test]
-fn inverted_heartbeat_and_paused_group_child_are_paused() {
+fn inverted_heartbeats_and_members_of_paused_groups_import_as_paused() {
     let file = r#"
 monitorList:
   - { id: 1, name: child, type: ping, hostname: a.example, parent: 2, active: 1 }
@@ -111,7 +111,7 @@ monitorList:
 }
 
 #[test]
-fn top_level_array_imports_queries_and_conditions() {
+fn bare_monitor_array_imports_json_queries_and_dns_conditions() {
     let file = r#"
 - &a { name: a, type: json-query, url: "https://a.example", jsonPath: "$.a[0].b", expectedValue: 5 }
 - { <<: *a, name: b, jsonPath: $count(a) }

@@ -26,21 +26,21 @@ pub fn convert(text: &str, file_name: &str) -> Result<ImportOutput> {
 pub(crate) fn import_into(
     text: &str,
     file_name: &str,
-    mut imported: ImportOutput,
+    mut output: ImportOutput,
 ) -> Result<ImportOutput> {
-    let rows = table::parse_rows(text, file_name, &mut imported)?;
+    let rows = table::parse_rows(text, file_name, &mut output)?;
     ensure!(rows.len() <= MAX_ROWS, "the list has more than {MAX_ROWS} rows");
 
     let mut drafts = Vec::new();
-    let mut seen = BTreeSet::new();
+    let mut seen_entries = BTreeSet::new();
     for row in &rows {
         let location = format!("line {}", row.line);
         match convert_row(row) {
-            Ok(draft) if !seen.insert((draft.spec.target.clone(), row.get(Column::Name))) => {
-                imported.add_omission(&location, "an earlier line has the same URL");
+            Ok(draft) if !seen_entries.insert((draft.spec.target.clone(), row.get(Column::Name))) => {
+                output.add_omission(&location, "an earlier line has the same URL");
             }
             Ok(draft) => drafts.push((location, draft)),
-            Err(reason) => imported.add_omission(&location, reason),
+            Err(reason) => output.add_omission(&location, reason),
         }
     }
 
@@ -49,9 +49,9 @@ pub(crate) fn import_into(
         .map(|(_, draft)| (draft.spec.name.clone(), draft.spec.target.as_str()))
         .collect();
     for (name, (location, draft)) in make_unique(&names).into_iter().zip(drafts) {
-        imported.add_named_monitor(&name, &location, Ok(draft));
+        output.add_named_monitor(&name, &location, Ok(draft));
     }
-    Ok(imported)
+    Ok(output)
 }
 
 /// Parses a cell as a URL, assuming HTTPS if there is no scheme.
@@ -89,8 +89,8 @@ fn convert_row(row: &Row) -> Result<Draft, String> {
         None => Ok(None),
         Some(cell) => match lenient::from_value(&json!(cell.replace(' ', ""))) {
             // Reject values such as `1.000`, which a spreadsheet may use for one thousand seconds.
-            Some(known @ DurationValue::Literal(_)) if !has_thousands_separator(cell) => {
-                Ok(Some(known))
+            Some(duration @ DurationValue::Literal(_)) if !has_thousands_separator(cell) => {
+                Ok(Some(duration))
             }
             _ => Err(format!("its {name} `{cell}` must be a duration, such as 30s or 5m")),
         },
@@ -100,14 +100,14 @@ fn convert_row(row: &Row) -> Result<Draft, String> {
         parse_period(Column::Timeout, "timeout")?,
     );
 
-    let (numeric, non_numeric): (Vec<_>, Vec<_>) = row
+    let (numeric_cells, non_numeric_cells): (Vec<_>, Vec<_>) = row
         .get(Column::Status)
         .into_iter()
         .partition(|value| value.contains(|c: char| c.is_ascii_digit()));
     draft.omissions.extend(
-        non_numeric.iter().map(|cell| format!("its status `{cell}`, which is no status of HTTP")),
+        non_numeric_cells.iter().map(|cell| format!("its status `{cell}`, which is no status of HTTP")),
     );
-    if let [cell] = numeric[..] {
+    if let [cell] = numeric_cells[..] {
         let ranges = split_list(cell)
             .flat_map(str::split_whitespace)
             .map(|code| code.trim_end_matches(".0").parse::<StatusRange>());

@@ -50,7 +50,7 @@ type Record = (u64, Vec<String>);
 pub(super) fn parse_rows(
     text: &str,
     file_name: &str,
-    imported: &mut ImportOutput,
+    output: &mut ImportOutput,
 ) -> Result<Vec<Row>> {
     if text.starts_with("PK\u{3}\u{4}") || text.contains('\0') {
         bail!("{file_name} is not a text file; save a spreadsheet as CSV");
@@ -72,18 +72,18 @@ pub(super) fn parse_rows(
     let Some((delimiter, columns, header_index, header)) =
         candidates.max_by_key(|candidate| (candidate.1.len(), candidate.3.len()))
     else {
-        return Ok(parse_headerless(text, file_name, imported));
+        return Ok(parse_headerless(text, file_name, output));
     };
 
     for (_, heading) in header.iter().enumerate().filter(|(index, heading)| {
-        !heading.is_empty() && !columns.values().any(|used| used == index)
+        !heading.is_empty() && !columns.values().any(|used_index| used_index == index)
     }) {
-        imported.add_omission("the header", format!("the column `{heading}`"));
+        output.add_omission("the header", format!("the column `{heading}`"));
     }
 
     if header.len() == 1 && !text.contains('"') {
         let rest = tokenize_lines(text).skip_while(|(_, cells)| *cells != header).skip(1);
-        return Ok(rest.map(|record| infer_row(record, imported)).collect());
+        return Ok(rest.map(|record| infer_row(record, output)).collect());
     }
 
     let mut rows = Vec::new();
@@ -93,7 +93,7 @@ pub(super) fn parse_rows(
         if cells.iter().skip(header.len()).any(|cell| !cell.is_empty()) {
             let reason =
                 "it has more cells than the header; put quotes around a cell with the delimiter";
-            imported.add_omission(&format!("line {line}"), reason);
+            output.add_omission(&format!("line {line}"), reason);
             continue;
         }
         let cell = |(column, index): (&Column, &usize)| Some((*column, cells.get(*index)?.clone()));
@@ -111,7 +111,7 @@ fn find_columns(header: &[String]) -> BTreeMap<Column, usize> {
     let find_suffix = |suffix: &str| header.iter().position(|heading| heading.ends_with(suffix));
 
     let locate = |(column, aliases): (Column, &str)| {
-        let compound = match column {
+        let suffix_match = match column {
             Column::Url if header.len() > 1 => find_suffix("-url"),
             Column::Name => find_suffix("-name"),
             _ => None,
@@ -122,7 +122,7 @@ fn find_columns(header: &[String]) -> BTreeMap<Column, usize> {
             aliases
                 .next()
                 .and_then(find_exact)
-                .or(compound)
+                .or(suffix_match)
                 .or_else(|| aliases.find_map(find_exact))?,
         ))
     };
@@ -135,7 +135,7 @@ fn parse_records(text: &str, delimiter: u8) -> impl Iterator<Item = Record> {
     let reader =
         reader.delimiter(delimiter).has_headers(false).flexible(true).from_reader(text.as_bytes());
 
-    let parsed = reader.into_records().flatten().map(|record| {
+    let records = reader.into_records().flatten().map(|record| {
         let start = record
             .position()
             .map_or((1, 0), |position| (position.line(), position.byte() as usize));
@@ -152,7 +152,7 @@ fn parse_records(text: &str, delimiter: u8) -> impl Iterator<Item = Record> {
         };
         (start.0 + blank_lines as u64, record.iter().map(cell).collect::<Vec<_>>())
     });
-    parsed.filter(|(_, cells)| cells.iter().any(|cell| !cell.is_empty()) && !is_comment(&cells[0]))
+    records.filter(|(_, cells)| cells.iter().any(|cell| !cell.is_empty()) && !is_comment(&cells[0]))
 }
 
 fn is_comment(cell: &str) -> bool {
@@ -175,7 +175,7 @@ fn tokenize_lines(text: &str) -> impl Iterator<Item = Record> {
 ///
 /// URLs can contain commas and semicolons, so these only count as delimiters in a CSV file or
 /// before the URL's path.
-fn parse_headerless(text: &str, file_name: &str, imported: &mut ImportOutput) -> Vec<Row> {
+fn parse_headerless(text: &str, file_name: &str, output: &mut ImportOutput) -> Vec<Row> {
     let is_csv = file_name.to_lowercase().ends_with(".csv");
     let delimits_all_lines = |delimiter: &u8| {
         let separator = char::from(*delimiter);
@@ -195,10 +195,10 @@ fn parse_headerless(text: &str, file_name: &str, imported: &mut ImportOutput) ->
 
     match DELIMITERS.into_iter().find(delimits_all_lines) {
         Some(delimiter) => {
-            parse_records(text, delimiter).map(|record| infer_row(record, imported)).collect()
+            parse_records(text, delimiter).map(|record| infer_row(record, output)).collect()
         }
         None => tokenize_lines(text)
-            .map(|record| infer_row(split_url_and_name(record), imported))
+            .map(|record| infer_row(split_url_and_name(record), output))
             .collect(),
     }
 }
@@ -215,7 +215,7 @@ fn split_url_and_name((line, words): Record) -> Record {
 }
 
 /// Builds a row without a header, using the first cell that isn't a URL as the name.
-fn infer_row((line, mut cells): Record, imported: &mut ImportOutput) -> Row {
+fn infer_row((line, mut cells): Record, output: &mut ImportOutput) -> Row {
     cells.retain(|cell| !cell.is_empty());
     let url_index = cells
         .iter()
@@ -229,7 +229,7 @@ fn infer_row((line, mut cells): Record, imported: &mut ImportOutput) -> Row {
 
     if url.is_some() && !cells.is_empty() {
         let reason = "its further cells: write one URL in a line, or add a header such as `name,url,interval`";
-        imported.add_omission(&format!("line {line}"), reason);
+        output.add_omission(&format!("line {line}"), reason);
     }
     Row { line, cells: url.into_iter().chain(name).collect() }
 }

@@ -25,7 +25,7 @@ fn all_list_formats_produce_same_monitors() {
 }
 
 #[test]
-fn columns_set_fields_and_errors_report_line_numbers() {
+fn csv_import_maps_columns_and_reports_errors_by_line() {
     let text = "url,interval,status,keyword,tags,owner
 https://a.example,5 m,\"200, 3xx\",ok,team=shop; paid,Ada
 

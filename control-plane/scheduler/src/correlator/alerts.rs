@@ -5,7 +5,7 @@ use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{AlertChanges, ReconcileRequest, reconcile_alerts};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::alerts::load_alerts;
-use hyperverge_control_store::alerts::marks::{self, StoredMark};
+use hyperverge_control_store::alerts::marks::{self, StoredReconcileRequest};
 use hyperverge_control_store::{StoreError, Tx, alerts, groups, incidents, states};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,7 @@ pub(super) struct ReconcileScope<'a> {
 pub(super) struct AlertPlan {
     changes: AlertChanges,
     /// The queued reconciliation requests to delete when the plan is applied.
-    marks: Vec<StoredMark>,
+    handled_requests: Vec<StoredReconcileRequest>,
     /// The latest event number of each affected incident, used to detect concurrent changes.
     last_events: BTreeMap<IncidentId, i64>,
     monitors: Vec<MonitorId>,
@@ -40,10 +40,10 @@ pub(super) async fn plan_alerts(
     request: ReconcileScope<'_>,
     now: Timestamp,
 ) -> Result<AlertPlan, StoreError> {
-    let (mut snapshot, marks, recipients) =
+    let (mut snapshot, handled_requests, recipients) =
         load_alerts(tx, organisation_id, request.incidents, now..now).await?;
-    let since = snapshot.announced_since.into_iter().chain(request.announced_since);
-    snapshot.announced_since = since.min();
+    let announcement_times = snapshot.announced_since.into_iter().chain(request.announced_since);
+    snapshot.announced_since = announcement_times.min();
     snapshot.evidence = request.evidence;
 
     let incidents = snapshot.paging.incidents.values();
@@ -52,15 +52,15 @@ pub(super) async fn plan_alerts(
         .collect();
 
     let changes = reconcile_alerts(snapshot, &recipients, request.public_url, now);
-    let leads = changes.sent.iter().map(|row| row.key.lead);
-    let changed: BTreeSet<IncidentId> =
-        leads.chain(changes.notes.iter().map(|note| note.incident_id)).collect();
-    let changed = changed.iter().filter_map(|id| incident_info.get_key_value(id));
+    let primary_incident_ids = changes.sent_alerts.iter().map(|row| row.key.lead);
+    let changed_ids: BTreeSet<IncidentId> =
+        primary_incident_ids.chain(changes.notes.iter().map(|note| note.incident_id)).collect();
+    let changed_incidents = changed_ids.iter().filter_map(|id| incident_info.get_key_value(id));
     Ok(AlertPlan {
-        last_events: changed.clone().map(|(id, (last_event, _))| (*id, *last_event)).collect(),
-        monitors: changed.filter_map(|(_, (_, monitor))| *monitor).collect(),
+        last_events: changed_incidents.clone().map(|(id, (last_event, _))| (*id, *last_event)).collect(),
+        monitors: changed_incidents.filter_map(|(_, (_, monitor))| *monitor).collect(),
         changes,
-        marks,
+        handled_requests,
     })
 }
 
@@ -68,8 +68,8 @@ impl AlertPlan {
     /// Returns the incidents that this plan covers, which need no further reconciliation in this
     /// run.
     pub(super) fn handled_incidents(&self) -> BTreeSet<IncidentId> {
-        let marked = self.marks.iter().map(|(_, mark)| mark.incident_id);
-        marked.chain(self.changes.migrated_announcements.keys().copied()).collect()
+        let requested_ids = self.handled_requests.iter().map(|(_, request)| request.incident_id);
+        requested_ids.chain(self.changes.migrated_announcements.keys().copied()).collect()
     }
 
     /// Locks the monitors whose incidents will get new events. This matches ingest, which locks
@@ -92,7 +92,7 @@ impl AlertPlan {
         organisation_id: OrganisationId,
         now: Timestamp,
     ) -> Result<Option<u64>, StoreError> {
-        let Self { changes, marks, last_events, .. } = self;
+        let Self { changes, handled_requests, last_events, .. } = self;
         let ids = last_events.keys().copied().collect();
         if !last_events.is_empty()
             && incidents::lock(tx, organisation_id, ids).await? != last_events
@@ -105,17 +105,17 @@ impl AlertPlan {
         incidents::update_severities(tx, organisation_id, &changes.severity_changes, now).await?;
         incidents::pin_as_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
             .await?;
-        alerts::upsert_members(tx, organisation_id, &changes.sent).await?;
+        alerts::upsert_members(tx, organisation_id, &changes.sent_alerts).await?;
         groups::add_timeline_notes(tx, organisation_id, &changes.notes, now).await?;
         groups::update(tx, organisation_id, changes.groups.iter().collect()).await?;
 
-        marks::delete(tx, organisation_id, &marks).await?;
-        let new_marks = changes.due.into_iter().map(|(incident_id, due_at)| ReconcileRequest {
+        marks::delete(tx, organisation_id, &handled_requests).await?;
+        let new_requests = changes.next_reconcile_at.into_iter().map(|(incident_id, due_at)| ReconcileRequest {
             incident_id,
             due_at,
             announced_since: None,
         });
-        marks::insert(tx, organisation_id, &Vec::from_iter(new_marks)).await?;
+        marks::insert(tx, organisation_id, &Vec::from_iter(new_requests)).await?;
 
         apply::enqueue_deliveries(tx, organisation_id, changes.messages, now).await.map(Some)
     }
@@ -132,8 +132,8 @@ pub(super) async fn reconcile(
     // terminates.
     loop {
         let plan = plan_alerts(tx, organisation_id, request.clone(), now).await?;
-        if let Some(enqueued) = plan.try_apply(tx, organisation_id, now).await? {
-            return Ok(enqueued);
+        if let Some(enqueued_count) = plan.try_apply(tx, organisation_id, now).await? {
+            return Ok(enqueued_count);
         }
     }
 }

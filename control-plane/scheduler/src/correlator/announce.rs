@@ -3,7 +3,7 @@
 use super::alerts::{self, ReconcileScope};
 use super::fleet::LazyFleet;
 use super::{apply, large_groups, load, lock, neighbours};
-use crate::limits::MAX_INCIDENTS_PER_PART;
+use crate::limits::MAX_INCIDENTS_PER_BATCH;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{
@@ -18,17 +18,17 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) type AnnounceOutcome = (PagingChanges, u64);
 
 /// The plan for processing pending notifications in one run of the correlator.
-pub(super) struct AnnounceRound<'a> {
+pub(super) struct NotificationRun<'a> {
     organisation_id: OrganisationId,
     public_url: &'a str,
     now: Timestamp,
     snapshot: PagingSnapshot,
     input: Input,
     plan: Plan,
-    pub(super) deferred: DeferredBatches,
+    pub(super) deferred_work: DeferredBatches,
 }
 
-impl<'a> AnnounceRound<'a> {
+impl<'a> NotificationRun<'a> {
     /// Loads a snapshot and builds the plan, without taking any locks.
     pub(super) async fn prepare(
         tx: &mut Tx,
@@ -49,65 +49,65 @@ impl<'a> AnnounceRound<'a> {
         )
         .await?;
         let plan = paging::plan(&input, now);
-        let deferred = DeferredBatches::new(&input, &plan, MAX_INCIDENTS_PER_PART, now);
-        Ok(Self { organisation_id, public_url, now, snapshot, input, plan, deferred })
+        let deferred_work = DeferredBatches::new(&input, &plan, MAX_INCIDENTS_PER_BATCH, now);
+        Ok(Self { organisation_id, public_url, now, snapshot, input, plan, deferred_work })
     }
 
     /// Writes the first batch of the plan, replanning if any incidents have changed since the
     /// snapshot. Other batches are deferred to later transactions.
-    pub(super) async fn write_first_part(
+    pub(super) async fn write_first_batch(
         &mut self,
         tx: &mut Tx,
     ) -> Result<AnnounceOutcome, StoreError> {
         let Self { organisation_id, now, .. } = *self;
-        let is_included = |id: &IncidentId| !self.deferred.excluded.contains(id);
-        let changed = lock::lock_monitors(tx, organisation_id, &self.snapshot, is_included).await?;
-        if !changed.incidents.is_empty() {
-            lock::refresh_snapshot(tx, organisation_id, &mut self.snapshot, changed, now).await?;
-        } else if self.deferred.excluded.is_empty() {
+        let is_included = |id: &IncidentId| !self.deferred_work.excluded_ids.contains(id);
+        let concurrent_changes = lock::lock_monitors(tx, organisation_id, &self.snapshot, is_included).await?;
+        if !concurrent_changes.incidents.is_empty() {
+            lock::refresh_snapshot(tx, organisation_id, &mut self.snapshot, concurrent_changes, now).await?;
+        } else if self.deferred_work.excluded_ids.is_empty() {
             return write_plan(tx, self, &self.input, self.plan.clone()).await;
         }
 
         let population = self.input.population.clone();
         let (input, plan) = self
-            .deferred
+            .deferred_work
             .plan_first_batch(Input { population, ..self.snapshot.planner_input(now) }, now);
         write_plan(tx, self, &input, plan).await
     }
 
     /// Writes one deferred batch of the plan. Incidents that have changed since the snapshot are
     /// left for the next run.
-    pub(super) async fn write_deferred_part(
+    pub(super) async fn write_deferred_batch(
         &self,
         tx: &mut Tx,
-        part: &BTreeSet<IncidentId>,
+        batch: &BTreeSet<IncidentId>,
     ) -> Result<AnnounceOutcome, StoreError> {
-        let changed =
-            lock::lock_monitors(tx, self.organisation_id, &self.snapshot, |id| part.contains(id))
+        let concurrent_changes =
+            lock::lock_monitors(tx, self.organisation_id, &self.snapshot, |id| batch.contains(id))
                 .await?;
         let plan =
-            self.plan.filter_incidents(&|id| part.contains(id) && !changed.incidents.contains(id));
+            self.plan.filter_incidents(&|id| batch.contains(id) && !concurrent_changes.incidents.contains(id));
         write_plan(tx, self, &self.input, plan).await
     }
 }
 
 async fn write_plan(
     tx: &mut Tx,
-    round: &AnnounceRound<'_>,
+    run: &NotificationRun<'_>,
     input: &Input,
     plan: Plan,
 ) -> Result<AnnounceOutcome, StoreError> {
-    let AnnounceRound { organisation_id, public_url, now, .. } = *round;
+    let NotificationRun { organisation_id, public_url, now, .. } = *run;
     if plan.is_empty() {
         return Ok(AnnounceOutcome::default());
     }
 
     let mut previous_groups = BTreeMap::new();
     if !plan.new_groups.is_empty() {
-        let existing_groups = groups::find_by_leads(
+        let existing_groups = groups::find_by_primary_incidents(
             tx,
             organisation_id,
-            plan.new_groups.iter().map(|form| form.lead).collect(),
+            plan.new_groups.iter().map(|new_group| new_group.lead).collect(),
         )
         .await?;
         previous_groups.extend(
@@ -118,7 +118,7 @@ async fn write_plan(
     let recipients = &channels::load_recipient_resolver(tx, organisation_id, now).await?;
     let context = DecisionContext { recipients, previous_groups, include_evidence: true };
     let mut changes =
-        changes_from_plan(&round.snapshot, input, plan, context, &mut clock::new_id, now);
+        changes_from_plan(&run.snapshot, input, plan, context, &mut clock::new_id, now);
     apply::store_changes(tx, organisation_id, &changes, now).await?;
 
     let incidents = large_groups::defer_large_groups(tx, organisation_id, &changes, now).await?;

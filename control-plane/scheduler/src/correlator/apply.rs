@@ -29,16 +29,16 @@ pub(super) async fn store_changes(
     }
     groups::set_members(tx, organisation_id, members).await?;
 
-    incidents::record_announcements(tx, organisation_id, &changes.announced).await?;
+    incidents::record_announcements(tx, organisation_id, &changes.announcements).await?;
     groups::update(tx, organisation_id, changes.updated_groups.values().collect()).await?;
-    if !changes.postponed.is_empty() {
-        intents::postpone(tx, organisation_id, &changes.postponed).await?;
+    if !changes.postponed_notifications.is_empty() {
+        intents::postpone(tx, organisation_id, &changes.postponed_notifications).await?;
     }
     if !changes.plan.closed_groups.is_empty() {
         groups::close(tx, organisation_id, changes.plan.closed_groups.clone(), now).await?;
     }
     groups::add_timeline_notes(tx, organisation_id, &changes.notes, now).await?;
-    intents::complete(tx, organisation_id, &changes.settled, now).await.map(drop)
+    intents::complete(tx, organisation_id, &changes.processed_notifications, now).await.map(drop)
 }
 
 /// Enqueues a delivery for each recipient of each message, and returns the number enqueued.
@@ -60,14 +60,14 @@ pub(super) async fn enqueue_deliveries(
     let traces = IncidentTraces::load(tx, organisation_id, &messages, now).await?;
     messages.iter_mut().for_each(|message| traces.annotate(&mut message.notice));
 
-    let mut to_users = Vec::new();
-    let mut to_integrations = Vec::new();
+    let mut user_deliveries = Vec::new();
+    let mut integration_deliveries = Vec::new();
     for AlertMessage { channel_id, notice, .. } in &messages {
         let Some((recipients, channel)) = channels.get(channel_id) else { continue };
         let queue = if channel.kind().info().is_human_facing {
-            &mut to_users
+            &mut user_deliveries
         } else {
-            &mut to_integrations
+            &mut integration_deliveries
         };
         queue.extend(recipients.iter().map(|recipient| NewDelivery {
             organisation_id,
@@ -79,8 +79,8 @@ pub(super) async fn enqueue_deliveries(
         }));
     }
 
-    Ok(deliveries::insert_all(tx, &to_integrations).await?
-        + enqueue_rate_limited(tx, &to_users, &messages).await?)
+    Ok(deliveries::insert_all(tx, &integration_deliveries).await?
+        + enqueue_rate_limited(tx, &user_deliveries, &messages).await?)
 }
 
 /// Enqueues deliveries to human recipients, who receive a digest instead of a flood of messages.
@@ -92,16 +92,16 @@ async fn enqueue_rate_limited(
     let is_minor = |notice: &Notice| notice.severity != "critical";
     let mut counts: BTreeMap<ChannelId, (usize, usize)> = BTreeMap::new();
     for message in messages {
-        let (total, minor) = counts.entry(message.channel_id).or_default();
-        *total += 1;
-        *minor += usize::from(is_minor(&message.notice));
+        let (total_count, minor_count) = counts.entry(message.channel_id).or_default();
+        *total_count += 1;
+        *minor_count += usize::from(is_minor(&message.notice));
     }
 
-    let mut enqueued = 0;
+    let mut enqueued_count = 0;
     for delivery in new_deliveries {
         if deliveries::insert(tx, delivery).await? {
-            enqueued += 1;
-            let (total, minor) = counts.get(&delivery.channel_id).copied().unwrap_or_default();
+            enqueued_count += 1;
+            let (total_count, minor_count) = counts.get(&delivery.channel_id).copied().unwrap_or_default();
             let is_escalation = delivery
                 .notice
                 .follow_up
@@ -109,15 +109,15 @@ async fn enqueue_rate_limited(
                 .is_some_and(|follow_up| follow_up.step.is_some());
             // Escalation steps bypass the digest unless there are too many messages, because each
             // is due now and needs its own acknowledgement link.
-            if !is_escalation || total > MAX_IMMEDIATE_MESSAGES {
+            if !is_escalation || total_count > MAX_IMMEDIATE_MESSAGES {
                 deliveries::throttle(
                     tx,
                     delivery,
-                    if is_minor(delivery.notice) { minor } else { 1 },
+                    if is_minor(delivery.notice) { minor_count } else { 1 },
                 )
                 .await?;
             }
         }
     }
-    Ok(enqueued)
+    Ok(enqueued_count)
 }

@@ -4,32 +4,32 @@
 //! depend on. These don't affect decisions about other incidents, so only some of them are loaded.
 
 use crate::limits::{
-    MAX_CONTEXT_ROWS, MAX_CORRELATED_INCIDENTS, MAX_CORRELATED_INTENTS, MAX_NON_URGENT_INTENTS,
+    MAX_CONTEXT_ROWS, MAX_CORRELATED_INCIDENTS, MAX_CORRELATED_NOTIFICATIONS, MAX_NON_URGENT_NOTIFICATIONS,
 };
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_WINDOW};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, Incident};
-use hyperverge_control_store::intents::{self, IntentLimits, PendingIntentRow};
+use hyperverge_control_store::intents::{self, NotificationBatchLimits, PendingNotificationRow};
 use hyperverge_control_store::{StoreError, Tx, groups, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Loads the pending notifications that are relevant at `now`.
-pub(super) async fn load_intents(
+pub(super) async fn load_pending_notifications(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
-) -> Result<Vec<PendingIntentRow>, StoreError> {
-    let pending = intents::list_pending(tx, organisation_id, MAX_CONTEXT_ROWS).await?;
-    if (pending.len() as i64) < MAX_CONTEXT_ROWS {
-        return Ok(pending);
+) -> Result<Vec<PendingNotificationRow>, StoreError> {
+    let notifications = intents::list_pending(tx, organisation_id, MAX_CONTEXT_ROWS).await?;
+    if (notifications.len() as i64) < MAX_CONTEXT_ROWS {
+        return Ok(notifications);
     }
 
     // A group must not close while a member's recovery notification is still pending, so load those
     // notifications if any group could close.
     let may_close_group = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
     let limits =
-        IntentLimits { urgent: MAX_CORRELATED_INTENTS, non_urgent: MAX_NON_URGENT_INTENTS };
+        NotificationBatchLimits { max_urgent: MAX_CORRELATED_NOTIFICATIONS, max_non_urgent: MAX_NON_URGENT_NOTIFICATIONS };
     intents::load_next_batch(tx, organisation_id, may_close_group, now, limits).await
 }
 
@@ -38,15 +38,15 @@ pub(super) async fn load_intents(
 pub(super) async fn load_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    pending: &BTreeSet<IncidentId>,
+    pending_ids: &BTreeSet<IncidentId>,
     now: Timestamp,
 ) -> Result<Vec<Incident>, StoreError> {
     let recent_since = now - RECENT_WARNING_WINDOW;
-    let mut loaded =
+    let mut loaded_incidents =
         incidents::list_failing(tx, organisation_id, recent_since, MAX_CONTEXT_ROWS).await?;
 
-    let mut missing_ids = pending.clone();
-    if loaded.len() as i64 == MAX_CONTEXT_ROWS {
+    let mut missing_ids = pending_ids.clone();
+    if loaded_incidents.len() as i64 == MAX_CONTEXT_ROWS {
         missing_ids.extend(
             incidents::list_grouping_candidates(
                 tx,
@@ -57,13 +57,13 @@ pub(super) async fn load_incidents(
             .await?,
         );
     }
-    for incident in &loaded {
+    for incident in &loaded_incidents {
         missing_ids.remove(&incident.id);
     }
 
-    loaded
+    loaded_incidents
         .extend(incidents::get_many(tx, organisation_id, missing_ids.into_iter().collect()).await?);
-    Ok(loaded)
+    Ok(loaded_incidents)
 }
 
 /// Loads the open outages of the monitors that `loaded_monitors` depend on, skipping dependencies
@@ -71,15 +71,15 @@ pub(super) async fn load_incidents(
 pub(super) async fn load_parent_outages(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    loaded: &BTreeMap<MonitorId, MonitorFacts>,
+    loaded_monitors: &BTreeMap<MonitorId, MonitorFacts>,
 ) -> Result<Vec<Incident>, StoreError> {
     let names: BTreeSet<String> =
-        loaded.values().flat_map(|monitor| monitor.spec.depends_on.clone()).collect();
+        loaded_monitors.values().flat_map(|monitor| monitor.spec.depends_on.clone()).collect();
     if names.is_empty() {
         return Ok(Vec::new());
     }
 
     let ids = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
-    let missing: Vec<MonitorId> = ids.into_values().filter(|id| !loaded.contains_key(id)).collect();
-    incidents::list_open_outages(tx, organisation_id, &missing).await
+    let missing_ids: Vec<MonitorId> = ids.into_values().filter(|id| !loaded_monitors.contains_key(id)).collect();
+    incidents::list_open_outages(tx, organisation_id, &missing_ids).await
 }

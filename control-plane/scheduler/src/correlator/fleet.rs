@@ -39,7 +39,7 @@ impl LazyFleet {
         let sample = samples::draw(tx, organisation_id, now).await?;
         let mut ids = sample.ids.clone();
         if sample.weight > 1 {
-            ids.extend(samples::draw_targeted(tx, organisation_id, now).await?);
+            ids.extend(samples::draw_targeted_sample(tx, organisation_id, now).await?);
         }
         let fleet = load_snapshot(tx, organisation_id, ids).await?;
         Ok(self.0.insert(SampledFleet { sample, fleet }))
@@ -60,7 +60,7 @@ pub(super) async fn load_snapshot(
             .map(|region| region.id)
             .collect(),
         regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
-        assignments: target_observations::load_agent_regions(
+        assignments: target_observations::load_assignment_states(
             tx,
             organisation_id,
             monitor_ids.clone(),

@@ -19,27 +19,27 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Reconciles the alerts of all incidents that are due, continuing with other organisations if
 /// reconciliation fails.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
-    let mut due = load_due_marks(shared).await?;
-    let fully_marked = due.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
-    let fully_marked: Vec<OrganisationId> =
-        fully_marked.map(|(organisation_id, _)| *organisation_id).collect();
-    for organisation_id in &fully_marked {
+    let mut due_incidents = load_due_incidents(shared).await?;
+    let wildcard_requests = due_incidents.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
+    let wildcard_organisations: Vec<OrganisationId> =
+        wildcard_requests.map(|(organisation_id, _)| *organisation_id).collect();
+    for organisation_id in &wildcard_organisations {
         let mut tx = shared.store.begin().await?;
         marks::expand_wildcards(&mut tx, *organisation_id).await?;
         tx.commit().await?;
     }
-    if !fully_marked.is_empty() {
-        due = load_due_marks(shared).await?;
+    if !wildcard_organisations.is_empty() {
+        due_incidents = load_due_incidents(shared).await?;
     }
 
     let mut result = Ok(());
-    for (organisation_id, mut incidents) in due {
+    for (organisation_id, mut incidents) in due_incidents {
         incidents.remove(&IncidentId::nil());
         let group_sizes = load_group_sizes(shared, organisation_id, &incidents).await?;
         while !incidents.is_empty() && acquire_lease_if_needed(shared, organisation_id).await? {
             let batch = large_groups::take_batch(&mut incidents, &group_sizes);
             match reconcile_batch(shared, organisation_id, batch).await {
-                Ok(handled) => incidents.retain(|id| !handled.contains(id)),
+                Ok(handled_ids) => incidents.retain(|id| !handled_ids.contains(id)),
                 Err(error) => result = Err(error),
             }
         }
@@ -66,7 +66,7 @@ async fn acquire_lease_if_needed(
     organisation_id: OrganisationId,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    if !states::has_more_streaks_than(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
+    if !states::unhealthy_region_count_exceeds(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
         return Ok(true);
     }
     drop(tx);
@@ -78,18 +78,18 @@ async fn acquire_lease_if_needed(
     Ok(lease.is_some())
 }
 
-async fn load_due_marks(
+async fn load_due_incidents(
     shared: &Shared,
 ) -> Result<BTreeMap<OrganisationId, BTreeSet<IncidentId>>, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let mut due = BTreeMap::<_, BTreeSet<_>>::new();
+    let mut due_incidents = BTreeMap::<_, BTreeSet<_>>::new();
     for (organisation_id, incident_id) in
         marks::list_due(&mut tx, now, MAX_FOLLOW_UPS_PER_RUN).await?
     {
-        due.entry(organisation_id).or_default().insert(incident_id);
+        due_incidents.entry(organisation_id).or_default().insert(incident_id);
     }
-    Ok(due)
+    Ok(due_incidents)
 }
 
 /// Reconciles the alerts for a batch of incidents, and returns the incidents that were handled.
@@ -110,10 +110,10 @@ async fn reconcile_batch(
     let plan = alerts::plan_alerts(&mut tx, organisation_id, request.clone(), now).await?;
     drop(tx);
 
-    let handled = plan.handled_incidents();
+    let handled_ids = plan.handled_incidents();
     let mut tx = shared.store.begin().await?;
     plan.lock_monitors(&mut tx, organisation_id).await?;
-    let enqueued = match plan.try_apply(&mut tx, organisation_id, now).await? {
+    let enqueued_count = match plan.try_apply(&mut tx, organisation_id, now).await? {
         Some(enqueued) => enqueued,
         None => {
             let now = tx.now().await?;
@@ -122,8 +122,8 @@ async fn reconcile_batch(
     };
     tx.commit().await?;
 
-    if enqueued > 0 {
-        shared.wake.delivery.notify_one();
+    if enqueued_count > 0 {
+        shared.wake_signals.delivery.notify_one();
     }
-    Ok(handled)
+    Ok(handled_ids)
 }

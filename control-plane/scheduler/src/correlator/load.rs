@@ -7,13 +7,13 @@ use crate::limits;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, PendingIntent, QueuedIntent,
+    AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, PendingNotification, QueuedNotification,
     is_certificate_related,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{load_affected_monitors, load_monitor_facts};
 use hyperverge_control_store::groups::{self, StoredGroup};
-use hyperverge_control_store::intents::PendingIntentRow as StoredIntent;
+use hyperverge_control_store::intents::PendingNotificationRow as StoredIntent;
 use hyperverge_control_store::{
     StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, states, suppressions,
     target_observations, upgrades,
@@ -32,21 +32,21 @@ pub(super) async fn load_snapshot(
     lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<PagingSnapshot, StoreError> {
-    let pending_intents = candidates::load_intents(tx, organisation_id, now).await?;
+    let pending_notifications = candidates::load_pending_notifications(tx, organisation_id, now).await?;
     let pending_ids: BTreeSet<IncidentId> =
-        pending_intents.iter().map(|entry| entry.intent.incident_id).collect();
-    let loaded = candidates::load_incidents(tx, organisation_id, &pending_ids, now).await?;
+        pending_notifications.iter().map(|entry| entry.intent.incident_id).collect();
+    let loaded_incidents = candidates::load_incidents(tx, organisation_id, &pending_ids, now).await?;
     let mut incidents: BTreeMap<IncidentId, Incident> =
-        loaded.into_iter().map(|incident| (incident.id, incident)).collect();
+        loaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
 
     let groups = load_open_groups(tx, organisation_id, &incidents).await?;
-    let leads = groups.values().map(|(group, _)| group.lead_incident_id);
-    let leads = leads.filter(|lead| !incidents.contains_key(lead)).collect();
-    let leads = incidents::get_many(tx, organisation_id, leads).await?;
-    incidents.extend(leads.into_iter().map(|incident| (incident.id, incident)));
+    let primary_ids = groups.values().map(|(group, _)| group.lead_incident_id);
+    let missing_primary_ids = primary_ids.filter(|lead| !incidents.contains_key(lead)).collect();
+    let primary_incidents = incidents::get_many(tx, organisation_id, missing_primary_ids).await?;
+    incidents.extend(primary_incidents.into_iter().map(|incident| (incident.id, incident)));
 
-    let pending = incidents.values().filter(|incident| pending_ids.contains(&incident.id));
-    let pending_monitors: Vec<MonitorId> = pending.filter_map(Incident::monitor_id).collect();
+    let incidents_to_notify = incidents.values().filter(|incident| pending_ids.contains(&incident.id));
+    let pending_monitors: Vec<MonitorId> = incidents_to_notify.filter_map(Incident::monitor_id).collect();
     let monitors = load_monitors(
         tx,
         organisation_id,
@@ -88,14 +88,14 @@ pub(super) async fn load_snapshot(
         .await?,
         offline_regions: offline::load_offline_regions(tx, organisation_id, &pending_incidents)
             .await?,
-        affected: load_affected_monitors(tx, organisation_id, &pending_incidents).await?,
+        affected_monitors: load_affected_monitors(tx, organisation_id, &pending_incidents).await?,
         fully_suppressed: find_fully_suppressed(tx, organisation_id, &pending_incidents).await?,
-        upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
+        upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN_ALERTS).await?,
         parents: load_parents(tx, organisation_id, parent_names, now).await?,
         delivery_statuses: delivery_states,
         objectives: objectives::specs_for_incidents(tx, organisation_id, &incidents).await?,
         suppressions: suppressions::list_active(tx, organisation_id, now).await?,
-        intents: pending_intents.into_iter().map(to_pending_intent).collect(),
+        pending_notifications: pending_notifications.into_iter().map(to_queued_notification).collect(),
         incidents,
         monitors,
         groups,
@@ -113,7 +113,7 @@ async fn load_delivery_states(
         .values()
         .filter(|incident| incident.paged && names.contains(&incident.subject_name));
     let outages: Vec<&Incident> = outages.collect();
-    let by_incident = alerts::load_delivery_statuses(
+    let statuses_by_incident = alerts::load_delivery_statuses(
         tx,
         organisation_id,
         outages.iter().map(|incident| incident.id).collect(),
@@ -121,28 +121,28 @@ async fn load_delivery_states(
     .await?;
 
     let best_state = |incident: &&Incident| {
-        let best = by_incident.get(&incident.id).and_then(|channels| channels.values().max());
+        let best_status = statuses_by_incident.get(&incident.id).and_then(|channels| channels.values().max());
         // A grouped incident may have no alerts yet, because large groups are reconciled later.
         let fallback = if incident.group_id.is_some() {
             AlertDeliveryStatus::Pending
         } else {
             AlertDeliveryStatus::Failed
         };
-        (incident.id, best.copied().unwrap_or(fallback))
+        (incident.id, best_status.copied().unwrap_or(fallback))
     };
     Ok(outages.iter().map(best_state).collect())
 }
 
-pub(super) fn to_pending_intent(
+pub(super) fn to_queued_notification(
     StoredIntent { intent, suppression_reason }: StoredIntent,
-) -> QueuedIntent {
-    let pending = PendingIntent {
+) -> QueuedNotification {
+    let pending = PendingNotification {
         event_number: intent.event_number,
         kind: intent.kind,
         due_at: intent.due_at,
         is_low_priority: intent.quiet,
     };
-    QueuedIntent { incident_id: intent.incident_id, pending, suppression_reason }
+    QueuedNotification { incident_id: intent.incident_id, pending, suppression_reason }
 }
 
 /// Loads the relevant open groups: groups that contain `incidents`, recent groups that other
@@ -155,27 +155,27 @@ async fn load_open_groups(
     let group_ids: BTreeSet<GroupId> =
         incidents.values().filter_map(|incident| incident.group_id).collect();
     let limit = limits::MAX_CORRELATED_GROUPS;
-    let mut loaded = groups::list_open(tx, organisation_id, limit).await?;
-    loaded.extend(groups::list_ready_to_close(tx, organisation_id, limit).await?);
+    let mut loaded_groups = groups::list_open(tx, organisation_id, limit).await?;
+    loaded_groups.extend(groups::list_ready_to_close(tx, organisation_id, limit).await?);
     if !group_ids.is_empty() {
-        let referenced =
+        let referenced_groups =
             groups::get_many(tx, organisation_id, group_ids.into_iter().collect()).await?;
-        loaded.extend(referenced.into_iter().filter(|group| group.resolved_at.is_none()));
+        loaded_groups.extend(referenced_groups.into_iter().filter(|group| group.resolved_at.is_none()));
     }
 
     let groups: BTreeMap<GroupId, StoredGroup> =
-        loaded.into_iter().map(|group| (group.id, group)).collect();
+        loaded_groups.into_iter().map(|group| (group.id, group)).collect();
     if groups.is_empty() {
         return Ok(BTreeMap::new());
     }
 
     let sizes = groups::load_sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
-    let with_counts = groups.into_iter().map(|(id, group)| {
+    let groups_with_counts = groups.into_iter().map(|(id, group)| {
         let size = sizes.get(&id).copied().unwrap_or_default();
-        let unresolved = if group.quiet { size.failing } else { size.outages };
-        (id, (group, unresolved))
+        let unresolved_count = if group.quiet { size.unresolved_count } else { size.outages };
+        (id, (group, unresolved_count))
     });
-    Ok(with_counts.collect())
+    Ok(groups_with_counts.collect())
 }
 
 /// Loads the incidents' monitors. If any notification is pending, also loads the IP addresses and
@@ -191,11 +191,11 @@ pub(super) async fn load_monitors(
         load_monitor_facts(tx, organisation_id, incidents, pending_monitors, now).await?;
     if !nothing_pending {
         let ids = facts_by_id.keys().copied().collect();
-        let since_us = (now - MAX_RESULT_AGE).to_micros();
+        let cutoff = (now - MAX_RESULT_AGE).to_micros();
         let mut addresses =
-            target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
+            target_observations::latest_addresses(tx, organisation_id, ids, cutoff).await?;
         let mut certificates =
-            load_cert_fingerprints(tx, organisation_id, incidents, since_us).await?;
+            load_cert_fingerprints(tx, organisation_id, incidents, cutoff).await?;
         for (id, facts) in &mut facts_by_id {
             facts.addresses = addresses.remove(id).unwrap_or_default();
             facts.certificate = certificates.remove(id);
@@ -236,25 +236,25 @@ async fn load_parents(
         return Ok(BTreeMap::new());
     }
 
-    let by_name = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
-    let ids: Vec<MonitorId> = by_name.values().copied().collect();
+    let ids_by_name = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
+    let ids: Vec<MonitorId> = ids_by_name.values().copied().collect();
     let states = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
     let confirmations = confirmations::load_latest(tx, organisation_id, ids.clone(), now).await?;
     let parent_monitors = states::load_monitors(tx, organisation_id, &ids).await?;
-    let last_healthy: BTreeMap<MonitorId, Option<Timestamp>> = parent_monitors
+    let last_healthy_times: BTreeMap<MonitorId, Option<Timestamp>> = parent_monitors
         .iter()
         .map(|monitor| (monitor.monitor_id, monitor.last_healthy_at(now)))
         .collect();
     let outages = incidents::load_last_outages(tx, organisation_id, ids).await?;
 
-    let facts = by_name.into_iter().filter_map(|(name, id)| {
+    let facts = ids_by_name.into_iter().filter_map(|(name, id)| {
         let state = states.get(&id)?;
         let facts = ParentFacts {
             verdict: state.verdict,
             since: state.since,
             confirmation: confirmations.get(&id).map(|(_, last)| *last),
             last_outage: outages.get(&id).copied(),
-            last_healthy_at: last_healthy.get(&id).copied().flatten(),
+            last_healthy_at: last_healthy_times.get(&id).copied().flatten(),
         };
         Some((name, facts))
     });

@@ -2,10 +2,10 @@
 //! the read.
 
 use super::covered::find_fully_suppressed;
-use super::load::{load_monitors, to_pending_intent};
+use super::load::{load_monitors, to_queued_notification};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::paging::{PagingSnapshot, QueuedIntent};
+use hyperverge_control_core::paging::{PagingSnapshot, QueuedNotification};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{StoreError, Tx, incidents, intents, states};
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default)]
 pub(super) struct ChangedIncidents {
     pub(super) incidents: BTreeSet<IncidentId>,
-    intents: Vec<QueuedIntent>,
+    intents: Vec<QueuedNotification>,
 }
 
 /// Locks the monitors of the pending incidents selected by `is_included`, and detects changes since
@@ -29,33 +29,33 @@ pub(super) async fn lock_monitors(
     snapshot: &PagingSnapshot,
     is_included: impl Fn(&IncidentId) -> bool,
 ) -> Result<ChangedIncidents, StoreError> {
-    let snapshot_intents = group_by_incident(
-        snapshot.intents.iter().filter(|intent| is_included(&intent.incident_id)),
+    let snapshot_notifications = group_by_incident(
+        snapshot.pending_notifications.iter().filter(|intent| is_included(&intent.incident_id)),
     );
-    let pending = snapshot_intents.keys().filter_map(|id| snapshot.incidents.get(id));
-    let groups = pending.clone().filter_map(|incident| snapshot.groups.get(&incident.group_id?));
-    let leads = groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
+    let pending_incidents = snapshot_notifications.keys().filter_map(|id| snapshot.incidents.get(id));
+    let groups = pending_incidents.clone().filter_map(|incident| snapshot.groups.get(&incident.group_id?));
+    let primary_incidents = groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
     let monitor_ids: BTreeSet<MonitorId> =
-        pending.clone().chain(leads).filter_map(Incident::monitor_id).collect();
+        pending_incidents.clone().chain(primary_incidents).filter_map(Incident::monitor_id).collect();
     if monitor_ids.is_empty() {
         return Ok(ChangedIncidents::default());
     }
     states::lock(tx, organisation_id, monitor_ids.into_iter().collect()).await?;
 
-    let pending = pending.filter(|incident| incident.monitor_id().is_some());
-    let ids: Vec<IncidentId> = pending.clone().map(|incident| incident.id).collect();
+    let monitor_incidents = pending_incidents.filter(|incident| incident.monitor_id().is_some());
+    let ids: Vec<IncidentId> = monitor_incidents.clone().map(|incident| incident.id).collect();
     let versions = incidents::load_versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::list_pending_for_incidents(tx, organisation_id, ids).await?;
-    let mut intents: Vec<QueuedIntent> = intents.into_iter().map(to_pending_intent).collect();
-    let current_intents = group_by_incident(intents.iter());
+    let mut intents: Vec<QueuedNotification> = intents.into_iter().map(to_queued_notification).collect();
+    let current_notifications = group_by_incident(intents.iter());
 
     let has_changed = |incident: &&Incident| {
         versions.get(&incident.id)
             != Some(&(incident.last_event, incident.started_at, incident.recovered_at))
-            || current_intents.get(&incident.id) != snapshot_intents.get(&incident.id)
+            || current_notifications.get(&incident.id) != snapshot_notifications.get(&incident.id)
     };
     let incidents: BTreeSet<IncidentId> =
-        pending.filter(has_changed).map(|incident| incident.id).collect();
+        monitor_incidents.filter(has_changed).map(|incident| incident.id).collect();
     intents.retain(|intent| incidents.contains(&intent.incident_id));
     Ok(ChangedIncidents { incidents, intents })
 }
@@ -68,31 +68,31 @@ pub(super) async fn refresh_snapshot(
     ChangedIncidents { incidents: ids, intents }: ChangedIncidents,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    snapshot.intents.retain(|intent| !ids.contains(&intent.incident_id));
-    snapshot.intents.extend(intents);
+    snapshot.pending_notifications.retain(|intent| !ids.contains(&intent.incident_id));
+    snapshot.pending_notifications.extend(intents);
     snapshot.incidents.retain(|id, _| !ids.contains(id));
     snapshot.fully_suppressed.retain(|id| !ids.contains(id));
 
-    let reloaded = incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
+    let reloaded_incidents = incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
     snapshot
         .fully_suppressed
-        .extend(find_fully_suppressed(tx, organisation_id, &Vec::from_iter(&reloaded)).await?);
+        .extend(find_fully_suppressed(tx, organisation_id, &Vec::from_iter(&reloaded_incidents)).await?);
     let pending_monitors: Vec<MonitorId> =
-        reloaded.iter().filter_map(Incident::monitor_id).collect();
-    let reloaded = reloaded.into_iter().map(|incident| (incident.id, incident)).collect();
+        reloaded_incidents.iter().filter_map(Incident::monitor_id).collect();
+    let incidents_by_id = reloaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
     snapshot.monitors.extend(
-        load_monitors(tx, organisation_id, &reloaded, &pending_monitors, false, now).await?,
+        load_monitors(tx, organisation_id, &incidents_by_id, &pending_monitors, false, now).await?,
     );
-    snapshot.incidents.extend(reloaded);
+    snapshot.incidents.extend(incidents_by_id);
     Ok(())
 }
 
 /// Returns the event number and due time of each pending notification, grouped by incident ID.
 fn group_by_incident<'a>(
-    intents: impl Iterator<Item = &'a QueuedIntent>,
+    intents: impl Iterator<Item = &'a QueuedNotification>,
 ) -> BTreeMap<IncidentId, BTreeSet<(i64, Timestamp)>> {
     let mut grouped: BTreeMap<IncidentId, BTreeSet<_>> = BTreeMap::new();
-    for QueuedIntent { incident_id, pending, .. } in intents {
+    for QueuedNotification { incident_id, pending, .. } in intents {
         grouped.entry(*incident_id).or_default().insert((pending.event_number, pending.due_at));
     }
     grouped

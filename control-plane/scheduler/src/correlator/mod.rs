@@ -46,7 +46,7 @@ use hyperverge_control_core::vantage::{MIN_UNRELATED_TARGETS, TrustChanges};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::RetrySource;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::intents::{self, PendingIntentRow};
+use hyperverge_control_store::intents::{self, PendingNotificationRow};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx, groups, incidents, states, target_observations};
 use hyperverge_logging::warn;
@@ -58,7 +58,7 @@ use std::time::Duration;
 ///
 /// The interval grows as long as the scans find nothing. Suspicious agents are always examined
 /// before a notification is sent.
-const TRUST_CHECK_BACKOFF_MS: (TimeDelta, TimeDelta) =
+const TRUST_CHECK_BACKOFF: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
 
 /// Maximum interval between scans for unreliable agents in a large organisation, where each scan
@@ -71,7 +71,7 @@ const TRUST_PRECHECK_TTL: TimeDelta = TimeDelta::from_secs(2);
 /// Correlator state that is kept in memory between runs.
 #[derive(Debug)]
 pub struct Correlator {
-    holder: ProcessId,
+    process_id: ProcessId,
     /// When each organisation was last scanned for unreliable agents, and how long that result
     /// stays valid.
     last_trust_checks: BTreeMap<OrganisationId, (Timestamp, TimeDelta)>,
@@ -81,19 +81,19 @@ pub struct Correlator {
 
 impl Correlator {
     /// Creates a correlator that acquires its leases under `process_id`.
-    pub fn new(holder: ProcessId) -> Self {
-        Self { holder, last_trust_checks: BTreeMap::new(), pause: Duration::ZERO }
+    pub fn new(process_id: ProcessId) -> Self {
+        Self { process_id, last_trust_checks: BTreeMap::new(), pause: Duration::ZERO }
     }
 }
 
-pub(crate) fn worker(process: &TaskContext) -> Box<dyn Worker> {
-    Box::new(Correlator::new(process.shared.instance_id))
+pub(crate) fn worker(context: &TaskContext) -> Box<dyn Worker> {
+    Box::new(Correlator::new(context.shared.instance_id))
 }
 
 #[async_trait]
 impl Worker for Correlator {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        Ok(run_once(&process.shared, self).await?.into())
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        Ok(run_once(&context.shared, self).await?.into())
     }
 
     fn take_pause(&mut self) -> Duration {
@@ -106,10 +106,10 @@ impl Worker for Correlator {
 pub async fn run_once(shared: &Shared, correlator: &mut Correlator) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let min_failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
+    let min_failing_monitors = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
     let limit = limits::MAX_CORRELATED_ORGANISATIONS;
     let organisation_ids =
-        intents::organisations_with_work(&mut tx, now, min_failing, limit).await?;
+        intents::organisations_with_work(&mut tx, now, min_failing_monitors, limit).await?;
     drop(tx);
 
     let mut result = Ok(());
@@ -126,17 +126,17 @@ async fn process_organisation(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let holder = correlator.holder;
-    let lease = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, holder).await?;
+    let process_id = correlator.process_id;
+    let lease = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, process_id).await?;
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(()) };
     let Some(check_trust) = check_for_work(shared, correlator, organisation_id, now).await? else {
         return Ok(());
     };
 
-    let started = clock::monotonic();
+    let started_at = clock::monotonic();
     let result = correlate_organisation(shared, &lease, check_trust).await;
-    shared.metrics.correlator_duration_seconds.observe(started.elapsed().as_secs_f64());
+    shared.metrics.correlator_duration_seconds.observe(started_at.elapsed().as_secs_f64());
 
     match result {
         // The transaction conflicted with a concurrent transaction. Retry on the next run.
@@ -146,7 +146,7 @@ async fn process_organisation(
                 .store_transactions_retried_total
                 .with_label_values(&[RetrySource::Correlator])
                 .inc();
-            shared.wake.correlator.notify_one();
+            shared.wake_signals.correlator.notify_one();
             Ok(())
         }
         result => result.map(|pause| correlator.pause = correlator.pause.max(pause)),
@@ -162,35 +162,35 @@ async fn check_for_work(
     now: Timestamp,
 ) -> Result<Option<bool>, StoreError> {
     let mut tx = shared.store.read().await?;
-    let min_failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
-    let has_suspects = target_observations::needs_trust_evaluation(
+    let min_failing_monitors = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
+    let has_suspicious_agents = target_observations::needs_trust_evaluation(
         &mut tx,
         organisation_id,
         DISTRUSTED,
-        min_failing,
+        min_failing_monitors,
     )
     .await?;
     if intents::any_due(&mut tx, organisation_id, now).await?
         || !groups::list_ready_to_close(&mut tx, organisation_id, 1).await?.is_empty()
     {
-        return Ok(Some(has_suspects));
+        return Ok(Some(has_suspicious_agents));
     }
 
     let last_check = correlator.last_trust_checks.get(&organisation_id).copied();
-    if !has_suspects {
+    if !has_suspicious_agents {
         correlator.last_trust_checks.remove(&organisation_id);
         return Ok(None);
     }
     let Some(interval) = next_check_interval(last_check, now) else { return Ok(None) };
 
     let mut lazy_fleet = LazyFleet::default();
-    let has_changes = !trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now)
+    let has_changes = !trust::plan_trust_changes(&mut tx, organisation_id, &mut lazy_fleet, now)
         .await?
         .plan
         .is_empty();
     let interval = match has_changes {
-        true => TRUST_CHECK_BACKOFF_MS.0,
-        false if lazy_fleet.is_sample() && interval == TRUST_CHECK_BACKOFF_MS.1 => {
+        true => TRUST_CHECK_BACKOFF.0,
+        false if lazy_fleet.is_sample() && interval == TRUST_CHECK_BACKOFF.1 => {
             SAMPLED_TRUST_CHECK_INTERVAL
         }
         false => interval,
@@ -208,7 +208,7 @@ fn next_check_interval(
     last_check: Option<(Timestamp, TimeDelta)>,
     now: Timestamp,
 ) -> Option<TimeDelta> {
-    let (min_interval, max_interval) = TRUST_CHECK_BACKOFF_MS;
+    let (min_interval, max_interval) = TRUST_CHECK_BACKOFF;
     let Some((checked_at, interval)) = last_check else { return Some(min_interval) };
     (!(checked_at..checked_at + interval).contains(&now)).then(|| (2 * interval).min(max_interval))
 }
@@ -222,9 +222,9 @@ pub async fn correlate_organisation(
     lease: &Lease,
     check_trust: bool,
 ) -> Result<Duration, StoreError> {
-    let started = clock::monotonic();
+    let started_at = clock::monotonic();
     let organisation_id = lease.organisation_id;
-    let group_wait_ms = shared.settings().correlator.group_wait();
+    let group_wait = shared.settings().correlator.group_wait();
     let precheck = if check_trust {
         trust::precheck_trust(&shared.store, organisation_id).await?
     } else {
@@ -244,54 +244,54 @@ pub async fn correlate_organisation(
     let needs_trust_check = check_trust && precheck.is_none();
     let mut lazy_fleet = precheck.map(|(_, lazy_fleet)| lazy_fleet).unwrap_or_default();
     let trust_changes = if needs_trust_check {
-        trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?
+        trust::plan_trust_changes(&mut tx, organisation_id, &mut lazy_fleet, now).await?
     } else {
         TrustChanges::default()
     };
     trust::update_agents(&mut tx, organisation_id, &trust_changes, now).await?;
 
-    let mut locked = Vec::new();
+    let mut locked_states = Vec::new();
     if !trust_changes.affected_monitors.is_empty() {
         // Also lock the monitors with pending notifications now, because locking them later could
         // deadlock.
-        let pending = candidates::load_intents(&mut tx, organisation_id, now).await?;
-        let mut monitors = monitors_to_lock(&mut tx, organisation_id, &pending).await?;
+        let pending_notifications = candidates::load_pending_notifications(&mut tx, organisation_id, now).await?;
+        let mut monitors = monitors_to_lock(&mut tx, organisation_id, &pending_notifications).await?;
         monitors.extend(&trust_changes.affected_monitors);
-        locked = states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
+        locked_states = states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
     }
 
     trust::reset_states(&mut tx, organisation_id, &trust_changes).await?;
     let mut summary =
-        trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait_ms, now)
+        trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait, now)
             .await?;
-    locked.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));
+    locked_states.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));
     summary.merge(
-        evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?,
+        evaluation::evaluate_locked(&mut tx, organisation_id, locked_states, group_wait, now).await?,
     );
 
     let url = &shared.settings().server.public_url;
-    let mut round =
-        announce::AnnounceRound::prepare(&mut tx, organisation_id, &mut lazy_fleet, url, now)
+    let mut notification_run =
+        announce::NotificationRun::prepare(&mut tx, organisation_id, &mut lazy_fleet, url, now)
             .await?;
-    let outcome = round.write_first_part(&mut tx).await?;
-    let mut pause = pause::reserve_pause(&mut tx, &current_lease, started.elapsed()).await?;
+    let outcome = notification_run.write_first_batch(&mut tx).await?;
+    let mut pause = pause::extend_lease_for_pause(&mut tx, &current_lease, started_at.elapsed()).await?;
     tx.commit().await?;
     report_trust_changes(shared, &trust_changes, &summary);
     report::record_announcements(shared, &outcome);
 
-    for part in &round.deferred.batches {
+    for batch in &notification_run.deferred_work.batches {
         let mut tx = shared.store.begin().await?;
         // Stop if another replica has held the lease in the meantime, because the plan is then
         // stale.
-        let renewed = CORRELATOR
+        let renewed_lease = CORRELATOR
             .acquire_organisation_lease(&mut tx, organisation_id, current_lease.holder)
             .await?;
-        if renewed.is_none_or(|new_lease| new_lease.fencing_token != current_lease.fencing_token) {
+        if renewed_lease.is_none_or(|new_lease| new_lease.fencing_token != current_lease.fencing_token) {
             break;
         }
 
-        let outcome = round.write_deferred_part(&mut tx, part).await?;
-        pause = pause::reserve_pause(&mut tx, &current_lease, started.elapsed()).await?;
+        let outcome = notification_run.write_deferred_batch(&mut tx, batch).await?;
+        pause = pause::extend_lease_for_pause(&mut tx, &current_lease, started_at.elapsed()).await?;
         tx.commit().await?;
         report::record_announcements(shared, &outcome);
     }
@@ -303,12 +303,12 @@ pub async fn correlate_organisation(
 async fn monitors_to_lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    pending: &[PendingIntentRow],
+    pending_notifications: &[PendingNotificationRow],
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
-    let ids: BTreeSet<IncidentId> = pending.iter().map(|entry| entry.intent.incident_id).collect();
+    let ids: BTreeSet<IncidentId> = pending_notifications.iter().map(|entry| entry.intent.incident_id).collect();
     let ids: Vec<IncidentId> = ids.into_iter().collect();
     let mut monitors = incidents::affected_monitor_ids(tx, organisation_id, ids.clone()).await?;
-    monitors.extend(groups::lead_monitor_ids(tx, organisation_id, ids).await?);
+    monitors.extend(groups::primary_incident_monitor_ids(tx, organisation_id, ids).await?);
     Ok(monitors)
 }
 
@@ -322,7 +322,7 @@ fn report_trust_changes(
     let metrics = &shared.metrics;
     summary.record_metrics(metrics);
     for fault in &trust_changes.plan.incidents_to_open {
-        metrics.vantage_faults_total.with_label_values(&[fault.subject.as_str()]).inc();
+        metrics.agent_faults_total.with_label_values(&[fault.subject.as_str()]).inc();
         warn!(
             subject = %fault.subject, id = fault.id, arithmetic = fault.explanation(),
             "an agent or a region is distrusted"
@@ -335,7 +335,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trust_checks_back_off_while_nothing_changes() {
+    fn agent_reliability_checks_back_off_while_nothing_changes() {
         let mut last_check = None;
         let mut check_times = Vec::new();
         for now in (0..60_000).step_by(500).map(Timestamp::from_millis) {

@@ -26,25 +26,25 @@ pub(super) async fn count_monitors_by_cause(
     }
 
     let SampledFleet { sample, fleet } = lazy_fleet.get_or_load(tx, organisation_id, now).await?;
-    let all_healthy = fleet.last_healthy_by_monitor(now);
+    let last_healthy_times = fleet.last_healthy_by_monitor(now);
     let last_healthy_at =
-        sample.ids.iter().filter_map(|id| Some((*id, *all_healthy.get(id)?))).collect();
-    let mut neighbours = MonitorPopulation {
+        sample.ids.iter().filter_map(|id| Some((*id, *last_healthy_times.get(id)?))).collect();
+    let mut population = MonitorPopulation {
         last_healthy_at,
         sample_weight: Some(sample.weight),
         ..MonitorPopulation::default()
     };
 
     if causes.keys().any(|cause| cause.kind != CauseKind::Region) {
-        let since_us = (now - MAX_RESULT_AGE).to_micros();
-        let ids = neighbours.last_healthy_at.keys().copied().collect();
-        neighbours.addresses =
-            target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
+        let cutoff = (now - MAX_RESULT_AGE).to_micros();
+        let ids = population.last_healthy_at.keys().copied().collect();
+        population.addresses =
+            target_observations::latest_addresses(tx, organisation_id, ids, cutoff).await?;
     }
     if causes.keys().any(|cause| cause.kind == CauseKind::Region) {
-        neighbours.regions = fleet.regions_by_monitor();
+        population.regions = fleet.regions_by_monitor();
     }
 
-    let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
-    Ok(count_population(&causes, &neighbours, &failing))
+    let failing_monitor_ids = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
+    Ok(count_population(&causes, &population, &failing_monitor_ids))
 }

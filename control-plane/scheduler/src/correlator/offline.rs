@@ -16,13 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) async fn last_success_by_region(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    pending: &[&Incident],
+    pending_incidents: &[&Incident],
     lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<BTreeMap<String, Timestamp>, StoreError> {
     let is_single_region_outage =
         |incident: &&Incident| incident.verdict == Verdict::Down && incident.regions.len() == 1;
-    if !pending.iter().any(is_single_region_outage) {
+    if !pending_incidents.iter().any(is_single_region_outage) {
         return Ok(BTreeMap::new());
     }
     Ok(lazy_fleet.get_or_load(tx, organisation_id, now).await?.fleet.last_healthy_by_region(now))
@@ -34,19 +34,19 @@ pub(super) async fn last_success_by_region(
 pub(super) async fn load_offline_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    pending: &[&Incident],
+    pending_incidents: &[&Incident],
 ) -> Result<BTreeSet<String>, StoreError> {
     let has_no_data = |incident: &&Incident| {
         Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData
     };
-    if !pending.iter().any(|incident| incident.monitor_id().is_some() && has_no_data(incident)) {
+    if !pending_incidents.iter().any(|incident| incident.monitor_id().is_some() && has_no_data(incident)) {
         return Ok(BTreeSet::new());
     }
 
-    let open = incidents::open_platform_incidents(tx, organisation_id).await?;
-    let offline = open.into_iter().filter(|incident| {
+    let open_incidents = incidents::list_open_platform_incidents(tx, organisation_id).await?;
+    let offline_incidents = open_incidents.into_iter().filter(|incident| {
         incident.subject_kind == SubjectKind::Region
             && incident.cause.as_deref() == Some(AGENT_OFFLINE)
     });
-    Ok(offline.map(|incident| incident.subject_name).collect())
+    Ok(offline_incidents.map(|incident| incident.subject_name).collect())
 }

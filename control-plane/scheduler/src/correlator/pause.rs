@@ -15,26 +15,26 @@ use std::time::Duration;
 ///
 /// The lease is extended to cover the pause, so that another replica doesn't start the next run
 /// immediately.
-pub async fn reserve_pause(
+pub async fn extend_lease_for_pause(
     tx: &mut Tx,
     lease: &Lease,
     elapsed: Duration,
 ) -> Result<Duration, StoreError> {
-    let desired = (2 * elapsed).saturating_sub(CORRELATOR.period);
-    if desired.is_zero() {
-        return Ok(desired);
+    let desired_pause = (2 * elapsed).saturating_sub(CORRELATOR.period);
+    if desired_pause.is_zero() {
+        return Ok(desired_pause);
     }
 
     let now = tx.now().await?;
     let is_behind =
         states::max_result_lag(tx, Some(lease.organisation_id), now).await? > LATE_RESULT_THRESHOLD;
-    let pause = desired.min(if is_behind {
+    let pause = desired_pause.min(if is_behind {
         MAX_CORRELATOR_PAUSE_WHILE_LAGGING
     } else {
         MAX_CORRELATOR_PAUSE
     });
-    let lease_duration_ms = CORRELATOR.lease + TimeDelta::from_std(pause);
-    leases::acquire(tx, lease.organisation_id, CORRELATOR.name, lease.holder, lease_duration_ms)
+    let lease_duration = CORRELATOR.lease + TimeDelta::from_std(pause);
+    leases::acquire(tx, lease.organisation_id, CORRELATOR.name, lease.holder, lease_duration)
         .await?;
     Ok(pause)
 }

@@ -38,8 +38,8 @@ impl IncidentTraces {
     pub(super) fn annotate(&self, notice: &mut Notice) {
         let Some(traces) = self.0.get(&notice.incident_id) else { return };
         for region in &mut notice.regions {
-            let latest = traces.iter().rfind(|trace| trace.region == region.region);
-            if let Some(Trace { path, .. }) = latest
+            let latest_trace = traces.iter().rfind(|trace| trace.region == region.region);
+            if let Some(Trace { path, .. }) = latest_trace
                 && let Some(message) = &mut region.message
                 && is_connect_failure(region.reason.as_deref())
                 && path.last_router().is_some()

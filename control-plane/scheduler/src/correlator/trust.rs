@@ -22,7 +22,7 @@ const MAX_ADDRESS_AGE: TimeDelta = TimeDelta::from_mins(15);
 /// at `now`.
 ///
 /// Changes suggested by a sample are always verified against all monitors.
-pub(super) async fn update_agent_trust(
+pub(super) async fn plan_trust_changes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     lazy_fleet: &mut LazyFleet,
@@ -70,17 +70,17 @@ async fn evaluate_snapshot(
     fleet: &mut FleetSnapshot,
     now: Timestamp,
 ) -> Result<TrustChanges, StoreError> {
-    let open = incidents::open_platform_incidents(tx, organisation_id).await?;
-    fleet.incidents = open
+    let open_incidents = incidents::list_open_platform_incidents(tx, organisation_id).await?;
+    fleet.incidents = open_incidents
         .into_iter()
         .map(|incident| (incident.subject_kind, incident.subject_id, incident.cause))
         .collect();
     fleet.agents = agents::list_trust_states(tx, organisation_id).await?;
 
-    let failing = fleet.failing_monitors().into_iter().collect();
-    let since_us = (now - MAX_ADDRESS_AGE).to_micros();
+    let failing_monitor_ids = fleet.failing_monitors().into_iter().collect();
+    let cutoff = (now - MAX_ADDRESS_AGE).to_micros();
     let addresses =
-        target_observations::latest_addresses(tx, organisation_id, failing, since_us).await?;
+        target_observations::latest_addresses(tx, organisation_id, failing_monitor_ids, cutoff).await?;
     let networks = addresses.into_iter().filter_map(|(monitor_id, addresses)| {
         Some((monitor_id, network_prefix(addresses.first()?)?))
     });
@@ -112,7 +112,7 @@ pub(super) async fn reset_states(
     organisation_id: OrganisationId,
     changes: &TrustChanges,
 ) -> Result<(), StoreError> {
-    let monitors: Vec<MonitorId> = changes.monitors_of_retrusted_agents().into_iter().collect();
+    let monitors: Vec<MonitorId> = changes.monitors_of_recovered_agents().into_iter().collect();
     if monitors.is_empty() {
         return Ok(());
     }
@@ -148,12 +148,12 @@ pub(super) async fn write_incidents(
     }
 
     for (kind, id) in &changes.plan.incidents_to_resolve {
-        let existing = incidents::lock_open(tx, organisation_id, *kind, id).await?;
-        let Some((incident, open)) = existing else { continue };
+        let existing_incident = incidents::lock_open(tx, organisation_id, *kind, id).await?;
+        let Some((incident, open_incident)) = existing_incident else { continue };
         // Use the name stored in the incident, because the agent may have been deleted.
         let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
         let condition =
-            |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open, now);
+            |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open_incident, now);
         let evidence =
             build_evidence(changes, *kind, id, "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
@@ -172,6 +172,6 @@ fn build_evidence(
     decision_key: &str,
     decision: &Value,
 ) -> Value {
-    let (input, omitted) = changes.input.evidence_for(kind, id, limits::MAX_EVIDENCE_MONITORS);
-    json!({ "vantage": input, "left_out": omitted, decision_key: decision })
+    let (input, omitted_count) = changes.input.evidence_for(kind, id, limits::MAX_EVIDENCE_MONITORS);
+    json!({ "vantage": input, "left_out": omitted_count, decision_key: decision })
 }

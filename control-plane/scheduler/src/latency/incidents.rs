@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 const KIND: SubjectKind = SubjectKind::Latency;
 /// A slowdown must have ended within this period to be given as the reason for resolving an
 /// incident.
-const RECENTLY_ENDED: TimeDelta = TimeDelta::from_mins(1);
+const RECENT_SLOWDOWN_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 
 pub(super) async fn update(shared: &Shared, lease: &Lease) -> Result<(), StoreError> {
     let organisations = slowdowns::affected_organisations(&mut shared.store.read().await?).await?;
@@ -42,16 +42,16 @@ async fn update_organisation(
         .map(|matcher| matcher.labels)
         .collect();
 
-    let mut open = Vec::new();
-    for incident in incidents::open_platform_incidents(&mut tx, organisation_id).await? {
+    let mut open_incidents = Vec::new();
+    for incident in incidents::list_open_platform_incidents(&mut tx, organisation_id).await? {
         if incident.subject_kind == KIND {
             let region_id = LatencySubject::parse(&incident.subject_id).region_id;
-            let since = incident.opened_at.max(now - RECENTLY_ENDED);
-            let ending = slowdowns::latest_resolution(&mut tx, organisation_id, region_id, since);
-            open.push((incident, ending.await?));
+            let since = incident.opened_at.max(now - RECENT_SLOWDOWN_WINDOW);
+            let resolution = slowdowns::latest_resolution(&mut tx, organisation_id, region_id, since);
+            open_incidents.push((incident, resolution.await?));
         }
     }
-    if selectors.is_empty() && open.is_empty() {
+    if selectors.is_empty() && open_incidents.is_empty() {
         return Ok(());
     }
 
@@ -62,7 +62,7 @@ async fn update_organisation(
         monitors: &region_comparison::load_monitors(&mut tx, organisation_id, &slow_monitors, now)
             .await?,
         suppressions: &suppressions::list_active(&mut tx, organisation_id, now).await?,
-        open_incidents: &open,
+        open_incidents: &open_incidents,
         group_wait: shared.settings().correlator.group_wait(),
     };
     drop(tx);
@@ -84,9 +84,9 @@ async fn update_organisation(
         let evidence = json!({});
         let change =
             NewChange { subject, track: Track::Verdict, incident, change, evidence, recovered_at };
-        incidents::record_one(&mut tx, organisation_id, &change, now).await?;
+        incidents::record_change(&mut tx, organisation_id, &change, now).await?;
     }
     tx.commit().await?;
-    shared.wake.correlator.notify_one();
+    shared.wake_signals.correlator.notify_one();
     Ok(())
 }

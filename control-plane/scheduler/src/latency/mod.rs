@@ -27,20 +27,20 @@ const TIME_BUDGET: Duration = Duration::from_millis(500);
 /// remains.
 pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     let is_learning = shared.settings().latency.learn;
-    let started = clock::monotonic();
+    let started_at = clock::monotonic();
     loop {
         let mut tx = shared.store.begin().await?;
         let lease = LATENCY.acquire_lease(&mut tx, shared.instance_id).await?;
         let Some(lease) = lease else { return Ok(false) };
         let now = lease.held_until - LATENCY.lease;
-        let due = baselines::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
+        let due_series_ids = baselines::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
         tx.commit().await?;
 
-        let has_more = due.len() as i64 >= BASELINE_BATCH_SIZE;
-        if !due.is_empty() {
-            update_baselines(shared, &lease, due, is_learning, now).await?;
+        let has_more = due_series_ids.len() as i64 >= BASELINE_BATCH_SIZE;
+        if !due_series_ids.is_empty() {
+            update_baselines(shared, &lease, due_series_ids, is_learning, now).await?;
         }
-        if !has_more || started.elapsed() >= TIME_BUDGET {
+        if !has_more || started_at.elapsed() >= TIME_BUDGET {
             incidents::update(shared, &lease).await?;
             return Ok(has_more);
         }
@@ -52,15 +52,15 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
 async fn update_baselines(
     shared: &Shared,
     lease: &Lease,
-    due: BTreeSet<i64>,
+    series_ids: BTreeSet<i64>,
     is_learning: bool,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let mut updates = Vec::new();
-    let due = baselines::load(&mut tx, due).await?;
+    let due_series = baselines::load(&mut tx, series_ids).await?;
 
-    let new_series = due.iter().filter(|entry| entry.baseline.read_until_us.is_none());
+    let new_series = due_series.iter().filter(|entry| entry.baseline.read_until_us.is_none());
     let new_series: Vec<_> =
         new_series.map(|entry| (&entry.series, MIN_UNIX_TIME..=TimestampMicros::MAX)).collect();
     let initial_checks =
@@ -68,20 +68,20 @@ async fn update_baselines(
             .await?;
     let mut initial_checks = initial_checks.into_iter();
 
-    let compacted_until_us = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
+    let compacted_until = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
     let resume_point = |entry: &DueSeries| {
         Some((entry.series.id, entry.baseline.read_until_us? + Micros::MICROSECOND))
     };
-    let uncompacted =
-        due.iter().filter_map(resume_point).filter(|(_, from_us)| *from_us > compacted_until_us);
-    let mut recent_checks = results::load_timings_since(&mut tx, uncompacted.collect()).await?;
+    let uncompacted_series =
+        due_series.iter().filter_map(resume_point).filter(|(_, resume_at)| *resume_at > compacted_until);
+    let mut recent_checks = results::load_timings_since(&mut tx, uncompacted_series.collect()).await?;
 
-    for mut series in due {
+    for mut series in due_series {
         let checks: Vec<NewResult> =
             match (recent_checks.remove(&series.series.id), resume_point(&series)) {
                 (Some(checks), _) => checks,
-                (None, Some((_, from_us))) => {
-                    let range = from_us..=TimestampMicros::MAX;
+                (None, Some((_, resume_at))) => {
+                    let range = resume_at..=TimestampMicros::MAX;
                     let direction = Direction::OldestFirst;
                     let checks = results::load_range(
                         &mut tx,
@@ -111,11 +111,11 @@ async fn update_baselines(
     }
     let baselines: Vec<_> = updates
         .iter()
-        .map(|((_, next_due_at), due)| (due.series.id, &due.baseline, *next_due_at))
+        .map(|((_, next_due_at), entry)| (entry.series.id, &entry.baseline, *next_due_at))
         .collect();
     baselines::save(&mut tx, &baselines).await?;
-    for ((changed, _), DueSeries { series, .. }) in updates {
-        for slowdown in &changed {
+    for ((changed_slowdowns, _), DueSeries { series, .. }) in updates {
+        for slowdown in &changed_slowdowns {
             slowdowns::upsert(&mut tx, &series, slowdown, now).await?;
         }
     }
@@ -125,17 +125,17 @@ async fn update_baselines(
 /// Feeds `checks` into the series' baseline. Returns the slowdowns to store and when the series is
 /// next due.
 fn update_series(
-    due: &mut DueSeries,
+    due_series: &mut DueSeries,
     checks: &[NewResult],
     is_learning: bool,
     now: Timestamp,
 ) -> (Vec<Slowdown>, Timestamp) {
-    let baseline = &mut due.baseline;
-    let rule = &due.rule;
-    let ended_by_retarget =
-        due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
-    let mut changed_slowdowns = Vec::from_iter(ended_by_retarget);
-    let active_rule = (is_learning && due.target_revision.is_some()).then_some(rule);
+    let baseline = &mut due_series.baseline;
+    let rule = &due_series.detector_config;
+    let previous_target_slowdown =
+        due_series.target_revision.and_then(|revision| baseline.retarget(revision, rule));
+    let mut changed_slowdowns = Vec::from_iter(previous_target_slowdown);
+    let active_rule = (is_learning && due_series.target_revision.is_some()).then_some(rule);
     changed_slowdowns
         .extend(checks.iter().filter_map(|check| baseline.observe(check, active_rule)));
 
@@ -154,6 +154,6 @@ fn update_series(
     }
     (
         changed_slowdowns,
-        if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) },
+        if has_more { now } else { baseline.next_update_at(due_series.series.id, rule, now) },
     )
 }

@@ -31,51 +31,51 @@ pub(super) async fn run_once(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = comparisons::list_due(&mut tx, organisation_id, now, COMPARISON_BATCH_SIZE).await?;
-    if due.is_empty() {
+    let due_monitor_ids = comparisons::list_due(&mut tx, organisation_id, now, COMPARISON_BATCH_SIZE).await?;
+    if due_monitor_ids.is_empty() {
         return Ok(());
     }
 
-    let stored = comparisons::load_differences(&mut tx, organisation_id, due.clone()).await?;
-    let mut next_due = Vec::new();
-    let mut changed = BTreeMap::new();
-    let started = clock::monotonic();
-    for (id, revision, spec) in states::load_specs(&mut tx, organisation_id, &due).await? {
+    let stored_differences = comparisons::load_differences(&mut tx, organisation_id, due_monitor_ids.clone()).await?;
+    let mut next_due_times = Vec::new();
+    let mut changed_differences = BTreeMap::new();
+    let started_at = clock::monotonic();
+    for (id, revision, spec) in states::load_specs(&mut tx, organisation_id, &due_monitor_ids).await? {
         // Stop early to avoid delaying other tasks. The next run starts with the remaining
         // monitors.
-        if started.elapsed() > TIME_BUDGET {
+        if started_at.elapsed() > TIME_BUDGET {
             break;
         }
 
-        let previous = stored.get(&id);
-        let monitor = RegionComparison { organisation_id, id, revision, spec: &spec, now };
-        let (current, delay) = monitor.find_difference(&mut tx, previous).await?;
-        if current.as_ref() != previous {
-            changed.insert(id, current);
+        let previous_difference = stored_differences.get(&id);
+        let comparison = RegionComparison { organisation_id, id, revision, spec: &spec, now };
+        let (current_difference, delay) = comparison.find_difference(&mut tx, previous_difference).await?;
+        if current_difference.as_ref() != previous_difference {
+            changed_differences.insert(id, current_difference);
         }
-        next_due.push((id, now.saturating_add(delay)));
+        next_due_times.push((id, now.saturating_add(delay)));
     }
     drop(tx);
 
     let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
     // Lock verdicts before comparisons, to match the lock order used when editing a monitor.
-    let locked = states::lock(&mut tx, organisation_id, changed.keys().copied().collect()).await?;
-    for (id, due_at) in next_due {
+    let locked_states = states::lock(&mut tx, organisation_id, changed_differences.keys().copied().collect()).await?;
+    for (id, due_at) in next_due_times {
         comparisons::schedule_next(&mut tx, organisation_id, id, due_at).await?;
     }
-    for (id, difference) in &changed {
+    for (id, difference) in &changed_differences {
         comparisons::set_difference(&mut tx, organisation_id, *id, difference.as_ref()).await?;
     }
 
     let now = tx.now().await?;
-    let group_wait_ms = shared.settings().correlator.group_wait();
+    let group_wait = shared.settings().correlator.group_wait();
     let summary =
-        evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?;
+        evaluation::evaluate_locked(&mut tx, organisation_id, locked_states, group_wait, now).await?;
     tx.commit().await?;
 
     summary.record_metrics(&shared.metrics);
-    if summary.intents > 0 {
-        shared.wake.correlator.notify_one();
+    if summary.queued_notifications > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
     Ok(())
 }
@@ -94,7 +94,7 @@ impl RegionComparison<'_> {
     async fn find_difference(
         &self,
         tx: &mut Tx,
-        previous: Option<&Difference>,
+        previous_difference: Option<&Difference>,
     ) -> Result<(Option<Difference>, TimeDelta), StoreError> {
         let interval = TimeDelta::from_std(self.spec.interval.0);
         let mut difference = None;
@@ -120,7 +120,7 @@ impl RegionComparison<'_> {
                 delay = interval.saturating_mul(step);
             }
 
-            difference = compare(self.spec, self.revision, aspect, &readings, previous, self.now);
+            difference = compare(self.spec, self.revision, aspect, &readings, previous_difference, self.now);
             if difference.is_some() {
                 break;
             }

@@ -42,20 +42,20 @@ pub(super) async fn run_once(
     let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
     let now = tx.now().await?;
     let plan = state.plan(settings, now);
-    let group_wait_ms = shared.settings().correlator.group_wait();
+    let group_wait = shared.settings().correlator.group_wait();
     let input = state.input;
     let context = PlanContext { organisation_id, input, settings, fleet, now };
-    let opened = apply_plan(&mut tx, &context, &plan, group_wait_ms).await?;
+    let newly_offline_regions = apply_plan(&mut tx, &context, &plan, group_wait).await?;
     tx.commit().await?;
 
-    for region in opened {
+    for region in newly_offline_regions {
         warn!(region = %region.region_id, agents = region.agent_count, "a region is offline");
-        EvaluationSummary { opened: vec![Scope::Regional], ..EvaluationSummary::default() }
+        EvaluationSummary { opened_scopes: vec![Scope::Regional], ..EvaluationSummary::default() }
             .record_metrics(&shared.metrics);
     }
     if !plan.lost_agents.is_empty() || !plan.reconnected_agents.is_empty() {
         info!(lost = ?plan.lost_agents, found = ?plan.reconnected_agents, "agents changed");
-        shared.wake.planner.notify_one();
+        shared.wake_signals.planner.notify_one();
     }
     Ok(())
 }
@@ -65,7 +65,7 @@ struct FleetState {
     input: Input,
     /// IDs of agents and regions that already have an open incident with a different cause. Each
     /// can have only one open incident at a time.
-    with_other_incident: BTreeSet<String>,
+    ids_with_other_incident: BTreeSet<String>,
 }
 
 impl FleetState {
@@ -91,12 +91,12 @@ impl FleetState {
         }
 
         let mut input = Input { agents, listening_since, ..Input::default() };
-        let mut with_other_incident = BTreeSet::new();
-        for incident in incidents::open_platform_incidents(tx, organisation_id).await? {
+        let mut ids_with_other_incident = BTreeSet::new();
+        for incident in incidents::list_open_platform_incidents(tx, organisation_id).await? {
             let id = incident.subject_id;
             let is_offline_incident = is_offline_cause(incident.cause.as_deref());
             if !is_offline_incident {
-                with_other_incident.insert(id);
+                ids_with_other_incident.insert(id);
             } else if incident.subject_kind == SubjectKind::Agent {
                 input.offline_agents.insert(id);
             } else if let Ok(region) = id.parse() {
@@ -104,15 +104,15 @@ impl FleetState {
                 input.escalated_regions.extend((incident.scope == Scope::Global).then_some(region));
             }
         }
-        Ok(Self { input, with_other_incident })
+        Ok(Self { input, ids_with_other_incident })
     }
 
     fn plan(&self, settings: Settings, now: Timestamp) -> Plan {
         let mut plan = plan(&self.input, settings, now);
         plan.offline_regions
-            .retain(|region| !self.with_other_incident.contains(&region.region_id.to_string()));
-        plan.offline_agents.retain(|(agent, _)| !self.with_other_incident.contains(agent));
-        plan.quarantined.retain(|agent| !self.with_other_incident.contains(agent));
+            .retain(|region| !self.ids_with_other_incident.contains(&region.region_id.to_string()));
+        plan.offline_agents.retain(|(agent, _)| !self.ids_with_other_incident.contains(agent));
+        plan.quarantined_agents.retain(|agent| !self.ids_with_other_incident.contains(agent));
         plan
     }
 }
@@ -141,10 +141,10 @@ async fn apply_plan<'p>(
         agents::mark_online(tx, organisation_id, agent).await?;
     }
 
-    let mut opened = Vec::new();
+    let mut newly_offline_regions = Vec::new();
     for region in &plan.offline_regions {
         if context.open_region_incident(tx, region, group_wait).await? {
-            opened.push(region);
+            newly_offline_regions.push(region);
         }
     }
     for region_id in &plan.recovered_regions {
@@ -157,17 +157,17 @@ async fn apply_plan<'p>(
     for (agent, last_heartbeat_at) in &plan.offline_agents {
         context.open_agent_incident(tx, agent, Some(*last_heartbeat_at)).await?;
     }
-    for agent in &plan.quarantined {
+    for agent in &plan.quarantined_agents {
         context.open_agent_incident(tx, agent, None).await?;
     }
-    for agent in &plan.back_online {
+    for agent in &plan.recovered_agents {
         context.resolve_agent_incident(tx, agent).await?;
     }
-    for agent in &plan.expired {
+    for agent in &plan.expired_agents {
         let reason = "it was ephemeral, and offline for a day";
         agents::set_state(tx, organisation_id, agent, AgentState::Revoked, reason).await?;
     }
-    Ok(opened)
+    Ok(newly_offline_regions)
 }
 
 impl PlanContext {
@@ -179,10 +179,10 @@ impl PlanContext {
 
     /// Builds an incident's evidence from the inputs relevant to the region and the resulting
     /// decision.
-    fn evidence(&self, region_id: RegionId, decision_key: &str, decision: &Value) -> Value {
-        let (input, omitted) = self.input.for_region(region_id, MAX_EVIDENCE_AGENTS);
+    fn build_evidence(&self, region_id: RegionId, decision_key: &str, decision: &Value) -> Value {
+        let (input, omitted_count) = self.input.for_region(region_id, MAX_EVIDENCE_AGENTS);
         let settings = self.settings;
-        json!({ "liveness": input, "settings": settings, "left_out": omitted, decision_key: decision })
+        json!({ "liveness": input, "settings": settings, "left_out": omitted_count, decision_key: decision })
     }
 
     /// Opens, updates or resolves an agent's or region's incident, as decided by the `condition`
@@ -195,7 +195,7 @@ impl PlanContext {
         evidence: Value,
     ) -> Result<bool, StoreError> {
         let condition =
-            |open: Option<&OpenIncident>| condition(open).unwrap_or(Condition::Unchanged);
+            |open_incident: Option<&OpenIncident>| condition(open_incident).unwrap_or(Condition::Unchanged);
         let (change, _) = incidents::apply_condition(
             tx,
             self.organisation_id,
@@ -217,9 +217,9 @@ impl PlanContext {
         group_wait: TimeDelta,
     ) -> Result<bool, StoreError> {
         let subject = self.region_subject(region.region_id);
-        let offline = fleet::region_offline(&subject.name, region, group_wait, self.now);
-        let evidence = self.evidence(region.region_id, "silent", &json!(region));
-        self.update_incident(tx, &subject, |open| open.is_none().then_some(offline), evidence).await
+        let offline_condition = fleet::region_offline(&subject.name, region, group_wait, self.now);
+        let evidence = self.build_evidence(region.region_id, "silent", &json!(region));
+        self.update_incident(tx, &subject, |open_incident| open_incident.is_none().then_some(offline_condition), evidence).await
     }
 
     async fn escalate_region_incident(
@@ -228,14 +228,14 @@ impl PlanContext {
         region_id: RegionId,
     ) -> Result<bool, StoreError> {
         let subject = self.region_subject(region_id);
-        let offline = |open: Option<&OpenIncident>| {
-            Some(fleet::region_still_offline(&subject.name, open?, self.now))
+        let offline_condition = |open_incident: Option<&OpenIncident>| {
+            Some(fleet::region_still_offline(&subject.name, open_incident?, self.now))
         };
         self.update_incident(
             tx,
             &subject,
-            offline,
-            self.evidence(region_id, "long_silent", &json!(region_id)),
+            offline_condition,
+            self.build_evidence(region_id, "long_silent", &json!(region_id)),
         )
         .await
     }
@@ -248,27 +248,27 @@ impl PlanContext {
         agent: &str,
         last_heartbeat_at: Option<Timestamp>,
     ) -> Result<bool, StoreError> {
-        let Some(stored) = agents::find(tx, agent).await? else { return Ok(false) };
-        let name = stored.host_name;
+        let Some(stored_agent) = agents::find(tx, agent).await? else { return Ok(false) };
+        let name = stored_agent.host_name;
         let now = self.now;
         let condition = match last_heartbeat_at {
-            Some(since) => fleet::agent_offline(&name, &stored.region, since, now),
-            None => fleet::agent_quarantined(&name, &stored.region, now),
+            Some(since) => fleet::agent_offline(&name, &stored_agent.region, since, now),
+            None => fleet::agent_quarantined(&name, &stored_agent.region, now),
         };
         let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
-        let evidence = self.evidence(stored.region_id, "offline", &json!(agent));
-        self.update_incident(tx, &subject, |open| open.is_none().then_some(condition), evidence)
+        let evidence = self.build_evidence(stored_agent.region_id, "offline", &json!(agent));
+        self.update_incident(tx, &subject, |open_incident| open_incident.is_none().then_some(condition), evidence)
             .await
     }
 
     async fn resolve_agent_incident(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
         let kind = SubjectKind::Agent;
         // Use the name stored in the incident, because the agent may have been deleted.
-        let existing = incidents::lock_open(tx, self.organisation_id, kind, agent).await?;
-        let Some((incident, open)) = existing else { return Ok(false) };
+        let existing_incident = incidents::lock_open(tx, self.organisation_id, kind, agent).await?;
+        let Some((incident, open_incident)) = existing_incident else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
         let condition =
-            fleet::resolve_offline_agent(&self.input, agent, &subject.name, &open, self.now);
+            fleet::resolve_offline_agent(&self.input, agent, &subject.name, &open_incident, self.now);
         self.update_incident(tx, &subject, |_| Some(condition), json!({ "online": agent })).await
     }
 
@@ -279,14 +279,14 @@ impl PlanContext {
     ) -> Result<bool, StoreError> {
         let subject = self.region_subject(region_id);
         let region = (region_id, subject.name.as_str());
-        let condition = |open: Option<&OpenIncident>| {
-            Some(fleet::resolve_offline_region(&self.input, region, open?, self.now))
+        let condition = |open_incident: Option<&OpenIncident>| {
+            Some(fleet::resolve_offline_region(&self.input, region, open_incident?, self.now))
         };
         self.update_incident(
             tx,
             &subject,
             condition,
-            self.evidence(region_id, "heard", &json!(region_id)),
+            self.build_evidence(region_id, "heard", &json!(region_id)),
         )
         .await
     }

@@ -19,22 +19,22 @@ pub(super) async fn run_once(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = heartbeats::list_due(&mut tx, organisation_id, now, JOB_BATCH_SIZE).await?;
+    let due_monitor_ids = heartbeats::list_due(&mut tx, organisation_id, now, JOB_BATCH_SIZE).await?;
     drop(tx);
-    if due.is_empty() {
+    if due_monitor_ids.is_empty() {
         return Ok(());
     }
 
     let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
     let now = tx.now().await?;
-    let locked = states::lock(&mut tx, organisation_id, due).await?;
-    let group_wait_ms = shared.settings().correlator.group_wait();
-    let summary = evaluate_jobs(&mut tx, organisation_id, locked, group_wait_ms, now).await?;
+    let locked_states = states::lock(&mut tx, organisation_id, due_monitor_ids).await?;
+    let group_wait = shared.settings().correlator.group_wait();
+    let summary = evaluate_jobs(&mut tx, organisation_id, locked_states, group_wait, now).await?;
     tx.commit().await?;
 
     summary.record_metrics(&shared.metrics);
-    if summary.intents > 0 {
-        shared.wake.correlator.notify_one();
+    if summary.queued_notifications > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
     Ok(())
 }

@@ -35,19 +35,19 @@ pub use stale::Cursor;
 
 #[async_trait]
 impl Worker for Cursor {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        Ok(run_once(&process.shared, process.shared.instance_id, self).await?.into())
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        Ok(run_once(&context.shared, context.shared.instance_id, self).await?.into())
     }
 }
 
 /// Runs the liveness checks for every organisation, if this process holds the lease.
 pub async fn run_once(
     shared: &Shared,
-    holder: ProcessId,
+    process_id: ProcessId,
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = LIVENESS.acquire_lease(&mut tx, holder).await?;
+    let lease = LIVENESS.acquire_lease(&mut tx, process_id).await?;
     let organisation_ids = organisations::list_ids(&mut tx).await?;
     tx.commit().await?;
     match lease {
@@ -72,7 +72,7 @@ pub async fn check_organisations(
         let now = tx.now().await?;
         let gateway_up_since =
             listening_since(&presence::recent_gateway_periods(&mut tx, now).await?, now);
-        let undelayed_since =
+        let heartbeats_reliable_since =
             presence::heartbeats_reliable_since(&mut tx, gateway_up_since, now).await?;
         drop(tx);
 
@@ -84,7 +84,7 @@ pub async fn check_organisations(
         }
 
         result = result
-            .and(fleet::run_once(shared, &lease, organisation_id, settings, undelayed_since).await);
+            .and(fleet::run_once(shared, &lease, organisation_id, settings, heartbeats_reliable_since).await);
         result = result.and(jobs::run_once(shared, &lease, organisation_id).await);
         if settings.grace_period_elapsed(gateway_up_since, now) {
             result = result.and(stale::run_once(shared, &lease, organisation_id, cursor).await);

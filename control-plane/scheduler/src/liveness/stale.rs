@@ -35,16 +35,16 @@ pub(super) async fn run_once(
     organisation_id: OrganisationId,
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
-    let group_wait_ms = shared.settings().correlator.group_wait();
-    let after = cursor.get(&organisation_id).copied().unwrap_or(MonitorId::nil());
+    let group_wait = shared.settings().correlator.group_wait();
+    let after_id = cursor.get(&organisation_id).copied().unwrap_or(MonitorId::nil());
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
     let scan_end =
-        states::nth_id_after(&mut tx, organisation_id, after, MAX_SCANNED_PER_RUN).await?;
-    let id_range = (after, scan_end.unwrap_or(MonitorId::max()));
-    let due = states::due_for_evaluation(
+        states::nth_id_after(&mut tx, organisation_id, after_id, MAX_SCANNED_PER_RUN).await?;
+    let id_range = (after_id, scan_end.unwrap_or(MonitorId::max()));
+    let due_monitor_ids = states::due_for_evaluation(
         &mut tx,
         organisation_id,
         fresh_range,
@@ -54,26 +54,26 @@ pub(super) async fn run_once(
     .await?;
     drop(tx);
 
-    match due.last().filter(|_| due.len() as i64 == MAX_EVALUATED_PER_RUN).copied().or(scan_end) {
+    match due_monitor_ids.last().filter(|_| due_monitor_ids.len() as i64 == MAX_EVALUATED_PER_RUN).copied().or(scan_end) {
         Some(resume_after) => cursor.insert(organisation_id, resume_after),
         None => cursor.remove(&organisation_id),
     };
 
-    for ids in due.chunks(BATCH_SIZE).map(<[MonitorId]>::to_vec) {
+    for ids in due_monitor_ids.chunks(BATCH_SIZE).map(<[MonitorId]>::to_vec) {
         let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
         let now = tx.now().await?;
         let (summary, requested_rechecks) =
-            evaluation::evaluate_and_recheck(&mut tx, organisation_id, ids, group_wait_ms, now)
+            evaluation::evaluate_and_recheck(&mut tx, organisation_id, ids, group_wait, now)
                 .await?;
         tx.commit().await?;
 
         summary.record_metrics(&shared.metrics);
         if requested_rechecks > 0 {
             shared.metrics.confirmations_requested_total.inc_by(requested_rechecks);
-            shared.wake.confirmations.notify_one();
+            shared.wake_signals.confirmations.notify_one();
         }
-        if summary.intents > 0 {
-            shared.wake.correlator.notify_one();
+        if summary.queued_notifications > 0 {
+            shared.wake_signals.correlator.notify_one();
         }
     }
     Ok(())

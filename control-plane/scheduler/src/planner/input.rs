@@ -22,16 +22,16 @@ pub(super) async fn load(
     now: Timestamp,
 ) -> Result<PlannerInput, StoreError> {
     let monitors = assignments::load_monitors(tx, organisation_id, ids.to_vec()).await?;
-    let current = assignments::list_current(tx, organisation_id, ids.to_vec()).await?;
-    let ended = assignments::list_latest_ended(tx, organisation_id, ids.to_vec()).await?;
+    let current_assignments = assignments::list_current(tx, organisation_id, ids.to_vec()).await?;
+    let ended_assignments = assignments::list_latest_ended(tx, organisation_id, ids.to_vec()).await?;
     let monitors = monitors.iter().filter_map(|row| decode_monitor(keys, organisation_id, row));
     Ok(PlannerInput {
         monitors: monitors.collect(),
         regions: fleet.regions.clone(),
         agents: agents_at(fleet, now),
         rejections: assignments::list_rejections(tx, organisation_id, ids.to_vec()).await?,
-        current: current.into_iter().map(CurrentAssignment::from).collect(),
-        ended: ended.into_iter().map(to_ended_assignment).collect(),
+        current: current_assignments.into_iter().map(CurrentAssignment::from).collect(),
+        ended: ended_assignments.into_iter().map(to_ended_assignment).collect(),
         batch_size: 0,
         monitor_count: 0,
     })

@@ -39,7 +39,7 @@ const FULL_PLAN_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 /// organisations are replanned less often.
 const FULL_PLAN_INTERVAL_PER_MONITOR: TimeDelta = TimeDelta::from_millis(30);
 /// Age at which an unchanged assignment set is re-signed.
-const RENEW_SET_AFTER: TimeDelta = TimeDelta::from_hours(1);
+const ASSIGNMENT_RENEWAL_AGE: TimeDelta = TimeDelta::from_hours(1);
 
 /// How often the lease is renewed during a full replan.
 const RENEW_LEASE_AFTER: Duration = Duration::from_secs(5);
@@ -50,13 +50,13 @@ pub enum PlannerError {
     #[error("a database operation failed")]
     Store(#[from] StoreError),
     #[error("an assignment set cannot be built")]
-    Set(#[from] sets::SetError),
+    Set(#[from] sets::AssignmentSetError),
 }
 
 /// Planner state that is kept in memory between runs.
 #[derive(Debug)]
 pub struct Planner {
-    holder: ProcessId,
+    process_id: ProcessId,
     /// The conditions under which each organisation was last fully planned, keyed by organisation
     /// ID.
     last_full_plans: BTreeMap<OrganisationId, FullPlanState>,
@@ -65,7 +65,7 @@ pub struct Planner {
 /// A snapshot of the fleet and the lease at the time of a full replan.
 #[derive(Debug, PartialEq, Eq)]
 struct FullPlanState {
-    fence: i64,
+    fencing_token: i64,
     regions: Vec<Region>,
     /// The agents, with `complete_through` cleared because it changes constantly.
     agents: Vec<Agent>,
@@ -74,40 +74,40 @@ struct FullPlanState {
 }
 
 /// Creates the planner's worker. The process must hold the assignment key.
-pub(crate) fn worker(process: &TaskContext) -> Box<dyn Worker> {
-    Box::new((Planner::new(process.shared.instance_id), Debouncer::default()))
+pub(crate) fn worker(context: &TaskContext) -> Box<dyn Worker> {
+    Box::new((Planner::new(context.shared.instance_id), Debouncer::default()))
 }
 
 #[async_trait]
 impl Worker for (Planner, Debouncer) {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
         let (planner, debouncer) = self;
         let delay = tokio::time::sleep(debouncer.delay(clock::monotonic(), planner.agent_count()));
-        if process.stop.run_until_cancelled(delay).await.is_none() {
+        if context.stop.run_until_cancelled(delay).await.is_none() {
             return Ok(Backlog::Empty);
         }
-        let result = planner.plan_pending(&process.shared).await;
-        debouncer.record_run(result.as_ref().is_ok_and(|signed| *signed > 0), clock::monotonic());
+        let result = planner.plan_pending(&context.shared).await;
+        debouncer.record_run(result.as_ref().is_ok_and(|signed_count| *signed_count > 0), clock::monotonic());
         Ok(result.map(|_| Backlog::Empty)?)
     }
 }
 
 /// Runs a full replan of every organisation, if this process holds the lease.
-pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), PlannerError> {
-    Planner::new(holder).plan_pending(shared).await.map(drop)
+pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<(), PlannerError> {
+    Planner::new(process_id).plan_pending(shared).await.map(drop)
 }
 
 impl Planner {
     /// Creates a planner that acquires its leases under `process_id`.
-    pub fn new(holder: ProcessId) -> Self {
-        Self { holder, last_full_plans: BTreeMap::new() }
+    pub fn new(process_id: ProcessId) -> Self {
+        Self { process_id, last_full_plans: BTreeMap::new() }
     }
 
     /// Plans pending changes for every organisation, if this process holds the lease. Returns the
     /// number of assignment updates signed for agents.
     pub async fn plan_pending(&mut self, shared: &Shared) -> Result<usize, PlannerError> {
         let mut tx = shared.store.begin().await?;
-        let lease = PLANNER.acquire_lease(&mut tx, self.holder).await?;
+        let lease = PLANNER.acquire_lease(&mut tx, self.process_id).await?;
         tx.commit().await?;
         let Some(lease) = lease else { return Ok(0) };
 
@@ -115,23 +115,23 @@ impl Planner {
         let organisation_ids = organisations::list_ids(&mut tx).await?;
         drop(tx);
 
-        let started = clock::monotonic();
+        let started_at = clock::monotonic();
         // Continue with the other organisations after an error, and return the first error.
-        let mut signed = 0;
+        let mut total_signed = 0;
         let mut result = Ok(());
         for organisation_id in organisation_ids {
             match self.plan_organisation(shared, &lease, organisation_id).await {
                 Ok(0) => {}
-                Ok(sets) => {
-                    signed += sets;
-                    shared.wake.gateway.notify_one();
+                Ok(signed_count) => {
+                    total_signed += signed_count;
+                    shared.wake_signals.gateway.notify_one();
                 }
                 Err(error) => result = result.and(Err(error)),
             }
         }
 
-        shared.metrics.planner_duration_seconds.observe(started.elapsed().as_secs_f64());
-        result.map(|()| signed)
+        shared.metrics.planner_duration_seconds.observe(started_at.elapsed().as_secs_f64());
+        result.map(|()| total_signed)
     }
 
     fn agent_count(&self) -> usize {
@@ -147,56 +147,56 @@ impl Planner {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
-        let changed =
+        let changed_monitors =
             assignments::list_unplanned(&mut tx, organisation_id, MAX_CHANGES_PER_PLAN).await?;
         let total_monitors =
-            if changed.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
-        let counts = (changed.len(), usize::try_from(total_monitors).unwrap_or(usize::MAX));
+            if changed_monitors.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
+        let counts = (changed_monitors.len(), usize::try_from(total_monitors).unwrap_or(usize::MAX));
         drop(tx);
 
         let planner = OrganisationPlanner { shared, lease, organisation_id, fleet: &fleet };
-        let mut signed = 0;
-        for batch in changed.chunks(PLANNER_BATCH_SIZE) {
+        let mut total_signed = 0;
+        for batch in changed_monitors.chunks(PLANNER_BATCH_SIZE) {
             let ids: Vec<MonitorId> = batch.iter().map(|entry| entry.monitor_id).collect();
-            let Some(sets) = planner.plan_batch(&ids, batch, counts).await? else {
-                return Ok(signed);
+            let Some(signed_count) = planner.plan_batch(&ids, batch, counts).await? else {
+                return Ok(total_signed);
             };
-            signed += sets;
+            total_signed += signed_count;
         }
-        if changed.len() as i64 == MAX_CHANGES_PER_PLAN {
-            shared.wake.planner.notify_one();
+        if changed_monitors.len() as i64 == MAX_CHANGES_PER_PLAN {
+            shared.wake_signals.planner.notify_one();
         }
 
-        let current = FullPlanState::new(lease, &fleet, now);
+        let current_state = FullPlanState::new(lease, &fleet, now);
         if !self
             .last_full_plans
             .get(&organisation_id)
-            .is_some_and(|last| last.is_valid_for(&current))
+            .is_some_and(|last_state| last_state.is_valid_for(&current_state))
         {
             // Clear the state first, so that the next run starts over if this replan fails partway.
             self.last_full_plans.remove(&organisation_id);
             let monitor_count =
                 monitors::count(&mut shared.store.read().await?, organisation_id).await?;
-            let Some(sets) = plan_all_monitors(&planner, monitor_count).await? else {
-                shared.wake.planner.notify_one();
-                return Ok(signed);
+            let Some(signed_count) = plan_all_monitors(&planner, monitor_count).await? else {
+                shared.wake_signals.planner.notify_one();
+                return Ok(total_signed);
             };
-            signed += sets;
+            total_signed += signed_count;
             self.last_full_plans
-                .insert(organisation_id, FullPlanState { monitor_count, ..current });
+                .insert(organisation_id, FullPlanState { monitor_count, ..current_state });
         }
 
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let renew_before = now - RENEW_SET_AFTER;
-        let mut due =
+        let renew_before = now - ASSIGNMENT_RENEWAL_AGE;
+        let mut agents_to_renew =
             assignments::due_for_renewal(&mut tx, organisation_id, renew_before, now).await?;
         let keys = shared.keys.active_fingerprints(KeyKind::Assignment);
-        due.extend(assignments::find_stale_signatures(&mut tx, organisation_id, &keys).await?);
-        due.sort_unstable();
-        due.dedup();
+        agents_to_renew.extend(assignments::find_stale_signatures(&mut tx, organisation_id, &keys).await?);
+        agents_to_renew.sort_unstable();
+        agents_to_renew.dedup();
         drop(tx);
-        Ok(signed + planner.renew_sets(due).await?.unwrap_or(0))
+        Ok(total_signed + planner.renew_assignments(agents_to_renew).await?.unwrap_or(0))
     }
 }
 
@@ -205,8 +205,8 @@ async fn plan_all_monitors(
     planner: &OrganisationPlanner<'_>,
     count: i64,
 ) -> Result<Option<usize>, PlannerError> {
-    let mut after = MonitorId::nil();
-    let mut signed = 0;
+    let mut cursor = MonitorId::nil();
+    let mut total_signed = 0;
     let count = usize::try_from(count).unwrap_or(usize::MAX);
     let mut renewed_at = clock::monotonic();
     loop {
@@ -222,14 +222,14 @@ async fn plan_all_monitors(
         let mut tx = planner.shared.store.read().await?;
         let limit = PLANNER_BATCH_SIZE as i64;
         let ids =
-            assignments::list_monitor_ids(&mut tx, planner.organisation_id, after, limit).await?;
+            assignments::list_monitor_ids(&mut tx, planner.organisation_id, cursor, limit).await?;
         drop(tx);
-        let Some(last) = ids.last() else { return Ok(Some(signed)) };
-        after = *last;
-        let Some(sets) = planner.plan_batch(&ids, &[], (count, count)).await? else {
+        let Some(last_id) = ids.last() else { return Ok(Some(total_signed)) };
+        cursor = *last_id;
+        let Some(signed_count) = planner.plan_batch(&ids, &[], (count, count)).await? else {
             return Ok(None);
         };
-        signed += sets;
+        total_signed += signed_count;
     }
 }
 
@@ -238,7 +238,7 @@ impl FullPlanState {
         let mut agents = input::agents_at(fleet, planned_at);
         agents.iter_mut().for_each(|agent| agent.complete_through = None);
         Self {
-            fence: lease.fencing_token,
+            fencing_token: lease.fencing_token,
             regions: fleet.regions.clone(),
             agents,
             planned_at,
@@ -248,12 +248,12 @@ impl FullPlanState {
 
     /// Returns `true` if this full plan is recent and the fleet and lease are unchanged. The plan
     /// is also invalid if the clock has gone backwards.
-    fn is_valid_for(&self, current: &Self) -> bool {
+    fn is_valid_for(&self, current_state: &Self) -> bool {
         (self.planned_at
             ..self.planned_at
                 + FULL_PLAN_INTERVAL.max(self.monitor_count * FULL_PLAN_INTERVAL_PER_MONITOR))
-            .contains(&current.planned_at)
-            && (self.fence, &self.regions, &self.agents)
-                == (current.fence, &current.regions, &current.agents)
+            .contains(&current_state.planned_at)
+            && (self.fencing_token, &self.regions, &self.agents)
+                == (current_state.fencing_token, &current_state.regions, &current_state.agents)
     }
 }

@@ -72,10 +72,10 @@ mod tests {
         debouncer.record_run(true, now);
         assert_eq!(debouncer.delay(now, 0), DELAY_RANGE.0, "a new burst begins from the start");
 
-        let before = debouncer.last_signing;
+        let previous_signing = debouncer.last_signing;
         debouncer.record_run(false, now + DELAY_RANGE.0);
         assert_eq!(
-            debouncer.last_signing, before,
+            debouncer.last_signing, previous_signing,
             "a round without a new set costs agents nothing"
         );
     }

@@ -34,7 +34,7 @@ impl OrganisationPlanner<'_> {
     pub(super) async fn plan_batch(
         &self,
         ids: &[MonitorId],
-        changed: &[UnplannedMonitor],
+        changed_monitors: &[UnplannedMonitor],
         (planned_count, monitor_count): (usize, usize),
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, fleet, .. } = *self;
@@ -42,25 +42,25 @@ impl OrganisationPlanner<'_> {
         let now = tx.now().await?;
         let input = input::load(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
         let input = PlannerInput { batch_size: planned_count, monitor_count, ..input };
-        let draft = plan(&input, now);
-        let without_votes = monitors_without_votes(&input, &draft).into_iter().collect();
-        let unchecked_but_up =
-            states::find_up_monitors(&mut tx, organisation_id, without_votes).await?;
+        let draft_plan = plan(&input, now);
+        let unchecked_ids = monitors_without_votes(&input, &draft_plan).into_iter().collect();
+        let ids_to_reevaluate =
+            states::find_up_monitors(&mut tx, organisation_id, unchecked_ids).await?;
         drop(tx);
 
-        if draft.is_empty() && unchecked_but_up.is_empty() && changed.is_empty() {
+        if draft_plan.is_empty() && ids_to_reevaluate.is_empty() && changed_monitors.is_empty() {
             return Ok(Some(0));
         }
-        self.commit_plan(&input, changed).await
+        self.commit_plan(&input, changed_monitors).await
     }
 
     async fn commit_plan(
         &self,
         input: &PlannerInput,
-        changed: &[UnplannedMonitor],
+        changed_monitors: &[UnplannedMonitor],
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, .. } = *self;
-        let group_wait_ms = shared.settings().correlator.group_wait();
+        let group_wait = shared.settings().correlator.group_wait();
         let Some(mut tx) = self.begin_with_lease().await? else { return Ok(None) };
 
         // Plan again, because check schedules depend on the current time and starting the
@@ -70,7 +70,7 @@ impl OrganisationPlanner<'_> {
         write_assignments(&mut tx, organisation_id, &plan, now).await?;
 
         let changes_by_agent = changed_monitors_by_agent(&plan);
-        let signed = self.sign_sets(&mut tx, &changes_by_agent, now).await?;
+        let signed_count = self.sign_assignments(&mut tx, &changes_by_agent, now).await?;
         states::request_evaluation(
             &mut tx,
             organisation_id,
@@ -78,36 +78,36 @@ impl OrganisationPlanner<'_> {
         )
         .await?;
 
-        let without_votes = monitors_without_votes(input, &plan);
+        let unchecked_ids = monitors_without_votes(input, &plan);
         let summary = evaluate_unchecked_monitors(
             &mut tx,
             organisation_id,
-            without_votes,
-            group_wait_ms,
+            unchecked_ids,
+            group_wait,
             now,
         )
         .await?;
-        assignments::remove_unplanned(&mut tx, organisation_id, changed).await?;
+        assignments::remove_unplanned(&mut tx, organisation_id, changed_monitors).await?;
         tx.commit().await?;
 
-        self.report_changes(&plan, signed, &summary);
-        Ok(Some(signed))
+        self.report_changes(&plan, signed_count, &summary);
+        Ok(Some(signed_count))
     }
 
     /// Re-signs the assignments of the given agents, using one transaction per agent.
-    pub(super) async fn renew_sets(
+    pub(super) async fn renew_assignments(
         &self,
         agent_ids: Vec<String>,
     ) -> Result<Option<usize>, PlannerError> {
-        let mut signed = 0;
+        let mut signed_count = 0;
         for agent in agent_ids {
             let Some(mut tx) = self.begin_with_lease().await? else { return Ok(None) };
             let now = tx.now().await?;
             let agents = BTreeMap::from([(agent.as_str(), BTreeSet::new())]);
-            signed += self.sign_sets(&mut tx, &agents, now).await?;
+            signed_count += self.sign_assignments(&mut tx, &agents, now).await?;
             tx.commit().await?;
         }
-        Ok(Some(signed))
+        Ok(Some(signed_count))
     }
 
     /// Renews the lease, returning `false` if it has been lost.
@@ -125,7 +125,7 @@ impl OrganisationPlanner<'_> {
         Ok(lease.is_some_and(|lease| lease.fencing_token == fencing_token).then_some(tx))
     }
 
-    async fn sign_sets(
+    async fn sign_assignments(
         &self,
         tx: &mut Tx,
         changes_by_agent: &BTreeMap<&str, BTreeSet<MonitorId>>,
@@ -137,21 +137,21 @@ impl OrganisationPlanner<'_> {
             regions: &self.fleet.regions,
             now,
         };
-        let mut signed = 0;
+        let mut signed_count = 0;
         for agent in self.fleet.agents.iter().filter(|agent| agent.is_enrolled()) {
             if let Some(monitors) = changes_by_agent.get(agent.id.as_str()) {
-                signed += usize::from(signer.reissue(tx, agent, monitors).await?);
+                signed_count += usize::from(signer.reissue(tx, agent, monitors).await?);
             }
         }
-        Ok(signed)
+        Ok(signed_count)
     }
 
     /// Records metrics, logs the changes and wakes dependent tasks. Call this after the commit.
     fn report_changes(&self, plan: &Plan, signed: usize, summary: &EvaluationSummary) {
         let Self { shared, organisation_id, .. } = *self;
         summary.record_metrics(&shared.metrics);
-        if summary.intents > 0 {
-            shared.wake.correlator.notify_one();
+        if summary.queued_notifications > 0 {
+            shared.wake_signals.correlator.notify_one();
         }
 
         let assigned = plan.to_start.len() as u64;
@@ -167,13 +167,13 @@ impl OrganisationPlanner<'_> {
 
 /// Returns the monitors whose assignments change, keyed by agent ID.
 fn changed_monitors_by_agent(plan: &Plan) -> BTreeMap<&str, BTreeSet<MonitorId>> {
-    let ends = plan.to_end.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
-    let assigns = plan.to_start.iter().map(|assign| (assign.agent_id.as_str(), assign.monitor_id));
-    let mut by_agent: BTreeMap<&str, BTreeSet<MonitorId>> = BTreeMap::new();
-    for (agent, monitor_id) in ends.chain(assigns) {
-        by_agent.entry(agent).or_default().insert(monitor_id);
+    let ended_assignments = plan.to_end.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
+    let new_assignments = plan.to_start.iter().map(|assignment| (assignment.agent_id.as_str(), assignment.monitor_id));
+    let mut monitors_by_agent: BTreeMap<&str, BTreeSet<MonitorId>> = BTreeMap::new();
+    for (agent, monitor_id) in ended_assignments.chain(new_assignments) {
+        monitors_by_agent.entry(agent).or_default().insert(monitor_id);
     }
-    by_agent
+    monitors_by_agent
 }
 
 async fn write_assignments(
@@ -182,40 +182,40 @@ async fn write_assignments(
     plan: &Plan,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let ends: Vec<_> =
+    let ended_assignments: Vec<_> =
         plan.to_end.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
-    assignments::unassign(tx, organisation_id, &ends, now).await?;
-    discard_distrusted_votes(tx, organisation_id, plan).await?;
+    assignments::unassign(tx, organisation_id, &ended_assignments, now).await?;
+    reset_unreliable_region_states(tx, organisation_id, plan).await?;
 
-    let rows = plan.to_start.iter().map(|assign| assignments::Assignment {
-        monitor_id: assign.monitor_id,
-        region_id: assign.region_id,
-        agent_id: assign.agent_id.clone(),
-        revision: assign.revision,
-        first_slot: assign.first_slot,
-        anchor_ms: assign.slots.anchor_ms,
-        interval_ms: assign.slots.interval_ms,
-        first_due_ms: assign.slots.first_due_ms,
+    let rows = plan.to_start.iter().map(|assignment| assignments::Assignment {
+        monitor_id: assignment.monitor_id,
+        region_id: assignment.region_id,
+        agent_id: assignment.agent_id.clone(),
+        revision: assignment.revision,
+        first_slot: assignment.first_slot,
+        anchor_ms: assignment.slots.anchor_ms,
+        interval_ms: assignment.slots.interval_ms,
+        first_due_ms: assignment.slots.first_due_ms,
         able_at: None,
         refusal: None,
         assigned_at: now,
         ended_at: None,
         last_slot: None,
-        predecessor_through: assign.predecessor_complete_through,
+        predecessor_through: assignment.predecessor_complete_through,
     });
     assignments::assign(tx, organisation_id, &rows.collect::<Vec<_>>()).await
 }
 
 /// Discards the region state reported by an unreliable agent, so that its replacement starts from a
 /// clean state.
-async fn discard_distrusted_votes(
+async fn reset_unreliable_region_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     plan: &Plan,
 ) -> Result<(), StoreError> {
-    let distrusted = plan.to_end.iter().filter(|end| end.agent_distrusted);
+    let unreliable_assignments = plan.to_end.iter().filter(|end| end.agent_distrusted);
     let monitor_regions: BTreeSet<_> =
-        distrusted.map(|end| (end.monitor_id, end.region_id)).collect();
+        unreliable_assignments.map(|end| (end.monitor_id, end.region_id)).collect();
     if monitor_regions.is_empty() {
         return Ok(());
     }
@@ -245,10 +245,10 @@ async fn evaluate_unchecked_monitors(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let still_up =
+    let up_monitor_ids =
         states::find_up_monitors(tx, organisation_id, monitors.into_iter().collect()).await?;
-    if still_up.is_empty() {
+    if up_monitor_ids.is_empty() {
         return Ok(EvaluationSummary::default());
     }
-    evaluation::evaluate(tx, organisation_id, still_up, group_wait, now).await
+    evaluation::evaluate(tx, organisation_id, up_monitor_ids, group_wait, now).await
 }

@@ -5,27 +5,27 @@ use super::repair::IncidentRepairer;
 use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
-use hyperverge_control_store::record::{self, ClaimedMark};
+use hyperverge_control_store::record::{self, ClaimedRecalculation};
 use hyperverge_control_store::{StoreError, Tx, incidents, states};
 
 /// Writes one organisation's recalculation steps, which must be sorted by monitor ID.
 pub(super) async fn write_steps(
     tx: &mut Tx,
-    steps: &[(ClaimedMark, RecalculationStep)],
+    steps: &[(ClaimedRecalculation, RecalculationStep)],
     is_upgrade: bool,
     group_wait: TimeDelta,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
-    let Some((ClaimedMark { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
+    let Some((ClaimedRecalculation { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
 
-    let computed = steps.iter().filter(|(_, step)| {
+    let computed_steps = steps.iter().filter(|(_, step)| {
         matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_))
     });
-    states::lock(tx, *organisation_id, computed.map(|(claim, _)| claim.monitor_id).collect())
+    states::lock(tx, *organisation_id, computed_steps.map(|(claim, _)| claim.monitor_id).collect())
         .await?;
     let now = tx.now().await?;
     let ids = steps.iter().map(|(claim, _)| claim.monitor_id).collect();
-    let still_claimed = record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
+    let claimed_monitor_ids = record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
 
     let mut outage_spans = Vec::new();
     let mut rewrites = Vec::new();
@@ -40,7 +40,7 @@ pub(super) async fn write_steps(
             outage_start.into_iter().chain(failure_end).min().map(|start| claim.span(start..now)),
         );
         if matches!(step, RecalculationStep::Computed(_))
-            && still_claimed.contains(&claim.monitor_id)
+            && claimed_monitor_ids.contains(&claim.monitor_id)
         {
             rewrites.push((claim.span(computed.rewrite_range.clone()), &computed.rewrite));
         }
@@ -49,56 +49,56 @@ pub(super) async fn write_steps(
 
     let incidents_by_monitor = record::load_incidents(tx, *organisation_id, &outage_spans).await?;
     let ids = incidents_by_monitor.values().flatten().map(|incident| incident.id).collect();
-    let stored = incidents::get_many(tx, *organisation_id, ids).await?;
-    let stored_incidents = &stored.into_iter().map(|incident| (incident.id, incident)).collect();
+    let loaded_incidents = incidents::get_many(tx, *organisation_id, ids).await?;
+    let stored_incidents = &loaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
 
-    let mut complete = Vec::new();
-    let mut remainders = Vec::new();
+    let mut completed_monitors = Vec::new();
+    let mut remaining_work = Vec::new();
     for (claim, step) in steps {
-        let existing =
+        let existing_incidents =
             incidents_by_monitor.get(&claim.monitor_id).map(Vec::as_slice).unwrap_or_default();
-        if let RecalculationStep::Preview(computed) = step {
+        if let RecalculationStep::Preview(segment) = step {
             let summary = &mut summary;
-            IncidentRepairer { claim, computed, stored_incidents, group_wait, now, summary }
-                .repair_resolved(tx, existing)
+            IncidentRepairer { claim, segment, stored_incidents, group_wait, now, summary }
+                .repair_resolved_incidents(tx, existing_incidents)
                 .await?;
-            complete.push((claim.monitor_id, Timestamp::MAX));
+            completed_monitors.push((claim.monitor_id, Timestamp::MAX));
         }
-        if !still_claimed.contains(&claim.monitor_id) {
+        if !claimed_monitor_ids.contains(&claim.monitor_id) {
             continue;
         }
 
-        let mark = claim.mark;
+        let request = claim.mark;
         let remainder = match step {
             RecalculationStep::Pending | RecalculationStep::Preview(_) => {
-                Some((mark, mark.retry_at(now)))
+                Some((request, request.retry_at(now)))
             }
             RecalculationStep::Empty => None,
-            RecalculationStep::Computed(computed) => {
-                let ComputedSegment { window, rewrite, .. } = &**computed;
+            RecalculationStep::Computed(segment) => {
+                let ComputedSegment { window, rewrite, .. } = &**segment;
                 let summary = &mut summary;
-                IncidentRepairer { claim, computed, stored_incidents, group_wait, now, summary }
-                    .repair(tx, existing)
+                IncidentRepairer { claim, segment, stored_incidents, group_wait, now, summary }
+                    .repair(tx, existing_incidents)
                     .await?;
                 let due_at = |remaining: &RecomputeRequest| {
                     if window.is_last() { remaining.retry_at(now) } else { now }
                 };
-                mark.remainder(window, rewrite).map(|remaining| (remaining, due_at(&remaining)))
+                request.remainder(window, rewrite).map(|remaining| (remaining, due_at(&remaining)))
             }
         };
 
         match step {
             _ if is_upgrade => {}
-            _ if remainder.is_none() => complete.push((claim.monitor_id, Timestamp::MAX)),
-            RecalculationStep::Computed(segment) if mark.is_covered_by(&segment.window) => {
-                complete.push((claim.monitor_id, segment.window.range.end));
+            _ if remainder.is_none() => completed_monitors.push((claim.monitor_id, Timestamp::MAX)),
+            RecalculationStep::Computed(segment) if request.is_covered_by(&segment.window) => {
+                completed_monitors.push((claim.monitor_id, segment.window.range.end));
             }
             _ => {}
         }
-        remainders.push((claim.monitor_id, remainder));
+        remaining_work.push((claim.monitor_id, remainder));
     }
 
-    record::finish_claims(tx, *organisation_id, is_upgrade, &remainders).await?;
-    summary.intents += record::release_recoveries(tx, *organisation_id, &complete).await? as usize;
+    record::finish_claims(tx, *organisation_id, is_upgrade, &remaining_work).await?;
+    summary.queued_notifications += record::release_recoveries(tx, *organisation_id, &completed_monitors).await? as usize;
     Ok(summary)
 }

@@ -10,7 +10,7 @@ use hyperverge_control_core::record::{
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::record::{self, ClaimedMark};
+use hyperverge_control_store::record::{self, ClaimedRecalculation};
 use hyperverge_control_store::{StoreError, Tx, states, uptime};
 use std::ops::Range;
 
@@ -53,42 +53,42 @@ pub(super) struct ComputedSegment {
 pub(super) async fn compute_steps(
     shared: &Shared,
     organisation_id: OrganisationId,
-    claims: &[ClaimedMark],
-) -> Result<Vec<(ClaimedMark, RecalculationStep)>, StoreError> {
+    claims: &[ClaimedRecalculation],
+) -> Result<Vec<(ClaimedRecalculation, RecalculationStep)>, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let retained_from = now - i64::from(shared.settings().retention.results_days) * DAY;
-    let (mut steps, parts) =
+    let (mut steps, segments) =
         select_segments(&mut tx, organisation_id, claims, retained_from, now).await?;
 
-    let (mut intermittent, mut ready): (Vec<PendingSegment>, Vec<PendingSegment>) =
-        load_inputs(&mut tx, organisation_id, parts).await?.into_iter().partition(|part| {
-            may_have_failure_rate(&part.history, &part.stored_verdicts, part.claim.mark.cause)
+    let (mut intermittent_segments, mut ready_segments): (Vec<PendingSegment>, Vec<PendingSegment>) =
+        load_inputs(&mut tx, organisation_id, segments).await?.into_iter().partition(|segment| {
+            may_have_failure_rate(&segment.history, &segment.stored_verdicts, segment.claim.mark.cause)
         });
-    let ids: Vec<MonitorId> = intermittent.iter().map(|part| part.claim.monitor_id).collect();
-    let recent = states::load_recent_checks(&mut tx, organisation_id, &ids).await?;
+    let ids: Vec<MonitorId> = intermittent_segments.iter().map(|segment| segment.claim.monitor_id).collect();
+    let recent_checks = states::load_recent_checks(&mut tx, organisation_id, &ids).await?;
 
-    intermittent.retain_mut(|part| {
-        let ClaimedMark { monitor_id, mark, .. } = part.claim;
+    intermittent_segments.retain_mut(|segment| {
+        let ClaimedRecalculation { monitor_id, mark, .. } = segment.claim;
         let can_wait =
             mark.cause != RecomputeCause::Upgrade && now - mark.marked_at < MAX_INTERMITTENT_WAIT;
         if can_wait
-            && !part.is_preview
-            && recent.get(&monitor_id).is_some_and(|checks| checks.is_rate_suspected())
+            && !segment.is_preview
+            && recent_checks.get(&monitor_id).is_some_and(|checks| checks.is_rate_suspected())
         {
-            steps.push((part.claim, RecalculationStep::Pending));
+            steps.push((segment.claim, RecalculationStep::Pending));
             return false;
         }
 
-        let widened =
-            part.window.extend_for_failure_rate(&part.history.revisions, part.retained_from, now);
-        part.original_window = Some(std::mem::replace(&mut part.window, widened));
+        let extended_window =
+            segment.window.extend_for_failure_rate(&segment.history.revisions, segment.retained_from, now);
+        segment.original_window = Some(std::mem::replace(&mut segment.window, extended_window));
         true
     });
-    ready.extend(load_inputs(&mut tx, organisation_id, intermittent).await?);
+    ready_segments.extend(load_inputs(&mut tx, organisation_id, intermittent_segments).await?);
     drop(tx);
 
-    steps.extend(ready.into_iter().map(|part| (part.claim, compute_segment(part))));
+    steps.extend(ready_segments.into_iter().map(|segment| (segment.claim, compute_segment(segment))));
     Ok(steps)
 }
 
@@ -112,7 +112,7 @@ fn compute_segment(
         compute_history(history, &stored_verdicts, &rewrite_window);
     outages.retain(|outage| outage.ended_at.is_none_or(|ended_at| ended_at > window.range.start));
     let rewrite = plan_rewrite(&stored_verdicts, &changes, &rewrite_window.range);
-    let computed = Box::new(ComputedSegment {
+    let segment = Box::new(ComputedSegment {
         window,
         rewrite_range: rewrite_window.range,
         rewrite,
@@ -121,9 +121,9 @@ fn compute_segment(
         latest_revision,
     });
     if is_preview {
-        RecalculationStep::Preview(computed)
+        RecalculationStep::Preview(segment)
     } else {
-        RecalculationStep::Computed(computed)
+        RecalculationStep::Computed(segment)
     }
 }
 
@@ -131,30 +131,30 @@ fn compute_segment(
 async fn load_inputs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    mut parts: Vec<PendingSegment>,
+    mut segments: Vec<PendingSegment>,
 ) -> Result<Vec<PendingSegment>, StoreError> {
     let required_range = |window: &Window| {
         window.read_range.start
             ..window.read_range.end.max(window.range.end) + TimeDelta::MILLISECOND
     };
-    let ranges = parts.iter().map(|part| required_range(&part.window));
+    let ranges = segments.iter().map(|segment| required_range(&segment.window));
     let Some(overall_range) = ranges.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
-        return Ok(parts);
+        return Ok(segments);
     };
 
-    let ids = parts.iter().map(|part| part.claim.monitor_id).collect();
-    let mut stored = uptime::load_changes(tx, organisation_id, ids, &overall_range).await?;
+    let ids = segments.iter().map(|segment| segment.claim.monitor_id).collect();
+    let mut stored_changes = uptime::load_changes(tx, organisation_id, ids, &overall_range).await?;
     let mut windows: Vec<_> =
-        parts.iter_mut().map(|part| (part.claim.monitor_id, &mut part.window)).collect();
+        segments.iter_mut().map(|segment| (segment.claim.monitor_id, &mut segment.window)).collect();
     let inputs = record::load_inputs(tx, organisation_id, &mut windows).await?;
 
-    for (part, inputs) in parts.iter_mut().zip(inputs) {
-        part.history = History { revisions: std::mem::take(&mut part.history.revisions), ..inputs };
-        let range = required_range(&part.window);
-        let mut changes = stored.remove(&part.claim.monitor_id).unwrap_or_default();
+    for (segment, inputs) in segments.iter_mut().zip(inputs) {
+        segment.history = History { revisions: std::mem::take(&mut segment.history.revisions), ..inputs };
+        let range = required_range(&segment.window);
+        let mut changes = stored_changes.remove(&segment.claim.monitor_id).unwrap_or_default();
         changes.retain(|(at, _)| *at < range.end);
         let first_after_start = changes.partition_point(|(at, _)| *at <= range.start);
-        part.stored_verdicts = changes.split_off(first_after_start.saturating_sub(1));
+        segment.stored_verdicts = changes.split_off(first_after_start.saturating_sub(1));
     }
-    Ok(parts)
+    Ok(segments)
 }

@@ -17,7 +17,7 @@ use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::record::{self, ClaimedMark};
+use hyperverge_control_store::record::{self, ClaimedRecalculation};
 use hyperverge_control_store::{StoreError, leases};
 use hyperverge_logging::error;
 
@@ -26,13 +26,13 @@ const QUERY_BATCH_SIZE: usize = 50;
 
 /// Recalculates a batch of history if this process holds the lease. Returns `true` if there was any
 /// work.
-pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<bool, StoreError> {
-    Ok(recalculate_batch(shared, holder).await? != Backlog::Empty)
+pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<bool, StoreError> {
+    Ok(recalculate_batch(shared, process_id).await? != Backlog::Empty)
 }
 
 pub(crate) async fn recalculate_batch(
     shared: &Shared,
-    holder: ProcessId,
+    process_id: ProcessId,
 ) -> Result<Backlog, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -43,7 +43,7 @@ pub(crate) async fn recalculate_batch(
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let lease = RECORD.acquire_lease(&mut tx, holder).await?;
+    let lease = RECORD.acquire_lease(&mut tx, process_id).await?;
     let Some(lease) = lease else { return Ok(Backlog::Empty) };
     let claims = record::claim(&mut tx, is_upgrade, RECALCULATION_BATCH_SIZE, now).await?;
     tx.commit().await?;
@@ -56,31 +56,31 @@ pub(crate) async fn recalculate_batch(
     }
     steps.sort_by_key(|(claim, _)| (claim.organisation_id, claim.monitor_id));
     let mut summary = EvaluationSummary::default();
-    let group_wait_ms = shared.settings().correlator.group_wait();
+    let group_wait = shared.settings().correlator.group_wait();
     for steps in steps.chunk_by(|a, b| a.0.organisation_id == b.0.organisation_id) {
-        summary.merge(apply::write_steps(&mut tx, steps, is_upgrade, group_wait_ms).await?);
+        summary.merge(apply::write_steps(&mut tx, steps, is_upgrade, group_wait).await?);
     }
     tx.commit().await?;
 
     summary.record_metrics(&shared.metrics);
-    if summary.intents > 0 {
-        shared.wake.correlator.notify_one();
+    if summary.queued_notifications > 0 {
+        shared.wake_signals.correlator.notify_one();
     }
-    Ok(if is_upgrade || summary.intents > 0 { Backlog::Urgent } else { Backlog::Deferrable })
+    Ok(if is_upgrade || summary.queued_notifications > 0 { Backlog::Urgent } else { Backlog::Deferrable })
 }
 
 /// Recalculates history for as many of the claimed monitors as fit within the run's time budget.
 async fn compute_within_budget(
     shared: &Shared,
-    claims: &[ClaimedMark],
+    claims: &[ClaimedRecalculation],
     is_upgrade: bool,
-) -> Result<Vec<(ClaimedMark, RecalculationStep)>, StoreError> {
+) -> Result<Vec<(ClaimedRecalculation, RecalculationStep)>, StoreError> {
     let (budget, mut batch_size) = if is_upgrade {
         (UPGRADE_TIME_BUDGET, 1)
     } else {
         (RECALCULATION_TIME_BUDGET, QUERY_BATCH_SIZE)
     };
-    let started = clock::monotonic();
+    let started_at = clock::monotonic();
     let mut steps = Vec::new();
     while let remaining @ [first, ..] = &claims[steps.len()..] {
         let organisation_id = first.organisation_id;
@@ -99,7 +99,7 @@ async fn compute_within_budget(
             }
             result => steps.extend(result?),
         }
-        if !steps.is_empty() && started.elapsed() >= budget {
+        if !steps.is_empty() && started_at.elapsed() >= budget {
             break;
         }
     }

@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::record::{RecomputeCause, Window};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::VerdictChange;
-use hyperverge_control_store::record::{self, ClaimedMark, DeferredRecovery};
+use hyperverge_control_store::record::{self, ClaimedRecalculation, DeferredRecovery};
 use hyperverge_control_store::{StoreError, Tx, history};
 use hyperverge_protocol::monitor::Kind;
 
@@ -18,7 +18,7 @@ const OFFLINE_AGENT_GRACE: TimeDelta = TimeDelta::from_secs(45);
 
 /// A segment of verdict history to recalculate, together with its inputs.
 pub(super) struct PendingSegment {
-    pub(super) claim: ClaimedMark,
+    pub(super) claim: ClaimedRecalculation,
     pub(super) is_preview: bool,
     /// The earliest time for which all inputs are still stored.
     pub(super) retained_from: Timestamp,
@@ -37,20 +37,20 @@ pub(super) struct PendingSegment {
 pub(super) async fn select_segments(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    claims: &[ClaimedMark],
+    claims: &[ClaimedRecalculation],
     retained_from: Timestamp,
     now: Timestamp,
-) -> Result<(Vec<(ClaimedMark, RecalculationStep)>, Vec<PendingSegment>), StoreError> {
+) -> Result<(Vec<(ClaimedRecalculation, RecalculationStep)>, Vec<PendingSegment>), StoreError> {
     let spans: Vec<_> = claims.iter().map(|claim| claim.span(claim.mark.from..now)).collect();
     let mut watermarks =
         record::load_watermarks(tx, organisation_id, &spans, Timestamp::MAX).await?;
     let pending_resolutions =
         record::load_deferred_recoveries(tx, organisation_id, claims, now).await?;
     if !pending_resolutions.is_empty() {
-        let with_grace =
+        let grace_watermarks =
             record::load_watermarks(tx, organisation_id, &spans, now - OFFLINE_AGENT_GRACE).await?;
         for ((claim, watermark), grace_watermark) in
-            claims.iter().zip(&mut watermarks).zip(with_grace)
+            claims.iter().zip(&mut watermarks).zip(grace_watermarks)
         {
             if pending_resolutions.contains_key(&claim.monitor_id) {
                 *watermark = grace_watermark;
@@ -61,10 +61,10 @@ pub(super) async fn select_segments(
     let ids = claims.iter().map(|claim| claim.monitor_id).collect();
     let mut revisions = history::load_revisions_by_monitor(tx, organisation_id, ids, now).await?;
     let mut steps = Vec::new();
-    let mut parts = Vec::new();
+    let mut segments = Vec::new();
     let mut estimated_checks = 0;
     for (&claim, complete_through) in claims.iter().zip(watermarks) {
-        let ClaimedMark { monitor_id, mut mark, .. } = claim;
+        let ClaimedRecalculation { monitor_id, mut mark, .. } = claim;
         let mut retained_from = retained_from;
         let is_upgrade = mark.cause == RecomputeCause::Upgrade;
         // Unless results arrived late, a recovery notification only needs the results up to the
@@ -113,7 +113,7 @@ pub(super) async fn select_segments(
                 / interval.max(1);
         let history = History { revisions, ..History::default() };
         let stored_verdicts = Vec::new();
-        parts.push(PendingSegment {
+        segments.push(PendingSegment {
             claim,
             is_preview,
             retained_from,
@@ -126,5 +126,5 @@ pub(super) async fn select_segments(
             break;
         }
     }
-    Ok((steps, parts))
+    Ok((steps, segments))
 }

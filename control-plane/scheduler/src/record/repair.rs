@@ -4,7 +4,7 @@ use super::compute::ComputedSegment;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{
-    Change, ClosureReason, CorrectedSpan, DetectionDelay, Incident, MissedOutage, Track,
+    Change, IncidentCloseReason, CorrectedSpan, DetectionDelay, Incident, MissedOutage, Track,
     backfill_incident, correct_span, open_retroactively, resolve_retroactively,
 };
 use hyperverge_control_core::record::{
@@ -15,15 +15,15 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
-use hyperverge_control_store::record::{self, ClaimedMark};
+use hyperverge_control_store::record::{self, ClaimedRecalculation};
 use hyperverge_control_store::{StoreError, Tx, presence};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub(super) struct IncidentRepairer<'a> {
-    pub(super) claim: &'a ClaimedMark,
-    pub(super) computed: &'a ComputedSegment,
+    pub(super) claim: &'a ClaimedRecalculation,
+    pub(super) segment: &'a ComputedSegment,
     /// The existing incidents as they were before any repairs, keyed by ID.
     pub(super) stored_incidents: &'a BTreeMap<IncidentId, Incident>,
     pub(super) group_wait: TimeDelta,
@@ -32,21 +32,21 @@ pub(super) struct IncidentRepairer<'a> {
 }
 
 impl<'a> IncidentRepairer<'a> {
-    fn plan_repairs(&self, existing: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
-        let ComputedSegment { window, outages, failures, .. } = self.computed;
+    fn plan_repairs(&self, existing_incidents: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
+        let ComputedSegment { window, outages, failures, .. } = self.segment;
         let cause = self.claim.mark.cause;
-        let mut planned: Vec<IncidentRepair<'a>> =
-            end_time_repairs(failures, outages, existing, window, cause);
-        planned.extend(plan_repairs(outages, existing, window, cause));
-        planned
+        let mut repairs: Vec<IncidentRepair<'a>> =
+            end_time_repairs(failures, outages, existing_incidents, window, cause);
+        repairs.extend(plan_repairs(outages, existing_incidents, window, cause));
+        repairs
     }
 
     pub(super) async fn repair(
         mut self,
         tx: &mut Tx,
-        existing: &[ExistingIncident],
+        existing_incidents: &[ExistingIncident],
     ) -> Result<(), StoreError> {
-        for repair in self.plan_repairs(existing) {
+        for repair in self.plan_repairs(existing_incidents) {
             match repair {
                 IncidentRepair::CreateMissing(outage) => {
                     self.add_missed_incident(tx, outage).await?
@@ -55,7 +55,7 @@ impl<'a> IncidentRepairer<'a> {
                     self.split_incident(tx, recovered_at, end, next).await?
                 }
                 IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } => {
-                    self.correct_span(tx, incident_id, started_at, recovered_at).await?;
+                    self.correct_incident_times(tx, incident_id, started_at, recovered_at).await?;
                 }
             }
         }
@@ -63,30 +63,30 @@ impl<'a> IncidentRepairer<'a> {
     }
 
     /// Corrects the start and end times of resolved incidents, skipping all other repairs.
-    pub(super) async fn repair_resolved(
+    pub(super) async fn repair_resolved_incidents(
         self,
         tx: &mut Tx,
-        existing: &[ExistingIncident],
+        existing_incidents: &[ExistingIncident],
     ) -> Result<(), StoreError> {
-        for repair in self.plan_repairs(existing) {
+        for repair in self.plan_repairs(existing_incidents) {
             if let IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } = repair
-                && existing
+                && existing_incidents
                     .iter()
                     .any(|incident| incident.id == incident_id && incident.ended_at.is_some())
             {
-                self.correct_span(tx, incident_id, started_at, recovered_at).await?;
+                self.correct_incident_times(tx, incident_id, started_at, recovered_at).await?;
             }
         }
         Ok(())
     }
 
-    async fn correct_span(
+    async fn correct_incident_times(
         &self,
         tx: &mut Tx,
         id: IncidentId,
         started_at: Option<Timestamp>, recovered_at: Option<Timestamp>,
     ) -> Result<(), StoreError> {
-        let ClaimedMark { organisation_id, mark, .. } = *self.claim;
+        let ClaimedRecalculation { organisation_id, mark, .. } = *self.claim;
         let Some(incident) = self.stored_incidents.get(&id) else { return Ok(()) };
         if incident.resolved_at.is_none()
             && let Some(recovery_time) = recovered_at
@@ -96,7 +96,7 @@ impl<'a> IncidentRepairer<'a> {
 
         let span = incident.started_at..recovered_at.unwrap_or(self.now);
         let delay = self.delay_reason(tx, &span).await?;
-        let mut outages = self.computed.outages.iter();
+        let mut outages = self.segment.outages.iter();
         let all_regions_up =
             outages.any(|outage| outage.ended_at == recovered_at && outage.all_up_at.is_some());
         let Some(mut span) =
@@ -121,33 +121,33 @@ impl<'a> IncidentRepairer<'a> {
         tx: &mut Tx,
         outage: &Outage,
     ) -> Result<(), StoreError> {
-        let Outage { started_at, ended_at, worst: ref worst_evaluation, end: Some(end), .. } =
+        let Outage { started_at, ended_at, ref worst_evaluation, outcome: Some(end), .. } =
             *outage
         else {
             return Ok(());
         };
 
-        let spec = &self.computed.latest_revision.spec;
+        let spec = &self.segment.latest_revision.spec;
         let span = started_at..ended_at.unwrap_or(self.now);
         let delay = self
             .delay_reason(tx, &span)
             .await?
             .or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
-        let is_deleted = self.computed.latest_revision.deleted
-            && self.computed.latest_revision.created_at == span.end;
-        let end =
-            if is_deleted { ResolutionOutcome::Unrecovered(ClosureReason::Deleted) } else { end };
-        let missed_outage = MissedOutage { spec, span, worst_evaluation, delay, end };
-        let Some((input, opened, resolved)) =
+        let is_deleted = self.segment.latest_revision.deleted
+            && self.segment.latest_revision.created_at == span.end;
+        let resolution =
+            if is_deleted { ResolutionOutcome::Unrecovered(IncidentCloseReason::Deleted) } else { end };
+        let missed_outage = MissedOutage { spec, span, worst_evaluation, delay, outcome: resolution };
+        let Some((input, opening_change, resolving_change)) =
             backfill_incident(&missed_outage, self.group_wait, self.now)
         else {
             return Ok(());
         };
 
         let id =
-            self.store_change(tx, Track::Verdict, None, opened, json!(input), ended_at).await?;
+            self.store_change(tx, Track::Verdict, None, opening_change, json!(input), ended_at).await?;
         let incident = incidents::get(tx, self.claim.organisation_id, id).await?;
-        self.store_change(tx, Track::Verdict, incident, resolved, history_evidence(), ended_at)
+        self.store_change(tx, Track::Verdict, incident, resolving_change, history_evidence(), ended_at)
             .await
             .map(drop)
     }
@@ -157,18 +157,18 @@ impl<'a> IncidentRepairer<'a> {
     async fn split_incident(
         &mut self,
         tx: &mut Tx,
-        recovered_at: Timestamp, end: ResolutionOutcome,
-        next: &Outage,
+        recovered_at: Timestamp, resolution: ResolutionOutcome,
+        next_outage: &Outage,
     ) -> Result<(), StoreError> {
-        let ClaimedMark { organisation_id, monitor_id, .. } = *self.claim;
-        let spec = &self.computed.latest_revision.spec;
+        let ClaimedRecalculation { organisation_id, monitor_id, .. } = *self.claim;
+        let spec = &self.segment.latest_revision.spec;
         let id = monitor_id.to_string();
-        let open = incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
-        let opened =
-            open_retroactively(spec, &next.worst, next.started_at, self.group_wait, self.now);
-        let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
-        let Some(resolved) =
-            resolve_retroactively(spec, &open, &(recovered_at..next.started_at), end, self.now)
+        let locked_incident = incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
+        let planned_opening =
+            open_retroactively(spec, &next_outage.worst_evaluation, next_outage.started_at, self.group_wait, self.now);
+        let Some(((incident, open_incident), (input, opening_change))) = locked_incident.zip(planned_opening) else { return Ok(()) };
+        let Some(resolving_change) =
+            resolve_retroactively(spec, &open_incident, &(recovered_at..next_outage.started_at), resolution, self.now)
         else {
             return Ok(());
         };
@@ -177,11 +177,11 @@ impl<'a> IncidentRepairer<'a> {
         self.store_change(
             tx,
             track, Some(incident),
-            resolved, history_evidence(),
+            resolving_change, history_evidence(),
             Some(recovered_at),
         )
         .await?;
-        self.store_change(tx, track, None, opened, json!(input), None).await.map(drop)
+        self.store_change(tx, track, None, opening_change, json!(input), None).await.map(drop)
     }
 
     /// Stores an incident change with its evidence, and returns the incident's ID.
@@ -193,11 +193,11 @@ impl<'a> IncidentRepairer<'a> {
         recovered_at: Option<Timestamp>,
     ) -> Result<IncidentId, StoreError> {
         let id = self.claim.monitor_id.to_string();
-        let name = self.computed.latest_revision.spec.name.clone();
+        let name = self.segment.latest_revision.spec.name.clone();
         self.summary.record_change(&name, &change);
         let subject = Subject { kind: SubjectKind::Monitor, id, name };
         let new_change = NewChange { subject, track, incident, change, evidence, recovered_at };
-        incidents::record_one(tx, self.claim.organisation_id, &new_change, self.now).await
+        incidents::record_change(tx, self.claim.organisation_id, &new_change, self.now).await
     }
 
     /// Returns the reason why the results in `span` arrived late, or `None` if they were on time.

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 struct MissingTrace {
     incident_id: IncidentId,
     /// Number of traceroutes that the incident already has from this region.
-    number: i64,
+    sequence_number: i64,
     source: TraceSource,
 }
 
@@ -23,35 +23,35 @@ pub(super) async fn request_missing_traces(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
-    let missing =
+    let missing_traces =
         find_missing_traces(&mut store.read().await?, organisation_id, monitor_ids).await?;
-    if missing.is_empty() {
+    if missing_traces.is_empty() {
         return Ok(());
     }
 
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
-    let mut recent: BTreeMap<_, Vec<Trace>> = BTreeMap::new();
+    let mut recent_traces: BTreeMap<_, Vec<Trace>> = BTreeMap::new();
     for trace in traces::list_recent(&mut tx, organisation_id, now).await? {
-        recent.entry((trace.agent_id.clone(), trace.address.clone())).or_default().push(trace);
+        recent_traces.entry((trace.agent_id.clone(), trace.address.clone())).or_default().push(trace);
     }
 
-    for MissingTrace { incident_id, number, source } in missing {
-        let same_route =
-            recent.entry((source.agent_id.clone(), source.address.clone())).or_default();
-        if let Some(reusable) =
-            same_route.iter().find(|trace| is_reusable(trace.path.outcome, source.is_failing))
+    for MissingTrace { incident_id, sequence_number, source } in missing_traces {
+        let matching_traces =
+            recent_traces.entry((source.agent_id.clone(), source.address.clone())).or_default();
+        if let Some(reusable_trace) =
+            matching_traces.iter().find(|trace| is_reusable(trace.path.outcome, source.is_failing))
         {
-            traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, reusable)
+            traces::attach_to_incident(&mut tx, organisation_id, incident_id, sequence_number, reusable_trace)
                 .await?;
             continue;
         }
         let trace = Trace::new(clock::new_id(), &source, now);
-        if traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, &trace).await?
+        if traces::attach_to_incident(&mut tx, organisation_id, incident_id, sequence_number, &trace).await?
         {
             traces::insert(&mut tx, organisation_id, &trace, None, now + TRACE_QUEUE_TIMEOUT)
                 .await?;
-            same_route.push(trace);
+            matching_traces.push(trace);
         }
     }
     tx.commit().await
@@ -68,18 +68,18 @@ async fn find_missing_traces(
     let specs = monitors::latest_specs(tx, organisation_id, monitor_ids).await?;
     let ids: Vec<MonitorId> =
         specs.iter().filter(|(_, spec)| uses_tcp(spec)).map(|(id, _)| *id).collect();
-    let incidents = traces::open_incidents(tx, organisation_id, &ids).await?;
+    let incidents = traces::load_open_incidents(tx, organisation_id, &ids).await?;
     let sources = traces::load_sources(tx, organisation_id, ids).await?;
     let incident_ids = incidents.keys().copied().collect();
-    let stored = traces::list_for_incidents(tx, organisation_id, incident_ids, now).await?;
+    let stored_traces = traces::list_for_incidents(tx, organisation_id, incident_ids, now).await?;
 
-    let mut missing = Vec::new();
+    let mut missing_traces = Vec::new();
     for (incident_id, monitor_id) in incidents {
         for source in
             sources.get(&monitor_id).into_iter().flatten().filter(|source| source.is_online)
         {
             let Some(address) = &source.address else { continue };
-            let existing: Vec<_> = (stored.get(&incident_id).into_iter().flatten())
+            let existing_traces: Vec<_> = (stored_traces.get(&incident_id).into_iter().flatten())
                 .filter(|trace| trace.region == source.region)
                 .filter_map(|trace| {
                     Some(ExistingTrace {
@@ -88,13 +88,13 @@ async fn find_missing_traces(
                     })
                 })
                 .collect();
-            if needs_trace(&existing, address, source.is_failing) {
-                let number = i64::try_from(existing.len()).unwrap_or(i64::MAX);
-                missing.push(MissingTrace { incident_id, number, source: source.clone() });
+            if needs_trace(&existing_traces, address, source.is_failing) {
+                let sequence_number = i64::try_from(existing_traces.len()).unwrap_or(i64::MAX);
+                missing_traces.push(MissingTrace { incident_id, sequence_number, source: source.clone() });
             }
         }
     }
 
-    missing.sort_by_key(|trace| !trace.source.is_failing);
-    Ok(missing)
+    missing_traces.sort_by_key(|trace| !trace.source.is_failing);
+    Ok(missing_traces)
 }

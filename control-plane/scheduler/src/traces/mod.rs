@@ -7,7 +7,7 @@ mod incidents;
 
 use super::confirmations::{ConfirmationError, load_signing_keys};
 use crate::limits::{
-    MAX_TRACE_CANDIDATES, TRACE_BATCH_SIZE, TRACE_ORDER_TIMEOUT, TRACE_RECHECK_INTERVAL,
+    MAX_TRACE_CANDIDATES, TRACE_BATCH_SIZE, TRACE_REQUEST_TIMEOUT, TRACE_RECHECK_INTERVAL,
 };
 use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
@@ -31,8 +31,8 @@ pub(crate) struct Tracer(LastExamined);
 
 #[async_trait]
 impl Worker for Tracer {
-    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
-        Ok(run_once(&process.shared, &mut self.0).await?.into())
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        Ok(run_once(&context.shared, &mut self.0).await?.into())
     }
 }
 
@@ -43,25 +43,25 @@ pub async fn run_once(
 ) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let failing = traces::list_failing_monitors(&mut tx, MAX_TRACE_CANDIDATES).await?;
+    let failing_monitors = traces::list_failing_monitors(&mut tx, MAX_TRACE_CANDIDATES).await?;
     drop(tx);
 
     last_examined.retain(|_, examined_at| now - *examined_at < TRACE_RECHECK_INTERVAL);
-    let mut due: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    let unexamined = failing.into_iter().filter(|monitor| !last_examined.contains_key(monitor));
-    for monitor in unexamined.take(TRACE_BATCH_SIZE) {
-        due.entry(monitor.organisation_id).or_default().push(monitor);
+    let mut monitors_by_organisation: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let unexamined_monitors = failing_monitors.into_iter().filter(|monitor| !last_examined.contains_key(monitor));
+    for monitor in unexamined_monitors.take(TRACE_BATCH_SIZE) {
+        monitors_by_organisation.entry(monitor.organisation_id).or_default().push(monitor);
     }
 
-    for (organisation_id, monitors) in due {
+    for (organisation_id, monitors) in monitors_by_organisation {
         let ids = monitors.iter().map(|monitor| monitor.monitor_id).collect();
         incidents::request_missing_traces(&shared.store, organisation_id, ids).await?;
         last_examined.extend(monitors.into_iter().map(|monitor| (monitor, now)));
     }
-    sign_orders(shared).await
+    sign_trace_requests(shared).await
 }
 
-async fn sign_orders(shared: &Shared) -> Result<(), ConfirmationError> {
+async fn sign_trace_requests(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let orders = traces::list_unsigned(&mut tx, now).await?;
@@ -73,19 +73,19 @@ async fn sign_orders(shared: &Shared) -> Result<(), ConfirmationError> {
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let expires_ms = tx.now().await? + TRACE_ORDER_TIMEOUT;
+    let expires_at = tx.now().await? + TRACE_REQUEST_TIMEOUT;
     for order in &orders {
         let message = TraceOrder {
             agent_id: Bytes::copy_from_slice(order.agent_id.parse::<Fingerprint>()?.as_bytes()),
             trace_id: Bytes::copy_from_slice(order.id.as_bytes()),
             address: order.address.clone(),
-            expires_ms: expires_ms.as_millis(),
+            expires_ms: expires_at.as_millis(),
         };
         let key = &signing_keys[&order.agent_id];
-        let signed = envelope::seal(Purpose::TraceOrder, message.encode_to_vec().into(), key);
-        traces::store_envelope(&mut tx, order, &signed.encode_to_vec(), expires_ms).await?;
+        let signed_envelope = envelope::seal(Purpose::TraceOrder, message.encode_to_vec().into(), key);
+        traces::store_envelope(&mut tx, order, &signed_envelope.encode_to_vec(), expires_at).await?;
     }
     tx.commit().await?;
-    shared.wake.gateway.notify_one();
+    shared.wake_signals.gateway.notify_one();
     Ok(())
 }

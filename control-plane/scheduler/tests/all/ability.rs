@@ -32,9 +32,9 @@ async fn response_warns_about_regions_with_outdated_agents() {
         ] {
             let mut request = json!({ "name": name, "target": target });
             request.as_object_mut().unwrap().extend(spec.as_object().unwrap().clone());
-            let created = api.post("monitors", request).await;
-            let warning = created["warnings"][0].as_str();
-            assert_eq!(warning.is_some(), expected_warning.is_some(), "{created}");
+            let response = api.post("monitors", request).await;
+            let warning = response["warnings"][0].as_str();
+            assert_eq!(warning.is_some(), expected_warning.is_some(), "{response}");
             let message = warning.unwrap_or_default();
             assert!(message.contains(expected_warning.unwrap_or_default()), "{message}");
             assert!(

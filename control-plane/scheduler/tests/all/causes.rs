@@ -118,7 +118,7 @@ async fn single_region_failures_are_grouped_by_region() {
 }
 
 #[tokio::test]
-async fn mostly_healthy_network_is_not_common_cause() {
+async fn failures_are_not_grouped_by_mostly_healthy_network() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 2).await;
         let ids = add_monitors(&env, ["a", "b", "c", "d", "e"]).await;
@@ -167,16 +167,16 @@ async fn only_certificate_failures_are_grouped_by_certificate() {
 
 /// Stores a failed check that has failure details but saw no certificate.
 async fn store_failure(
-    scene: &MultiRegionFixture,
+    env: &MultiRegionFixture,
     monitor_id: MonitorId,
     message: &str,
     trace_seed: u64,
 ) {
-    let mut tx = scene.begin().await;
+    let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
-    let (region_id, agent) = scene.region_agent(0);
+    let (region_id, agent) = env.region_agent(0);
     let origin = Origin {
-        organisation_id: scene.organisation(),
+        organisation_id: env.organisation(),
         region_id,
         agent_id: agent.to_owned(),
         undated: false,
@@ -204,20 +204,20 @@ async fn store_failure(
 #[tokio::test]
 async fn differently_worded_failures_are_grouped_by_certificate() {
     on_both_databases(async |store| {
-        let mut scene = MultiRegionFixture::new(store, 2).await;
-        let [a, b] = add_monitors(&scene, ["a", "b"]).await;
-        store_results(&scene, a, "192.0.2.7", Some(0xab)).await;
-        store_results(&scene, b, "198.51.100.7", Some(0xab)).await;
-        store_failure(&scene, a, "the certificate has expired", 0).await;
-        store_failure(&scene, b, "Expired TLS certificate", 7).await;
+        let mut env = MultiRegionFixture::new(store, 2).await;
+        let [a, b] = add_monitors(&env, ["a", "b"]).await;
+        store_results(&env, a, "192.0.2.7", Some(0xab)).await;
+        store_results(&env, b, "198.51.100.7", Some(0xab)).await;
+        store_failure(&env, a, "the certificate has expired", 0).await;
+        store_failure(&env, b, "Expired TLS certificate", 7).await;
 
-        let mut tx = scene.begin().await;
-        scene.set_failing_regions_with_reason(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
+        let mut tx = env.begin().await;
+        env.set_failing_regions_with_reason(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
         tx.commit().await.unwrap();
-        scene.run_correlator().await;
+        env.run_correlator().await;
 
         let expected = ["2 monitors that serve the certificate abababababababab…"];
-        assert_eq!(notification_titles(&scene).await, expected);
+        assert_eq!(notification_titles(&env).await, expected);
     })
     .await;
 }

@@ -63,16 +63,16 @@ async fn observe_certificate(
 
     for _ in 0..2 {
         certificates::run_once(&env.base.shared, &mut Default::default()).await.unwrap();
-        env.make_all_due().await;
+        env.make_notifications_due().await;
         env.run_correlator().await;
     }
-    let sent = env.sent_since(sent_before).await;
+    let notifications = env.notifications_since(sent_before).await;
     env.deliver_and_advance(TimeDelta::from_mins(10)).await;
-    sent
+    notifications
 }
 
 #[tokio::test]
-async fn shared_certificate_warns_twice_and_resolves_on_renewal() {
+async fn shared_expiring_certificate_warns_twice_and_resolves_on_renewal() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
         let custom_threshold = json!({ "warn": { "certificate_days": 3 } });
@@ -122,10 +122,10 @@ async fn outage_does_not_resolve_certificate_warning() {
         env.set_failing_regions(&shop, &[0, 1, 2]).await;
         assert_eq!(env.incident_for("shop").await.verdict, Verdict::Down);
         env.set_failing_regions(&shop, &[]).await;
-        let open =
+        let open_incidents =
             env.incidents().await.into_iter().filter(|incident| incident.resolved_at.is_none());
         assert_eq!(
-            open.map(|incident| incident.cause.unwrap()).collect::<Vec<_>>(),
+            open_incidents.map(|incident| incident.cause.unwrap()).collect::<Vec<_>>(),
             ["certificate_days"]
         );
     })
@@ -133,7 +133,7 @@ async fn outage_does_not_resolve_certificate_warning() {
 }
 
 #[tokio::test]
-async fn upgraded_installation_warns_only_after_opt_in() {
+async fn certificate_warnings_require_opt_in_after_upgrade() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
         let mut tx = env.begin().await;
@@ -146,7 +146,7 @@ async fn upgraded_installation_warns_only_after_opt_in() {
         assert_eq!(observe_certificate(&mut env, &shop, DAY, 90 * DAY).await, NO_NOTIFICATIONS);
 
         let mut settings = Settings::default();
-        settings.certificates.is_set = true;
+        settings.certificates.is_explicitly_set = true;
         env.base.shared.set_settings(settings);
         assert_eq!(observe_certificate(&mut env, &shop, DAY, 90 * DAY).await, ["hook opened shop"]);
     })

@@ -14,16 +14,16 @@ async fn set_failing_for(env: &MultiRegionFixture, duration: Option<TimeDelta>) 
     const SQL: &str = "UPDATE channels SET failing_since = $1 WHERE name = 'hook'";
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
-    tx.execute(SQL, params![duration.map(|ms| now - ms)]).await.unwrap();
+    tx.execute(SQL, params![duration.map(|duration| now - duration)]).await.unwrap();
     tx.commit().await.unwrap();
 }
 
 async fn run_and_collect(
     env: &mut MultiRegionFixture,
-    holder: ProcessId,
+    process_id: ProcessId,
 ) -> Vec<(String, NoticeKind)> {
-    channels::run_once(&env.base.shared, holder).await.unwrap();
-    env.make_all_due().await;
+    channels::run_once(&env.base.shared, process_id).await.unwrap();
+    env.make_notifications_due().await;
     env.run_correlator().await;
     let outbox = env.outbox().await.into_iter();
     outbox.map(|(channel, notice)| (channel, notice.kind)).collect()
@@ -33,14 +33,14 @@ async fn check_failure_and_recovery(store: Store) {
     let mut env = MultiRegionFixture::new(store, 1).await;
     // `hook` is the only default channel, so notifications about it fall back to any other channel.
     env.create_channel("other", false).await;
-    let holder = clock::new_id();
+    let process_id = clock::new_id();
 
     set_failing_for(&env, Some(TimeDelta::from_millis(60_000))).await;
-    assert_eq!(run_and_collect(&mut env, holder).await, [], "receivers restart");
+    assert_eq!(run_and_collect(&mut env, process_id).await, [], "receivers restart");
 
     set_failing_for(&env, Some(TimeDelta::from_millis(400_000))).await;
-    let opened = ("other".to_owned(), NoticeKind::Opened);
-    assert_eq!(run_and_collect(&mut env, holder).await, std::slice::from_ref(&opened));
+    let failure_notification = ("other".to_owned(), NoticeKind::Opened);
+    assert_eq!(run_and_collect(&mut env, process_id).await, std::slice::from_ref(&failure_notification));
     let notice = env.outbox().await.remove(0).1;
     assert!(
         notice.summary.starts_with("the channel hook has accepted no notification for 6m"),
@@ -48,8 +48,8 @@ async fn check_failure_and_recovery(store: Store) {
     );
 
     set_failing_for(&env, None).await;
-    let resolved = ("other".to_owned(), NoticeKind::Resolved);
-    assert_eq!(run_and_collect(&mut env, holder).await, [opened, resolved]);
+    let recovery_notification = ("other".to_owned(), NoticeKind::Resolved);
+    assert_eq!(run_and_collect(&mut env, process_id).await, [failure_notification, recovery_notification]);
 }
 
 #[tokio::test]

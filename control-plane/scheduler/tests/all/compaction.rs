@@ -31,11 +31,11 @@ impl CompactionFixture {
     async fn new(store: hyperverge_control_store::Store, hours: i64) -> Self {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let now_us = tx.now().await.unwrap().floor(TimeDelta::from_mins(1)).to_micros();
+        let now = tx.now().await.unwrap().floor(TimeDelta::from_mins(1)).to_micros();
         let region = tx.fetch_all("SELECT region_id FROM agents", params![]).await.unwrap();
         let region = region[0].get("region_id").unwrap();
         tx.commit().await.unwrap();
-        let env = Self { fixture, monitor: clock::new_id(), region, now: now_us };
+        let env = Self { fixture, monitor: clock::new_id(), region, now };
         let slots: Vec<i64> = (0..hours * 60).rev().collect();
         env.insert_checks(&slots).await;
         env
@@ -53,14 +53,14 @@ impl CompactionFixture {
             received_at: tx.now().await.unwrap(),
             complete_through: None,
         };
-        let stored = results::insert(&mut tx, &origin, &rows).await.unwrap();
+        let stored_count = results::insert(&mut tx, &origin, &rows).await.unwrap();
         tx.commit().await.unwrap();
-        stored
+        stored_count
     }
 
     fn make_check(&self, minutes_ago: i64) -> NewResult {
         let due = self.now - TimeDelta::from_mins(minutes_ago).to_micros();
-        let failed = minutes_ago % 50 == 7;
+        let is_failure = minutes_ago % 50 == 7;
         NewResult {
             monitor_id: self.monitor,
             revision: 1,
@@ -68,8 +68,8 @@ impl CompactionFixture {
             due,
             started: due + Micros::from_micros(3_000),
             ended: due + Micros::from_micros(53_000),
-            outcome: if failed { 3 } else { 1 },
-            reason: failed.then(|| "timeout_connect".to_owned()),
+            outcome: if is_failure { 3 } else { 1 },
+            reason: is_failure.then(|| "timeout_connect".to_owned()),
             ..NewResult::default()
         }
     }
@@ -80,9 +80,9 @@ impl CompactionFixture {
         // Make the series due for compaction immediately.
         tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
         tx.commit().await.unwrap();
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let progress = Mutex::new(Progress::default());
-        while compaction::run_once(&self.fixture.shared, holder, &progress).await.unwrap() {}
+        while compaction::run_once(&self.fixture.shared, process_id, &progress).await.unwrap() {}
     }
 
     /// Returns all of the monitor's results, fetched page by page.
@@ -110,12 +110,12 @@ impl CompactionFixture {
         let mut cursor = None;
         loop {
             let filter =
-                Filter { region: None, outcomes, due: TimestampMicros::MIN..=TimestampMicros::MAX };
+                Filter { region: None, outcomes, due_range: TimestampMicros::MIN..=TimestampMicros::MAX };
             let query = results::search(&mut tx, organisation, self.monitor, filter, cursor, limit);
             let page = query.await.unwrap();
             pages.push(page.results);
             assert!(pages.len() < 100, "the search does not end");
-            cursor = page.next;
+            cursor = page.next_cursor;
             if cursor.is_none() {
                 return pages;
             }
@@ -134,11 +134,11 @@ impl CompactionFixture {
 }
 
 fn summarise(results: &[StoredResult]) -> Vec<(TimestampMicros, i64, Option<&str>)> {
-    results.iter().map(|result| (result.due, result.outcome, result.reason.as_deref())).collect()
+    results.iter().map(|result| (result.due_at, result.outcome, result.reason.as_deref())).collect()
 }
 
 #[tokio::test]
-async fn search_finds_all_failures_across_rows_and_segments() {
+async fn search_finds_failures_in_compacted_and_uncompacted_results() {
     on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 3).await;
         // Store a failure, followed by one success per day for 250 days.
@@ -186,14 +186,14 @@ async fn search_finds_all_failures_across_rows_and_segments() {
 async fn compaction_preserves_query_results() {
     on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 50).await;
-        let before = env.list_results().await;
-        assert_eq!(before.len(), 3_000);
+        let results_before = env.list_results().await;
+        assert_eq!(results_before.len(), 3_000);
 
         env.compact().await;
         assert!(env.row_count("checks").await <= 62, "only the last hour is left as rows");
         assert!(env.row_count("segments").await >= 2);
-        let after = env.list_results().await;
-        assert_eq!(summarise(&after), summarise(&before));
+        let results_after = env.list_results().await;
+        assert_eq!(summarise(&results_after), summarise(&results_before));
 
         let mut tx = env.fixture.shared.store.read().await.unwrap();
         let organisation = env.fixture.organisation;
@@ -209,19 +209,19 @@ async fn compaction_preserves_query_results() {
 }
 
 #[tokio::test]
-async fn late_results_merge_into_segments_without_duplicates() {
+async fn late_results_merge_into_compacted_data_without_duplicates() {
     on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 30).await;
-        let missing: Vec<i64> = (0..100).map(|number| 1_800 + number).collect();
+        let late_offsets: Vec<i64> = (0..100).map(|number| 1_800 + number).collect();
         env.compact().await;
-        let before = env.list_results().await.len();
-        assert_eq!(env.insert_checks(&missing).await, 100);
+        let initial_count = env.list_results().await.len();
+        assert_eq!(env.insert_checks(&late_offsets).await, 100);
 
         // These checks are already compacted, so inserting them again must not produce duplicates.
         env.insert_checks(&[1_000, 1_001]).await;
-        assert_eq!(env.list_results().await.len(), before + 100);
+        assert_eq!(env.list_results().await.len(), initial_count + 100);
         env.compact().await;
-        assert_eq!(env.list_results().await.len(), before + 100);
+        assert_eq!(env.list_results().await.len(), initial_count + 100);
         assert!(env.row_count("checks").await <= 62);
     })
     .await;
@@ -248,8 +248,8 @@ async fn insert_legacy_results(tx: &mut Tx, env: &CompactionFixture, minutes: i6
             burst_id, burst_index, agent_id, lane, batch_number, due_us, started_us, ended_us,
             outcome, reason, redirects, body_bytes, undated, received_at)
         VALUES ($1, $2, $3, 1, $4, $5, 0, $6, 1, 1, $7, $8, $9, $10, $11, 0, 0, FALSE, $12)";
-    for ago in 0..minutes {
-        let row = env.make_check(ago);
+    for minutes_ago in 0..minutes {
+        let row = env.make_check(minutes_ago);
         let values = params![
             env.fixture.organisation,
             env.monitor,
@@ -276,16 +276,16 @@ async fn legacy_results_stay_readable_during_conversion() {
         tx.execute("DELETE FROM checks", params![]).await.unwrap();
         insert_legacy_results(&mut tx, &env, 2_500).await;
         tx.commit().await.unwrap();
-        let before = env.list_results().await;
-        assert_eq!(before.len(), 2_500);
+        let results_before = env.list_results().await;
+        assert_eq!(results_before.len(), 2_500);
 
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let progress = Mutex::new(Progress::default());
-        assert!(compaction::run_once(&env.fixture.shared, holder, &progress).await.unwrap());
-        assert_eq!(summarise(&env.list_results().await), summarise(&before), "in the middle of it");
+        assert!(compaction::run_once(&env.fixture.shared, process_id, &progress).await.unwrap());
+        assert_eq!(summarise(&env.list_results().await), summarise(&results_before), "in the middle of it");
         env.compact().await;
         assert_eq!(env.row_count("results").await, 0);
-        assert_eq!(summarise(&env.list_results().await), summarise(&before));
+        assert_eq!(summarise(&env.list_results().await), summarise(&results_before));
     })
     .await;
 }

@@ -46,11 +46,11 @@ async fn load_open_orders(fixture: &Fixture) -> Vec<OpenOrder> {
 }
 
 #[tokio::test]
-async fn order_is_signed_once_unless_expired() {
+async fn confirmation_request_is_signed_once_unless_expired() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let active = request_confirmation(&fixture, TimeDelta::from_mins(1)).await;
-        let expired = request_confirmation(&fixture, TimeDelta::ZERO).await;
+        let active_request = request_confirmation(&fixture, TimeDelta::from_mins(1)).await;
+        let expired_request = request_confirmation(&fixture, TimeDelta::ZERO).await;
         assert!(load_open_orders(&fixture).await.is_empty(), "unsigned, so nobody sends it");
         for _ in 0..2 {
             tasks::confirmations::run_once(&fixture.shared).await.unwrap();
@@ -59,25 +59,25 @@ async fn order_is_signed_once_unless_expired() {
         assert_eq!(metrics.confirmation_orders_signed_total.get(), 1);
         let orders = load_open_orders(&fixture).await;
         assert_eq!(orders.len(), 1);
-        assert_eq!((orders[0].id, &orders[0].agent_id), (active.id.as_uuid(), &fixture.agent));
+        assert_eq!((orders[0].id, &orders[0].agent_id), (active_request.id.as_uuid(), &fixture.agent));
 
-        let signed = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
+        let signed_envelope = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
         let key = fixture.shared.keys.enrolment_keys().assignment;
-        let payload = envelope::open(Purpose::BurstOrder, &signed, &key).unwrap();
+        let payload = envelope::open(Purpose::BurstOrder, &signed_envelope, &key).unwrap();
         let order = BurstOrder::decode(payload.clone()).unwrap();
         assert_eq!(hex::encode(&order.agent_id), fixture.agent);
-        assert_eq!(order.monitor_id, active.monitor_id.as_bytes().as_slice());
+        assert_eq!(order.monitor_id, active_request.monitor_id.as_bytes().as_slice());
         let times = (order.asked_ms, order.expires_ms);
-        assert_eq!(times, (active.requested_at.as_millis(), active.expires_at.as_millis()));
+        assert_eq!(times, (active_request.requested_at.as_millis(), active_request.expires_at.as_millis()));
         assert_eq!((order.revision, order.failures), (1, 2));
 
         let mut tx = fixture.shared.store.read().await.unwrap();
         let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
         let organisation = fixture.organisation;
-        let monitor = expired.monitor_id;
-        let stored =
+        let monitor = expired_request.monitor_id;
+        let confirmation_history =
             confirmations::load_history(&mut tx, organisation, monitor, range, 9).await.unwrap();
-        assert_eq!(stored.rounds[0].outcome.as_deref(), Some("expired"));
+        assert_eq!(confirmation_history.rounds[0].outcome.as_deref(), Some("expired"));
     })
     .await;
 }

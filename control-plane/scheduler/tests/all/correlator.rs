@@ -24,11 +24,11 @@ async fn unrelated_incidents_notify_separately() {
         let mut env = MultiRegionFixture::new(store, 2).await;
         env.create_channel("payments", false).await;
         let overrides = json!({ "notify": ["payments"], "policy": { "quorum": "any" } });
-        let first = env.create_monitor("one", "one.example", overrides).await;
-        let second = env.create_monitor("two", "two.example", json!({})).await;
+        let first_monitor = env.create_monitor("one", "one.example", overrides).await;
+        let second_monitor = env.create_monitor("two", "two.example", json!({})).await;
 
-        env.set_failing_regions(&[first], &[0]).await;
-        env.set_failing_regions(&[second], &[0, 1]).await;
+        env.set_failing_regions(&[first_monitor], &[0]).await;
+        env.set_failing_regions(&[second_monitor], &[0, 1]).await;
         env.run_correlator().await;
         env.run_correlator().await;
         assert_eq!(
@@ -41,9 +41,9 @@ async fn unrelated_incidents_notify_separately() {
         assert_eq!(notice.target.as_deref(), Some("https://one.example/"));
         assert!(notice.incident_url.ends_with(&incident.id.to_string()));
 
-        env.set_failing_regions(&[first], &[0, 1]).await;
+        env.set_failing_regions(&[first_monitor], &[0, 1]).await;
         env.run_correlator().await;
-        env.set_failing_regions(&[first, second], &[]).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[]).await;
         env.run_correlator().await;
         env.run_correlator().await;
         let later_notices = &env.outbox().await[2..];
@@ -56,14 +56,14 @@ async fn unrelated_incidents_notify_separately() {
 }
 
 #[tokio::test]
-async fn outage_resolved_before_notifying_sends_one_combined_notice() {
+async fn brief_outage_sends_single_combined_notification() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
-        let brief = env.create_monitor("brief", "brief.example", json!({})).await;
-        let local = env.create_monitor("local", "local.example", json!({})).await;
-        env.set_failing_regions(&[local], &[0]).await;
-        env.set_failing_regions(&[brief], &[0, 1]).await;
-        env.set_failing_regions(&[brief, local], &[]).await;
+        let brief_outage_monitor = env.create_monitor("brief", "brief.example", json!({})).await;
+        let local_failure_monitor = env.create_monitor("local", "local.example", json!({})).await;
+        env.set_failing_regions(&[local_failure_monitor], &[0]).await;
+        env.set_failing_regions(&[brief_outage_monitor], &[0, 1]).await;
+        env.set_failing_regions(&[brief_outage_monitor, local_failure_monitor], &[]).await;
         env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1);
@@ -93,12 +93,12 @@ async fn alert_without_quorum_is_suppressed_and_noted_in_timeline() {
 }
 
 #[tokio::test]
-async fn outage_narrowing_after_edit_defers_notification() {
+async fn partial_recovery_after_monitor_edit_defers_notification() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
-        let edited = env.create_monitor("edited", "edited.example", json!({})).await;
-        env.set_failing_regions(&[edited], &[0, 1]).await;
-        env.set_failing_regions(&[edited], &[0]).await;
+        let edited_monitor = env.create_monitor("edited", "edited.example", json!({})).await;
+        env.set_failing_regions(&[edited_monitor], &[0, 1]).await;
+        env.set_failing_regions(&[edited_monitor], &[0]).await;
         let mut tx = env.begin().await;
         for table in ["monitors", "monitor_revisions", "assignments", "region_states"] {
             tx.execute(format!("UPDATE {table} SET revision = 2").leak(), params![]).await.unwrap();
@@ -112,14 +112,14 @@ async fn outage_narrowing_after_edit_defers_notification() {
 }
 
 #[tokio::test]
-async fn group_notifies_each_channel_and_resolves_once() {
+async fn incident_group_sends_one_alert_and_recovery_per_channel() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
         env.create_channel("shop", false).await;
         let notify_shop = json!({ "notify": ["shop"] });
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", notify_shop.clone()).await;
-        env.set_failing_regions(&[first, second], &[0]).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", notify_shop.clone()).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
         env.run_correlator().await;
 
         let outbox = env.outbox().await;
@@ -129,17 +129,17 @@ async fn group_notifies_each_channel_and_resolves_once() {
         let group = outbox[0].1.group.clone().unwrap();
         assert_eq!(group.summary, "2 monitors on the host edge.example are down");
         assert_eq!((group.count, group.members.len()), (2, 2));
-        let lead = env.incident_for("one").await;
+        let primary_incident = env.incident_for("one").await;
         let member = env.incident_for("two").await;
-        assert_eq!((lead.group_id, member.group_id), (Some(group.id), Some(group.id)));
-        assert!(lead.paged && member.paged);
+        assert_eq!((primary_incident.group_id, member.group_id), (Some(group.id), Some(group.id)));
+        assert!(primary_incident.paged && member.paged);
 
         // When a member joins later, its new channel is notified immediately. Channels that were
         // already notified get an update after a minute.
         env.create_channel("late", false).await;
         let notify_late = json!({ "notify": ["late", "hook"] });
-        let third = env.create_monitor("three", "edge.example", notify_late).await;
-        env.set_failing_regions(&[third], &[0]).await;
+        let third_monitor = env.create_monitor("three", "edge.example", notify_late).await;
+        env.set_failing_regions(&[third_monitor], &[0]).await;
         env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(channels_and_kinds(&outbox[2..]), [("late", Opened)]);
@@ -149,17 +149,17 @@ async fn group_notifies_each_channel_and_resolves_once() {
         assert_eq!(channels_and_kinds(&outbox[3..]), [("hook", Widened)]);
         assert_eq!(outbox[3].1.group.as_ref().unwrap().new_members, ["three"]);
         let updated_group = outbox[2].1.group.clone().unwrap();
-        assert_eq!((outbox[2].1.incident_id, updated_group.count), (lead.id, 3));
+        assert_eq!((outbox[2].1.incident_id, updated_group.count), (primary_incident.id, 3));
         assert_eq!(updated_group.title, "3 monitors on the host edge.example");
 
         // The group's first incident resolves first, but no recovery notification is sent until all
         // members have resolved.
-        env.set_failing_regions(&[first], &[]).await;
+        env.set_failing_regions(&[first_monitor], &[]).await;
         env.run_correlator().await;
         assert_eq!(env.outbox().await.len(), 4);
-        env.set_failing_regions(&[second, third], &[]).await;
+        env.set_failing_regions(&[second_monitor, third_monitor], &[]).await;
         env.run_correlator().await;
-        env.make_all_due().await;
+        env.make_notifications_due().await;
         env.run_correlator().await;
         let outbox = env.outbox().await;
         let mut resolutions: Vec<_> = channels_and_kinds(&outbox[4..]);
@@ -167,37 +167,37 @@ async fn group_notifies_each_channel_and_resolves_once() {
         assert_eq!(resolutions, [("hook", Resolved), ("late", Resolved), ("shop", Resolved)]);
         assert_eq!(outbox[4].1.group.as_ref().unwrap().count, 3);
         let mut tx = env.begin().await;
-        let stored = groups::get(&mut tx, env.organisation(), group.id).await.unwrap().unwrap();
-        assert!(stored.resolved_at.is_some() && stored.paged);
+        let stored_group = groups::get(&mut tx, env.organisation(), group.id).await.unwrap().unwrap();
+        assert!(stored_group.resolved_at.is_some() && stored_group.paged);
     })
     .await;
 }
 
 #[tokio::test]
-async fn notification_evidence_reproduces_plan() {
+async fn notification_decision_can_be_replayed_from_stored_inputs() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 2).await;
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", json!({})).await;
-        let unrelated = env.create_monitor("other", "other.example", json!({})).await;
-        env.set_failing_regions(&[first, second, unrelated], &[0, 1]).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        let unrelated_monitor = env.create_monitor("other", "other.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor, second_monitor, unrelated_monitor], &[0, 1]).await;
         env.run_correlator().await;
 
-        let lead = env.incident_for("one").await;
-        let timeline = env.timeline(lead.id).await;
+        let primary_incident = env.incident_for("one").await;
+        let timeline = env.timeline(primary_incident.id).await;
         let evidence = &timeline.iter().find(|(kind, ..)| kind == "paged").unwrap().2;
         let input: paging::Input = serde_json::from_value(evidence["input"].clone()).unwrap();
         assert_eq!(input.candidates.len(), 2, "the third shares nothing");
-        let original: Plan = serde_json::from_value(evidence["plan"].clone()).unwrap();
-        let replayed =
+        let original_plan: Plan = serde_json::from_value(evidence["plan"].clone()).unwrap();
+        let replayed_plan =
             paging::plan(&input, Timestamp::from_millis(evidence["now"].as_i64().unwrap()));
-        assert_eq!(replayed.for_incident(lead.id), original);
+        assert_eq!(replayed_plan.for_incident(primary_incident.id), original_plan);
     })
     .await;
 }
 
 #[tokio::test]
-async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
+async fn dependent_monitor_alerts_only_after_its_dependency_recovers() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
         let child_spec = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
@@ -233,7 +233,7 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
         tx.commit().await.unwrap();
 
         env.set_failing_regions(&[child], &[0]).await;
-        env.make_all_due().await;
+        env.make_notifications_due().await;
         env.run_correlator().await;
         let outbox = env.outbox().await;
         let child_notices: Vec<_> =
@@ -248,7 +248,7 @@ pub(crate) async fn add_silence(env: &MultiRegionFixture, monitor: &str) -> Stor
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
     let monitors = vec![monitor.to_owned()];
-    let stored = StoredSuppression {
+    let silence = StoredSuppression {
         suppression: Suppression {
             id: clock::new_id(),
             kind: SuppressionKind::Silence,
@@ -258,24 +258,24 @@ pub(crate) async fn add_silence(env: &MultiRegionFixture, monitor: &str) -> Stor
             ends_at: now + TimeDelta::from_hours(1),
             text: "known".to_owned(),
         },
-        repeats: None,
+        recurrence: None,
         name_changes: Default::default(),
         revision: 1,
         created_by: clock::new_id(),
         created_at: now,
     };
-    SILENCES.insert(&mut tx, env.organisation(), &stored).await.unwrap();
+    SILENCES.insert(&mut tx, env.organisation(), &silence).await.unwrap();
     tx.commit().await.unwrap();
-    stored
+    silence
 }
 
 #[tokio::test]
 async fn silence_does_not_suppress_earlier_outage() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
-        let brief = env.create_monitor("brief", "brief.example", json!({})).await;
-        env.set_failing_regions(&[brief], &[0]).await;
-        env.set_failing_regions(&[brief], &[]).await;
+        let monitor = env.create_monitor("brief", "brief.example", json!({})).await;
+        env.set_failing_regions(&[monitor], &[0]).await;
+        env.set_failing_regions(&[monitor], &[]).await;
 
         let mut tx = env.begin().await;
         let sql = "UPDATE incidents SET started_at = started_at - 70000, recovered_at = resolved_at - 60000";
@@ -292,11 +292,11 @@ async fn silence_does_not_suppress_earlier_outage() {
 async fn silenced_outage_notifies_when_silence_ends() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
-        let mut stored = add_silence(&env, "noisy").await;
-        let noisy = env.create_monitor("noisy", "noisy.example", json!({})).await;
-        env.set_failing_regions(&[noisy], &[0]).await;
+        let mut silence = add_silence(&env, "noisy").await;
+        let noisy_monitor = env.create_monitor("noisy", "noisy.example", json!({})).await;
+        env.set_failing_regions(&[noisy_monitor], &[0]).await;
         for _ in 0..3 {
-            env.make_all_due().await;
+            env.make_notifications_due().await;
             env.run_correlator().await;
         }
         assert!(env.outbox().await.is_empty());
@@ -314,10 +314,10 @@ async fn silenced_outage_notifies_when_silence_ends() {
             "looked at again soon"
         );
 
-        stored.suppression.ends_at = now;
-        SILENCES.update(&mut tx, env.organisation(), &stored).await.unwrap();
+        silence.suppression.ends_at = now;
+        SILENCES.update(&mut tx, env.organisation(), &silence).await.unwrap();
         tx.commit().await.unwrap();
-        env.make_all_due().await;
+        env.make_notifications_due().await;
         env.run_correlator().await;
         assert_eq!(channels_and_kinds(&env.outbox().await), [("hook", Opened)]);
     })
@@ -325,17 +325,17 @@ async fn silenced_outage_notifies_when_silence_ends() {
 }
 
 #[tokio::test]
-async fn stale_votes_do_not_notify() {
+async fn stale_check_results_do_not_trigger_notification() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
         let monitor = env.create_monitor("old", "old.example", json!({})).await;
         env.set_failing_regions(&[monitor], &[0]).await;
 
         let mut tx = env.begin().await;
-        let backdate = "UPDATE agents SET complete_through = complete_through - 3600000";
-        tx.execute(backdate, params![]).await.unwrap();
-        let backdate = "UPDATE region_states SET observed_at = observed_at - 3600000";
-        tx.execute(backdate, params![]).await.unwrap();
+        let backdate_sql = "UPDATE agents SET complete_through = complete_through - 3600000";
+        tx.execute(backdate_sql, params![]).await.unwrap();
+        let backdate_sql = "UPDATE region_states SET observed_at = observed_at - 3600000";
+        tx.execute(backdate_sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
         env.run_correlator().await;
@@ -398,9 +398,9 @@ async fn correlator_without_lease_writes_nothing() {
 async fn failure_before_commit_rolls_back_all_changes() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", json!({})).await;
-        env.set_failing_regions(&[first, second], &[0]).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
 
         // Make the transaction's last statement fail, so that all earlier statements are rolled
         // back.

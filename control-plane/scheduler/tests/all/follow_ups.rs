@@ -15,13 +15,13 @@ const NO_NOTIFICATIONS: [&str; 0] = [];
 
 impl ApiFixture {
     /// Advances time and returns the notifications sent as a result.
-    pub(super) async fn sent_after(&mut self, ms: TimeDelta) -> Vec<String> {
+    pub(super) async fn notifications_after(&mut self, duration: TimeDelta) -> Vec<String> {
         let sent_before = self.env.outbox().await.len();
-        self.env.deliver_and_advance(ms).await;
+        self.env.deliver_and_advance(duration).await;
         for _ in 0..2 {
             self.env.run_correlator().await;
         }
-        self.env.sent_since(sent_before).await
+        self.env.notifications_since(sent_before).await
     }
 
     pub(super) async fn acknowledge(&self, incident: IncidentId) {
@@ -57,19 +57,19 @@ pub(super) async fn fixture_with_escalation(store: Store) -> ApiFixture {
 }
 
 #[tokio::test]
-async fn escalation_steps_fire_once_and_receive_resolution() {
+async fn each_escalation_step_notifies_once_and_on_recovery() {
     on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
-        assert_eq!(api.sent_after(9 * MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(MINUTE).await, ["lead opened shop"]);
-        assert_eq!(api.sent_after(10 * MINUTE).await, ["lead reminder shop", "boss opened shop"]);
-        assert_eq!(api.sent_after(600 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened shop"]);
+        assert_eq!(api.notifications_after(9 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(MINUTE).await, ["lead opened shop"]);
+        assert_eq!(api.notifications_after(10 * MINUTE).await, ["lead reminder shop", "boss opened shop"]);
+        assert_eq!(api.notifications_after(600 * MINUTE).await, NO_NOTIFICATIONS);
 
         api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(
-            api.sent_after(TimeDelta::ZERO).await,
+            api.notifications_after(TimeDelta::ZERO).await,
             ["hook", "lead", "boss"].map(|channel| format!("{channel} resolved shop"))
         );
     })
@@ -82,10 +82,10 @@ async fn backtest_counts_escalated_outage_once() {
         let mut api = fixture_with_escalation(store).await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
         for minutes in [0, 10, 10] {
-            assert!(!api.sent_after(minutes * MINUTE).await.is_empty());
+            assert!(!api.notifications_after(minutes * MINUTE).await.is_empty());
         }
         api.env.set_failing_regions(&[shop], &[]).await;
-        api.sent_after(TimeDelta::ZERO).await;
+        api.notifications_after(TimeDelta::ZERO).await;
 
         let mut tx = api.env.begin().await;
         let organisation_id = api.env.organisation();
@@ -93,9 +93,9 @@ async fn backtest_counts_escalated_outage_once() {
         let span =
             MonitorSpan { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
         let [outage] = history::load_outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
-        let pages: Vec<_> =
-            outage.notifications.iter().map(|page| (page.kind, page.regions.len())).collect();
-        assert_eq!(pages, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
+        let notifications: Vec<_> =
+            outage.notifications.iter().map(|notification| (notification.kind, notification.regions.len())).collect();
+        assert_eq!(notifications, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
     })
     .await;
 }
@@ -105,8 +105,8 @@ async fn silence_pauses_escalation_and_acknowledgement_stops_it() {
     on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         api.add_failing_monitor("shop", json!({})).await;
-        api.sent_after(TimeDelta::ZERO).await;
-        api.sent_after(4 * MINUTE).await;
+        api.notifications_after(TimeDelta::ZERO).await;
+        api.notifications_after(4 * MINUTE).await;
 
         let ends_at = json_timestamp(clock::wall() + 30 * MINUTE);
         let silence =
@@ -118,15 +118,15 @@ async fn silence_pauses_escalation_and_acknowledgement_stops_it() {
         tx.execute("UPDATE monitor_revisions SET created_at = 0", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
 
-        assert_eq!(api.sent_after(29 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(29 * MINUTE).await, NO_NOTIFICATIONS);
         assert_eq!(
-            api.sent_after(6 * MINUTE).await,
+            api.notifications_after(6 * MINUTE).await,
             NO_NOTIFICATIONS,
             "9 minutes outside the silence"
         );
-        assert_eq!(api.sent_after(2 * MINUTE).await, ["lead opened shop"]);
+        assert_eq!(api.notifications_after(2 * MINUTE).await, ["lead opened shop"]);
         api.acknowledge(api.env.incident_for("shop").await.id).await;
-        assert_eq!(api.sent_after(600 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(600 * MINUTE).await, NO_NOTIFICATIONS);
     })
     .await;
 }
@@ -140,18 +140,18 @@ async fn reminders_go_to_configured_channel_until_acknowledged() {
             json!({ "name": "mail", "kind": "email", "config": config, "remind_every": "1m" });
         api.post("channels", channel).await;
 
-        let first = api.add_failing_monitor("first", json!({})).await;
+        let first_monitor = api.add_failing_monitor("first", json!({})).await;
         api.add_failing_monitor("second", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await.len(), 2);
-        assert_eq!(api.sent_after(MINUTE / 2).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(MINUTE / 2).await, ["mail reminder first"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await.len(), 2);
+        assert_eq!(api.notifications_after(MINUTE / 2).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(MINUTE / 2).await, ["mail reminder first"]);
 
-        api.env.set_failing_regions(&[first], &[]).await;
-        assert_eq!(api.sent_after(MINUTE).await, ["mail reminder second"]);
-        let lead = api.env.outbox().await.pop().unwrap().1.incident_id;
-        assert_eq!(lead, api.env.incident_for("first").await.id);
-        api.acknowledge(lead).await;
-        assert_eq!(api.sent_after(MINUTE).await, NO_NOTIFICATIONS);
+        api.env.set_failing_regions(&[first_monitor], &[]).await;
+        assert_eq!(api.notifications_after(MINUTE).await, ["mail reminder second"]);
+        let primary_incident_id = api.env.outbox().await.pop().unwrap().1.incident_id;
+        assert_eq!(primary_incident_id, api.env.incident_for("first").await.id);
+        api.acknowledge(primary_incident_id).await;
+        assert_eq!(api.notifications_after(MINUTE).await, NO_NOTIFICATIONS);
     })
     .await;
 }
@@ -172,39 +172,39 @@ async fn scheduled_route_notifies_only_during_active_hours() {
         api.post("routes", json!({ "name": "later", "channels": ["later"], "hours": hours(3, 4) }))
             .await;
         api.add_failing_monitor("shop", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
         api.post(
             "routes",
             json!({ "name": "present", "channels": ["present"], "hours": hours(0, 2) }),
         )
         .await;
-        assert_eq!(api.sent_after(120 * MINUTE).await, ["present opened shop"]);
+        assert_eq!(api.notifications_after(120 * MINUTE).await, ["present opened shop"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn channel_is_notified_when_own_group_members_recover() {
+async fn channel_gets_recovery_once_its_own_monitors_recover() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("search", false).await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
         let search = api.add_failing_monitor("search", json!({ "notify": ["search"] })).await;
         assert_eq!(
-            api.sent_after(TimeDelta::ZERO).await,
+            api.notifications_after(TimeDelta::ZERO).await,
             ["hook opened shop", "search opened search"]
         );
 
         api.env.set_failing_regions(&[search], &[]).await;
         assert_eq!(
-            api.sent_after(TimeDelta::ZERO).await,
+            api.notifications_after(TimeDelta::ZERO).await,
             NO_NOTIFICATIONS,
             "the others may recover too"
         );
-        assert_eq!(api.sent_after(2 * MINUTE).await, ["search resolved search"]);
+        assert_eq!(api.notifications_after(2 * MINUTE).await, ["search resolved search"]);
         api.env.set_failing_regions(&[shop], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
         let outbox = api.env.outbox().await;
         assert!(outbox.iter().all(|(_, notice)| notice.incident_id == outbox[0].1.incident_id));
     })
@@ -222,16 +222,16 @@ async fn alertmanager_receives_group_members_as_separate_alerts() {
         let shop = api.add_failing_monitor("shop", json!({ "labels": { "team": "a" } })).await;
         let search = api.add_failing_monitor("search", json!({ "labels": { "team": "b" } })).await;
         assert_eq!(
-            api.sent_after(TimeDelta::ZERO).await,
+            api.notifications_after(TimeDelta::ZERO).await,
             ["hook opened shop", "am opened shop", "am opened search"]
         );
-        let (_, last) = api.env.outbox().await.pop().unwrap();
-        assert_eq!((last.kind, &*last.labels["team"], last.group), (NoticeKind::Opened, "b", None));
+        let (_, last_notice) = api.env.outbox().await.pop().unwrap();
+        assert_eq!((last_notice.kind, &*last_notice.labels["team"], last_notice.group), (NoticeKind::Opened, "b", None));
 
         api.env.set_failing_regions(&[shop], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["am resolved shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["am resolved shop"]);
         api.env.set_failing_regions(&[search], &[]).await;
-        assert_eq!(api.sent_after(MINUTE).await, ["hook resolved shop", "am resolved search"]);
+        assert_eq!(api.notifications_after(MINUTE).await, ["hook resolved shop", "am resolved search"]);
     })
     .await;
 }

@@ -40,14 +40,14 @@ pub(crate) async fn add_monitors_on_host(
 }
 
 #[tokio::test]
-async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
+async fn faulty_agent_in_large_organisation_triggers_no_monitor_alerts() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 2).await;
-        let healthy = add_monitors_on_host(&env, "edge", SAMPLING_THRESHOLD).await;
-        let mut failing = Vec::new();
+        let healthy_monitors = add_monitors_on_host(&env, "edge", SAMPLING_THRESHOLD).await;
+        let mut failing_monitors = Vec::new();
         for name in ["one", "two", "three"] {
             let quorum_any = json!({ "policy": { "quorum": "any" } });
-            failing.push(env.create_monitor(name, &format!("{name}.example"), quorum_any).await);
+            failing_monitors.push(env.create_monitor(name, &format!("{name}.example"), quorum_any).await);
         }
 
         let mut tx = env.begin().await;
@@ -56,7 +56,7 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
         let values =
             params![(tx.now().await.unwrap() - TimeDelta::from_secs(30)) % TimeDelta::from_mins(1)];
         tx.execute("UPDATE assignments SET anchor_ms = $1", values).await.unwrap();
-        env.set_failing_regions_in_tx(&mut tx, &failing, &[1]).await;
+        env.set_failing_regions_in_tx(&mut tx, &failing_monitors, &[1]).await;
         tx.commit().await.unwrap();
 
         env.run_correlator().await;
@@ -65,12 +65,12 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
         );
         let mut tx = env.begin().await;
         let organisation = env.organisation();
-        let standings = agents::list_trust_states(&mut tx, organisation).await.unwrap();
-        let distrusted = standings.iter().filter(|agent| agent.distrusted_at.is_some());
-        assert_eq!(distrusted.map(|agent| &*agent.id).collect::<Vec<_>>(), [env.region_agent(1).1]);
+        let trust_states = agents::list_trust_states(&mut tx, organisation).await.unwrap();
+        let unreliable_agents = trust_states.iter().filter(|agent| agent.distrusted_at.is_some());
+        assert_eq!(unreliable_agents.map(|agent| &*agent.id).collect::<Vec<_>>(), [env.region_agent(1).1]);
 
         let sample = samples::draw(&mut tx, organisation, Timestamp::UNIX_EPOCH).await.unwrap();
-        let sampled_count = healthy.iter().step_by(4).filter(|id| sample.ids.contains(id)).count();
+        let sampled_count = healthy_monitors.iter().step_by(4).filter(|id| sample.ids.contains(id)).count();
         assert_eq!(sample.weight, 4);
         assert!((115..135).contains(&sampled_count), "{sampled_count} stand for 500");
     })
@@ -78,37 +78,37 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
 }
 
 #[tokio::test]
-async fn old_incidents_affect_grouping_despite_many_pending_intents() {
+async fn grouping_considers_old_incidents_despite_many_pending_notifications() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let old = add_monitors_on_host(&api.env, "old", 4).await;
-        let edge = add_monitors_on_host(&api.env, "edge", MAX_CONTEXT_ROWS + 9).await;
-        api.env.set_failing_regions(&[&old[..3], &edge[..2]].concat(), ALL_REGIONS).await;
+        let old_monitors = add_monitors_on_host(&api.env, "old", 4).await;
+        let edge_monitors = add_monitors_on_host(&api.env, "edge", MAX_CONTEXT_ROWS + 9).await;
+        api.env.set_failing_regions(&[&old_monitors[..3], &edge_monitors[..2]].concat(), ALL_REGIONS).await;
         assert_eq!(
-            api.sent_after(TimeDelta::ZERO).await,
+            api.notifications_after(TimeDelta::ZERO).await,
             ["hook opened old-0", "hook opened edge-0"]
         );
-        api.env.set_failing_regions(&edge[2..], ALL_REGIONS).await;
-        assert!(api.sent_after(TimeDelta::ZERO).await.is_empty(), "they wait for their group");
+        api.env.set_failing_regions(&edge_monitors[2..], ALL_REGIONS).await;
+        assert!(api.notifications_after(TimeDelta::ZERO).await.is_empty(), "they wait for their group");
 
         let child = api
             .env
             .create_monitor("child", "child.example", json!({ "depends_on": ["old-2"] }))
             .await;
-        let unrelated = api.env.create_monitor("other", "other.example", json!({})).await;
-        api.env.set_failing_regions(&[child, unrelated], ALL_REGIONS).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened other"]);
+        let unrelated_monitor = api.env.create_monitor("other", "other.example", json!({})).await;
+        api.env.set_failing_regions(&[child, unrelated_monitor], ALL_REGIONS).await;
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened other"]);
         let group_id = async |name| api.env.incident_for(name).await.group_id.unwrap();
         assert_eq!(group_id("child").await, group_id("old-2").await);
 
-        api.env.set_failing_regions(&edge[..2], &[]).await;
+        api.env.set_failing_regions(&edge_monitors[..2], &[]).await;
         assert_eq!(
-            api.sent_after(TimeDelta::ZERO).await,
+            api.notifications_after(TimeDelta::ZERO).await,
             ["hook widened edge-2"],
             "no all-clear while others wait"
         );
-        api.env.set_failing_regions(&edge[2..], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::from_mins(1)).await, ["hook resolved edge-0"]);
+        api.env.set_failing_regions(&edge_monitors[2..], &[]).await;
+        assert_eq!(api.notifications_after(TimeDelta::from_mins(1)).await, ["hook resolved edge-0"]);
     })
     .await;
 }
@@ -119,7 +119,7 @@ async fn correlator_accounts_for_concurrent_recovery() {
         let env = MultiRegionFixture::new(store, 1).await;
         let shop = add_monitors_on_host(&env, "shop", 1).await;
         env.set_failing_regions(&shop, &[0]).await;
-        env.make_all_due().await;
+        env.make_notifications_due().await;
 
         let mut ingest_tx = env.begin().await;
         env.set_failing_regions_in_tx(&mut ingest_tx, &shop, &[]).await;
@@ -133,7 +133,7 @@ async fn correlator_accounts_for_concurrent_recovery() {
 
         let incident = env.incident_for("shop-0").await;
         assert!(incident.resolved_at.is_some());
-        assert_eq!(env.sent_since(0).await, ["hook resolved shop-0"]);
+        assert_eq!(env.notifications_since(0).await, ["hook resolved shop-0"]);
         let mut tx = env.begin().await;
         assert_eq!(intents::list_pending(&mut tx, env.organisation(), 9).await.unwrap(), []);
     })
@@ -141,13 +141,13 @@ async fn correlator_accounts_for_concurrent_recovery() {
 }
 
 #[tokio::test]
-async fn backlog_delays_only_updates_to_existing_groups() {
+async fn result_backlog_delays_group_updates_but_not_first_alert() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
         let ids = add_monitors_on_host(&env, "edge", 2 + i64::from(MAX_INLINE_GROUP_MEMBERS)).await;
-        let count_due = async |env: &MultiRegionFixture, after: TimeDelta, has_backlog: bool| {
+        let count_due = async |env: &MultiRegionFixture, delay: TimeDelta, has_backlog: bool| {
             let mut tx = env.begin().await;
-            let now = tx.now().await.unwrap() + after;
+            let now = tx.now().await.unwrap() + delay;
             let set_lagging = "UPDATE agents SET complete_through = 1";
             let insert_batch = "INSERT INTO agent_batches (organisation_id, agent_id, lane, number, payload_hash,
                 stored, duplicates, refused, received_at) SELECT organisation_id, id, $1, 1, public_key, 0, 0, 0, $2 FROM agents";
@@ -159,7 +159,7 @@ async fn backlog_delays_only_updates_to_existing_groups() {
 
         let mut announce = async |monitors: &[MonitorId]| {
             env.set_failing_regions(monitors, ALL_REGIONS).await;
-            env.make_all_due().await;
+            env.make_notifications_due().await;
             correlator::run_once(&env.base.shared, &mut env.correlator).await.unwrap();
             let counts = [count_due(&env, TimeDelta::ZERO, true).await, count_due(&env, TimeDelta::ZERO, false).await, count_due(&env, MAX_GROUP_UPDATE_DELAY + TimeDelta::from_millis(1), true).await];
             follow_ups::run_once(&env.base.shared).await.unwrap();
@@ -195,9 +195,9 @@ async fn large_outage_escalates_on_time() {
             env.deliver_and_advance(TimeDelta::from_millis(ms)).await;
             follow_ups::run_once(&env.base.shared).await.unwrap();
         }
-        let mut sent = env.sent_since(2).await;
-        sent.sort();
-        assert_eq!(sent, ["boss opened edge-0", "boss opened shop-0"]);
+        let mut notifications = env.notifications_since(2).await;
+        notifications.sort();
+        assert_eq!(notifications, ["boss opened edge-0", "boss opened shop-0"]);
     })
     .await;
 }
@@ -207,23 +207,23 @@ async fn large_dashboard_refresh_shows_new_verdicts_and_silences() {
     on_both_databases(async |store| {
         let api = ApiFixture::new(store, 1).await;
         let ids = add_monitors_on_host(&api.env, "edge", 2 * DASHBOARD_PAGE_SIZE as i64).await;
-        let initial = api.get("board").await;
-        assert_eq!(initial["items"].as_array().unwrap().len(), ids.len());
+        let initial_dashboard = api.get("board").await;
+        assert_eq!(initial_dashboard["items"].as_array().unwrap().len(), ids.len());
 
-        let since = initial["next"].as_i64().unwrap();
-        let silenced = format!("edge-{}", ids.len() - 2);
-        let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced] }, "ends_at": json_timestamp(Timestamp::from_millis(since + 3_600_000)) });
+        let since = initial_dashboard["next"].as_i64().unwrap();
+        let silenced_name = format!("edge-{}", ids.len() - 2);
+        let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced_name] }, "ends_at": json_timestamp(Timestamp::from_millis(since + 3_600_000)) });
         api.post("silences", silence).await;
         api.env.set_failing_regions(&ids[ids.len() - 1..], &[0]).await;
 
-        let mut dashboard = initial;
+        let mut dashboard = initial_dashboard;
         while dashboard["next"] == since {
             tokio::task::yield_now().await;
             dashboard = api.get(&format!("board?since={since}")).await;
         }
-        let [.., suppressed, down] = dashboard["items"].as_array().unwrap().as_slice() else { panic!("{dashboard}") };
-        assert_eq!((&suppressed["name"], suppressed["held_until"].is_string()), (&json!(silenced), true));
-        assert_eq!((&down["seats"][0]["state"], &dashboard["counts"]["down"]), (&json!("down"), &json!(1)));
+        let [.., silenced_item, down_item] = dashboard["items"].as_array().unwrap().as_slice() else { panic!("{dashboard}") };
+        assert_eq!((&silenced_item["name"], silenced_item["held_until"].is_string()), (&json!(silenced_name), true));
+        assert_eq!((&down_item["seats"][0]["state"], &dashboard["counts"]["down"]), (&json!("down"), &json!(1)));
     })
     .await;
 }
@@ -240,8 +240,8 @@ async fn dashboard_pages_list_worst_verdicts_first() {
         let unpaginated = api.get("board").await;
         let mut verdicts = Vec::new();
         let mut path = Some("board/page?limit=2".to_owned());
-        while let Some(next) = path {
-            let page = api.get(&next).await;
+        while let Some(page_path) = path {
+            let page = api.get(&page_path).await;
             assert_eq!(
                 (&page["counts"], &page["regions"]),
                 (&unpaginated["counts"], &unpaginated["regions"])

@@ -71,7 +71,7 @@ async fn silenced_monitor_opens_no_latency_incident() {
 }
 
 #[tokio::test]
-async fn disabling_learning_resolves_without_recovery() {
+async fn disabling_latency_detection_closes_open_incident() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         add_latency_route(&env, "all", json!({})).await;
@@ -86,7 +86,7 @@ async fn disabling_learning_resolves_without_recovery() {
 }
 
 #[tokio::test]
-async fn incident_reflects_region_rename_and_further_slow_regions() {
+async fn latency_incident_updates_when_regions_change() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         add_latency_route(&env, "all", json!({})).await;

@@ -15,26 +15,26 @@ const SELECT_VERDICT: &str = "SELECT verdict AS answer FROM monitor_states";
 const SELECT_REGION_INCIDENT: &str = "SELECT summary AS answer FROM incidents
     WHERE subject_kind = 'region' AND resolved_at IS NULL";
 const SELECT_OFFLINE_AGENT: &str = "SELECT id AS answer FROM agents WHERE lost_at IS NOT NULL";
-const SELECT_INTENT: &str = "SELECT kind AS answer FROM page_intents WHERE NOT quiet";
+const SELECT_NOTIFICATION: &str = "SELECT kind AS answer FROM page_intents WHERE NOT quiet";
 
 #[tokio::test]
 async fn agent_goes_offline_only_after_gateway_grace_period() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         fixture.create_monitor("checkout").await;
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
         let backdate_assignments = "UPDATE assignments SET first_slot = first_slot - 10";
         fixture.execute_sql(backdate_assignments, params![]).await;
         let mut tx = fixture.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
         drop(tx);
         fixture.execute_sql("UPDATE agents SET complete_through = $1", params![now]).await;
-        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
+        fixture.backdate_heartbeat(TimeDelta::from_secs(65)).await;
 
         let mut cursor = Cursor::default();
         fixture.record_gateway_uptime(TimeDelta::ZERO, TimeDelta::ZERO).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(
             fixture.query_string(SELECT_OFFLINE_AGENT).await,
             None,
@@ -43,7 +43,7 @@ async fn agent_goes_offline_only_after_gateway_grace_period() {
 
         // End the grace period by simulating a gateway that has been running for over a minute.
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(
             fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(),
             Some(fixture.agent.as_str())
@@ -58,17 +58,17 @@ async fn agent_goes_offline_only_after_gateway_grace_period() {
 
         let age_results = "UPDATE agents SET complete_through = complete_through - 600000";
         fixture.execute_sql(age_results, params![]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
         assert_eq!(
-            fixture.query_string(SELECT_INTENT).await,
+            fixture.query_string(SELECT_NOTIFICATION).await,
             None,
             "nobody is paged about the monitor"
         );
 
         fixture.execute_sql("UPDATE agents SET last_heartbeat_at = lost_at + 1", params![]).await;
         fixture.execute_sql("UPDATE agents SET complete_through = $1", params![now]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None);
         assert_eq!(fixture.query_string(SELECT_REGION_INCIDENT).await, None);
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("up"));
@@ -77,13 +77,13 @@ async fn agent_goes_offline_only_after_gateway_grace_period() {
 }
 
 #[tokio::test]
-async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
+async fn delayed_heartbeats_keep_agent_online_but_mark_monitor_unknown() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let mut cursor = Cursor::default();
         fixture.create_monitor("checkout").await;
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
         fixture.execute_sql("UPDATE monitor_states SET verdict = 'up'", params![]).await;
         fixture
             .execute_sql("UPDATE assignments SET first_slot = first_slot - 100", params![])
@@ -94,18 +94,18 @@ async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
                 params![],
             )
             .await;
-        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
+        fixture.backdate_heartbeat(TimeDelta::from_secs(65)).await;
         fixture.record_gateway_uptime(TimeDelta::from_secs(700), TimeDelta::ZERO).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         presence::record_heartbeat_delay(&mut tx).await.unwrap();
         tx.commit().await.unwrap();
 
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
         assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None);
 
         fixture.execute_sql("UPDATE leases SET held_until = held_until - 61000", params![]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(
             fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(),
             Some(fixture.agent.as_str())
@@ -120,10 +120,10 @@ async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
 async fn agents_are_not_marked_offline_while_gateways_are_down() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let mut cursor = Cursor::default();
         let mut is_marked_offline = async |case: &str| {
-            run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+            run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
             let region_incident = fixture.query_string(SELECT_REGION_INCIDENT).await;
             assert_eq!(
                 region_incident.is_some(),
@@ -133,7 +133,7 @@ async fn agents_are_not_marked_offline_while_gateways_are_down() {
             region_incident.is_some()
         };
 
-        fixture.age_heartbeat(TimeDelta::from_secs(90)).await;
+        fixture.backdate_heartbeat(TimeDelta::from_secs(90)).await;
         assert!(!is_marked_offline("no gateway was ever there").await);
         fixture.record_gateway_uptime(TimeDelta::from_secs(500), TimeDelta::from_secs(89)).await;
         assert!(!is_marked_offline("the only one went before the agent").await);
@@ -146,15 +146,15 @@ async fn agents_are_not_marked_offline_while_gateways_are_down() {
 }
 
 #[tokio::test]
-async fn run_renews_expired_lease_unless_taken_over() {
+async fn liveness_task_renews_expired_lease_unless_taken_over() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
-        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
+        fixture.backdate_heartbeat(TimeDelta::from_secs(65)).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let holder = clock::new_id();
-        let nil = OrganisationId::nil();
-        let expired = leases::acquire(&mut tx, nil, "liveness", holder, TimeDelta::ZERO)
+        let process_id = clock::new_id();
+        let global_scope = OrganisationId::nil();
+        let expired_lease = leases::acquire(&mut tx, global_scope, "liveness", process_id, TimeDelta::ZERO)
             .await
             .unwrap()
             .unwrap();
@@ -163,7 +163,7 @@ async fn run_renews_expired_lease_unless_taken_over() {
         let mut cursor = Cursor::default();
         check_organisations(
             &fixture.shared,
-            expired.clone(),
+            expired_lease.clone(),
             organisation_ids.clone(),
             &mut cursor,
         )
@@ -175,15 +175,15 @@ async fn run_renews_expired_lease_unless_taken_over() {
         );
 
         // The run must stop if another process has taken the lease in the meantime.
-        fixture.age_heartbeat(TimeDelta::from_secs(-65)).await;
+        fixture.backdate_heartbeat(TimeDelta::from_secs(-65)).await;
         fixture.execute_sql("UPDATE leases SET held_until = 1", params![]).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let other_lease =
-            leases::acquire(&mut tx, nil, "liveness", clock::new_id(), TimeDelta::from_mins(1))
+            leases::acquire(&mut tx, global_scope, "liveness", clock::new_id(), TimeDelta::from_mins(1))
                 .await;
         assert!(other_lease.unwrap().is_some());
         tx.commit().await.unwrap();
-        check_organisations(&fixture.shared, expired, organisation_ids, &mut cursor).await.unwrap();
+        check_organisations(&fixture.shared, expired_lease, organisation_ids, &mut cursor).await.unwrap();
         assert!(
             fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(),
             "it is the other's to find it"
@@ -193,33 +193,33 @@ async fn run_renews_expired_lease_unless_taken_over() {
 }
 
 #[tokio::test]
-async fn offline_region_with_open_incident_is_not_counted_again() {
+async fn offline_region_with_open_incident_gets_no_duplicate() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
-        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
-        let holder = clock::new_id();
+        fixture.backdate_heartbeat(TimeDelta::from_secs(65)).await;
+        let process_id = clock::new_id();
         let mut cursor = Cursor::default();
         let opened_count = || {
-            let created = &fixture.shared.metrics.incidents_created_total;
-            created.with_label_values(&["regional"]).get()
+            let created_counter = &fixture.shared.metrics.incidents_created_total;
+            created_counter.with_label_values(&["regional"]).get()
         };
 
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(opened_count(), 1);
 
         // Simulate a region that was flagged as unreliable before it went offline.
         fixture.execute_sql("UPDATE incidents SET cause = 'discredited'", params![]).await;
         let count_events = "SELECT CAST(COUNT(*) AS TEXT) AS answer FROM incident_events";
-        let before = fixture.query_string(count_events).await;
+        let initial_event_count = fixture.query_string(count_events).await;
         for _ in 0..3 {
-            run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+            run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         }
-        assert_eq!((opened_count(), fixture.query_string(count_events).await), (1, before));
+        assert_eq!((opened_count(), fixture.query_string(count_events).await), (1, initial_event_count));
 
         // Once the incident for unreliable results is resolved, an offline incident is opened.
         fixture.execute_sql("UPDATE incidents SET resolved_at = 1", params![]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(opened_count(), 2);
     })
     .await;
@@ -229,14 +229,14 @@ async fn offline_region_with_open_incident_is_not_counted_again() {
 async fn region_is_offline_when_only_agent_is_quarantined() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let mut cursor = Cursor::default();
         fixture.record_gateway_uptime(TimeDelta::from_secs(95), TimeDelta::ZERO).await;
-        fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
+        fixture.backdate_heartbeat(TimeDelta::from_secs(65)).await;
         fixture.execute_sql("UPDATE agents SET state = 'quarantined'", params![]).await;
 
         for _ in 0..2 {
-            run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+            run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
             let summary =
                 fixture.query_string(SELECT_REGION_INCIDENT).await.expect("it stays open");
             assert!(summary.starts_with("region eu-west is offline"), "{summary}");
@@ -248,7 +248,7 @@ async fn region_is_offline_when_only_agent_is_quarantined() {
         }
 
         fixture.execute_sql("UPDATE agents SET state = 'revoked'", params![]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(
             fixture.query_string(SELECT_REGION_INCIDENT).await,
             None,
@@ -262,7 +262,7 @@ async fn region_is_offline_when_only_agent_is_quarantined() {
 async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let mut cursor = Cursor::default();
         let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
         let id = fixture.create_monitor_from_json(job).await;
@@ -273,27 +273,27 @@ async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
         tx.commit().await.unwrap();
 
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
-        planner::run_once(&fixture.shared, holder).await.unwrap();
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
 
-        let backdate =
+        let backdate_sql =
             "UPDATE heartbeats SET watched_since = watched_since - $1, look_at = look_at - $1";
-        fixture.execute_sql(backdate, params![64 * 60_000]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        fixture.execute_sql(backdate_sql, params![64 * 60_000]).await;
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(
             fixture.query_string(SELECT_VERDICT).await.as_deref(),
             Some("unknown"),
             "it has a grace"
         );
 
-        fixture.execute_sql(backdate, params![2 * 60_000]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        fixture.execute_sql(backdate_sql, params![2 * 60_000]).await;
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("down"));
         let summary = "SELECT summary AS answer FROM incidents";
         let summary = fixture.query_string(summary).await;
         assert_eq!(summary.as_deref(), Some("backup is down: no report yet"));
-        assert_eq!(fixture.query_string(SELECT_INTENT).await.as_deref(), Some("opened"));
+        assert_eq!(fixture.query_string(SELECT_NOTIFICATION).await.as_deref(), Some("opened"));
     })
     .await;
 }
@@ -302,7 +302,7 @@ async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
 async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let mut cursor = Cursor::default();
         let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
         let id = fixture.create_monitor_from_json(job).await;
@@ -317,11 +317,11 @@ async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
 
         let set_last_ping = "UPDATE heartbeats SET watched_since = $1, ended_at = $1, look_at = $1";
         fixture.execute_sql(set_last_ping, params![now - TimeDelta::from_mins(1)]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("up"));
 
         fixture.execute_sql(set_last_ping, params![now - TimeDelta::from_mins(70)]).await;
-        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
     })
     .await;

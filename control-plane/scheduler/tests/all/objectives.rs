@@ -15,7 +15,7 @@ async fn evaluate_budget(env: &mut LatencyFixture) -> Value {
 }
 
 #[tokio::test]
-async fn objective_retains_downtime_after_monitor_rename_and_deletion() {
+async fn slo_retains_downtime_after_monitor_rename_and_deletion() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         let now = env.now().await;
@@ -44,7 +44,7 @@ let hours_ago = |hours: i64| now - hours * HOUR;
 }
 
 #[tokio::test]
-async fn slow_quorum_notifies_objective_channel_once() {
+async fn slow_responses_in_most_regions_trigger_one_slo_alert() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         env.set_verdicts(0, &[(env.now().await - HOUR, "up")]).await;
@@ -87,7 +87,7 @@ async fn slow_quorum_notifies_objective_channel_once() {
 }
 
 #[tokio::test]
-async fn daily_slow_time_includes_late_results_and_survives_deletion() {
+async fn latency_slo_counts_late_results_even_after_their_deletion() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         let midnight = env.now().await.floor(24 * HOUR) - TimeDelta::from_days(5);
@@ -115,7 +115,7 @@ async fn daily_slow_time_includes_late_results_and_survives_deletion() {
 }
 
 #[tokio::test]
-async fn notified_outage_does_not_trigger_burn_alert() {
+async fn already_alerted_outage_does_not_trigger_burn_rate_alert() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         env.request(
@@ -141,7 +141,7 @@ async fn notified_outage_does_not_trigger_burn_alert() {
 }
 
 #[tokio::test]
-async fn burn_alert_skips_channels_already_notified_of_outage() {
+async fn burn_rate_alert_skips_channels_already_notified_of_outage() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         for name in ["owners", "boss"] {
@@ -162,7 +162,7 @@ async fn burn_alert_skips_channels_already_notified_of_outage() {
 }
 
 #[tokio::test]
-async fn editing_objective_resolves_without_recovery() {
+async fn editing_slo_closes_its_incident_as_superseded() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         env.set_verdicts(0, &[(env.now().await - HOUR, "up")]).await;
@@ -185,7 +185,7 @@ async fn editing_objective_resolves_without_recovery() {
 }
 
 #[tokio::test]
-async fn label_correction_applies_only_while_monitor_had_label() {
+async fn downtime_exclusion_applies_only_while_monitor_had_label() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         let now = env.now().await;
@@ -217,7 +217,7 @@ async fn label_correction_applies_only_while_monitor_had_label() {
 }
 
 #[tokio::test]
-async fn pausing_slow_monitor_resolves_without_recovery() {
+async fn pausing_slow_monitor_closes_slo_incident_as_unmonitored() {
     on_both_databases(async |store| {
         let mut env = LatencyFixture::new(store).await;
         let now = env.now().await;

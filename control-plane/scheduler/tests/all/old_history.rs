@@ -17,7 +17,7 @@ async fn query_strings(store: &Store, sql: &'static str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn revisions_and_verdicts_covering_retained_period_are_kept() {
+async fn retention_keeps_history_that_is_still_needed() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store.clone()).await;
         let organisation = fixture.organisation;
@@ -83,12 +83,12 @@ async fn expired_notifications_are_deleted_and_noted_in_explanation() {
         tx.commit().await.unwrap();
 
         retention::run_once(&api.env.base.shared, clock::new_id()).await.unwrap();
-        let with_deliveries = "SELECT subject_name AS found FROM incidents
+        let deliveries_sql = "SELECT subject_name AS found FROM incidents
             WHERE id IN (SELECT incident_id FROM deliveries) ORDER BY 1";
-        assert_eq!(query_strings(&store, with_deliveries).await, ["dead", "open"]);
-        let with_intents = "SELECT subject_name AS found FROM incidents
+        assert_eq!(query_strings(&store, deliveries_sql).await, ["dead", "open"]);
+        let notifications_sql = "SELECT subject_name AS found FROM incidents
             WHERE id IN (SELECT incident_id FROM page_intents)";
-        assert_eq!(query_strings(&store, with_intents).await, ["open"]);
+        assert_eq!(query_strings(&store, notifications_sql).await, ["open"]);
         let summary = api.explain(old_incident).await["summary"].to_string();
         assert!(summary.contains("deleted after 400 days"), "{summary}");
     })

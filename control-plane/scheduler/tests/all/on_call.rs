@@ -41,31 +41,31 @@ impl ApiFixture {
 }
 
 #[tokio::test]
-async fn unacknowledging_group_resumes_forecast_escalation() {
+async fn removing_acknowledgement_resumes_group_escalation() {
     on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
-        let first = api.add_failing_monitor("first", json!({})).await;
+        let first_monitor = api.add_failing_monitor("first", json!({})).await;
         api.add_failing_monitor("second", json!({})).await;
-        api.sent_after(TimeDelta::ZERO).await;
-        let lead = api.env.incident_for("first").await.id;
-        assert_eq!(api.next_follow_up(lead, "escalation").await, Some((10, json!(["lead"]))));
-        api.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
-        assert_eq!(api.next_follow_up(lead, "escalation").await, None);
-        api.env.set_failing_regions(&[first], &[]).await;
-        assert_eq!(api.sent_after(12 * MINUTE).await, NO_NOTIFICATIONS);
+        api.notifications_after(TimeDelta::ZERO).await;
+        let incident_id = api.env.incident_for("first").await.id;
+        assert_eq!(api.next_follow_up(incident_id, "escalation").await, Some((10, json!(["lead"]))));
+        api.call(&format!("POST incidents/{incident_id}/acknowledge"), 200).await;
+        assert_eq!(api.next_follow_up(incident_id, "escalation").await, None);
+        api.env.set_failing_regions(&[first_monitor], &[]).await;
+        assert_eq!(api.notifications_after(12 * MINUTE).await, NO_NOTIFICATIONS);
 
         for _ in 0..2 {
-            api.call(&format!("DELETE incidents/{lead}/acknowledge"), 200).await;
+            api.call(&format!("DELETE incidents/{incident_id}/acknowledge"), 200).await;
         }
-        assert_eq!(api.next_follow_up(lead, "escalation").await, Some((0, json!(["lead"]))));
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["lead opened second"]);
+        assert_eq!(api.next_follow_up(incident_id, "escalation").await, Some((0, json!(["lead"]))));
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["lead opened second"]);
         assert_eq!(
-            api.next_follow_up(lead, "escalation").await,
+            api.next_follow_up(incident_id, "escalation").await,
             Some((8, json!(["boss", "lead"])))
         );
-        assert_eq!(api.sent_after(7 * MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(MINUTE).await, ["lead reminder second", "boss opened second"]);
-        assert_eq!(api.next_follow_up(lead, "escalation").await, None);
+        assert_eq!(api.notifications_after(7 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(MINUTE).await, ["lead reminder second", "boss opened second"]);
+        assert_eq!(api.next_follow_up(incident_id, "escalation").await, None);
 
         let mut events = api.env.timeline(api.env.incident_for("second").await.id).await;
         events.retain(|(kind, ..)| kind == "unacknowledged");
@@ -76,7 +76,7 @@ async fn unacknowledging_group_resumes_forecast_escalation() {
 }
 
 #[tokio::test]
-async fn unacknowledging_resends_withdrawn_reminder() {
+async fn removing_acknowledgement_resends_cancelled_reminder() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let config = json!({ "url": "https://example.com/pager" });
@@ -84,23 +84,23 @@ async fn unacknowledging_resends_withdrawn_reminder() {
             json!({ "name": "pager", "kind": "webhook", "config": config, "remind_every": "5m" });
         api.post("channels", channel).await;
         api.add_failing_monitor("shop", json!({})).await;
-        api.sent_after(TimeDelta::ZERO).await;
+        api.notifications_after(TimeDelta::ZERO).await;
         let id = api.env.incident_for("shop").await.id;
         assert_eq!(api.next_follow_up(id, "reminder").await, Some((5, json!(["pager"]))));
-        assert_eq!(api.sent_after(5 * MINUTE).await, ["pager reminder shop"]);
+        assert_eq!(api.notifications_after(5 * MINUTE).await, ["pager reminder shop"]);
 
         for method in ["POST", "DELETE"] {
             api.call(&format!("{method} incidents/{id}/acknowledge"), 200).await;
         }
         let sent_before = api.env.outbox().await.len();
         api.env.run_correlator().await;
-        assert_eq!(api.env.sent_since(sent_before).await, ["pager reminder shop"]);
+        assert_eq!(api.env.notifications_since(sent_before).await, ["pager reminder shop"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn incident_silence_pauses_only_own_escalation() {
+async fn silencing_incident_does_not_pause_other_escalations() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("lead", false).await;
@@ -117,42 +117,42 @@ async fn incident_silence_pauses_only_own_escalation() {
                 Subject { kind, id: clock::new_id::<Uuid>().to_string(), name: kind.to_string() };
             let organisation = api.env.organisation();
             let now = tx.now().await.unwrap();
-            let failing =
+            let failure_condition =
                 |_: Option<&_>| Failure::warning("test", "fails".into(), now, "so").into();
-            let opened = incidents::apply_condition(
+            let open_future = incidents::apply_condition(
                 &mut tx,
                 organisation,
                 &subject,
-                failing,
+                failure_condition,
                 json!({}),
                 now,
             );
-            ids.extend(opened.await.unwrap().1);
+            ids.extend(open_future.await.unwrap().1);
         }
         tx.commit().await.unwrap();
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await.len(), 3);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await.len(), 3);
 
         api.silence_incident(ids[0], 30).await;
-        let end_silence = api.silence_incident(ids[2], 600).await;
+        let delete_silence_request = api.silence_incident(ids[2], 600).await;
         assert_eq!(api.next_follow_up(ids[0], "escalation").await, Some((40, json!(["lead"]))));
-        assert_eq!(api.sent_after(39 * MINUTE).await, ["lead opened agent"]);
-        assert_eq!(api.sent_after(2 * MINUTE).await, ["lead opened region"]);
+        assert_eq!(api.notifications_after(39 * MINUTE).await, ["lead opened agent"]);
+        assert_eq!(api.notifications_after(2 * MINUTE).await, ["lead opened region"]);
 
-        api.call(&end_silence, 204).await;
-        assert_eq!(api.sent_after(9 * MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(2 * MINUTE).await, ["lead opened objective"]);
+        api.call(&delete_silence_request, 204).await;
+        assert_eq!(api.notifications_after(9 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(2 * MINUTE).await, ["lead opened objective"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn silencing_lead_incident_covers_whole_group() {
+async fn silencing_primary_incident_silences_whole_group() {
     on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         for name in ["first", "second"] {
             api.add_failing_monitor(name, json!({})).await;
         }
-        api.sent_after(TimeDelta::ZERO).await;
+        api.notifications_after(TimeDelta::ZERO).await;
         api.silence_incident(api.env.incident_for("first").await.id, 30).await;
         assert_eq!(api.get("silences").await["items"][0]["matchers"]["monitors"][0], "first");
         let dashboard = api.get("board").await;
@@ -161,8 +161,8 @@ async fn silencing_lead_incident_covers_whole_group() {
             silenced_until(0).is_some() && silenced_until(0) == silenced_until(1),
             "{dashboard}"
         );
-        assert_eq!(api.sent_after(39 * MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(2 * MINUTE).await, ["lead opened first"]);
+        assert_eq!(api.notifications_after(39 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(2 * MINUTE).await, ["lead opened first"]);
     })
     .await;
 }
@@ -173,16 +173,16 @@ async fn manually_resolving_flapping_incident_requires_recovery() {
         let mut api = ApiFixture::new(store, 3).await;
         let flap = json!({ "changes": 2, "within": "30m", "settle": "10m" });
         let shop = api.add_failing_monitor("shop", json!({ "policy": { "flap": flap } })).await;
-        api.sent_after(TimeDelta::ZERO).await;
+        api.notifications_after(TimeDelta::ZERO).await;
         let id = api.env.incident_for("shop").await.id;
         let path = format!("incidents/{id}");
-        let resolve = format!("POST incidents/{id}/resolve");
-        assert!(api.call(&resolve, 409).await.contains("not flapping"));
+        let resolve_request = format!("POST incidents/{id}/resolve");
+        assert!(api.call(&resolve_request, 409).await.contains("not flapping"));
         api.env.set_failing_regions(&[shop], &[]).await;
         api.env.set_failing_regions(&[shop], &[0, 1, 2]).await;
         let flapping = api.get(&path).await["flapping"].clone();
         assert_eq!((&flapping["settle"], &flapping["resolves_at"]), (&json!("10m"), &Value::Null));
-        assert!(api.call(&resolve, 409).await.contains("is failing"));
+        assert!(api.call(&resolve_request, 409).await.contains("is failing"));
 
         api.env.set_failing_regions(&[shop], &[]).await;
         let resolves_at = api.get(&path).await["flapping"]["resolves_at"].clone();
@@ -192,14 +192,14 @@ async fn manually_resolving_flapping_incident_requires_recovery() {
         let mut tx = api.env.begin().await;
         tx.execute("UPDATE agents SET complete_through = 0", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
-        assert!(api.call(&resolve, 409).await.contains("no check shows"));
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert!(api.call(&resolve_request, 409).await.contains("no check shows"));
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
 
         api.env.set_failing_regions(&[shop], &[]).await;
-        api.call(&resolve, 200).await;
-        let resolved = api.get(&path).await;
+        api.call(&resolve_request, 200).await;
+        let resolved_incident = api.get(&path).await;
         assert_eq!(
-            (&resolved["end"]["kind"], &resolved["flapping"]),
+            (&resolved_incident["end"]["kind"], &resolved_incident["flapping"]),
             (&json!("recovered"), &Value::Null)
         );
         assert!(
@@ -209,15 +209,15 @@ async fn manually_resolving_flapping_incident_requires_recovery() {
                 .recovered_at
                 .is_some_and(|recovered_at| recovered_at <= up_at)
         );
-        api.env.make_all_due().await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
+        api.env.make_notifications_due().await;
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
 
         let decisions = api.explain(id).await["decisions"].as_array().unwrap().clone();
         assert!(decisions.iter().any(|decision| decision["flapping_until"] == resolves_at));
         let resolution = decisions.iter().find(|decision| decision["kind"] == "resolved").unwrap();
         assert_eq!(resolution["replay"]["result"], "same");
         assert!(resolution["reasons"].to_string().contains("ended the wait after flapping"));
-        api.call(&resolve, 409).await;
+        api.call(&resolve_request, 409).await;
     })
     .await;
 }

@@ -16,7 +16,7 @@ const MONITOR_COUNT: usize = 2_000;
 
 /// Returns the encrypted chunks of the agent's assignment list. Rewriting a chunk always changes
 /// its ciphertext.
-async fn stored_parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
+async fn load_assignment_chunks(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
     const SQL: &str = "SELECT part, sealed_payload FROM assignment_set_parts";
     let mut tx = fixture.shared.store.read().await.unwrap();
     let rows = tx.fetch_all(SQL, params![]).await.unwrap();
@@ -24,9 +24,9 @@ async fn stored_parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
 }
 
 /// Returns the indices of the assignment chunks that differ between two snapshots.
-fn rewritten_parts(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
-    let changed = after.iter().filter(|(part, bytes)| before.get(part) != Some(*bytes));
-    changed.map(|(part, _)| *part).collect()
+fn rewritten_chunks(old_chunks: &BTreeMap<i64, Vec<u8>>, new_chunks: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
+    let changed_chunks = new_chunks.iter().filter(|(part, bytes)| old_chunks.get(part) != Some(*bytes));
+    changed_chunks.map(|(part, _)| *part).collect()
 }
 
 /// Returns the revision of each monitor assigned to the agent.
@@ -34,8 +34,8 @@ async fn assigned_revisions(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let keys = &fixture.shared.keys;
     let organisation = fixture.organisation;
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let set = assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
-    let parts = set.unwrap().unwrap().parts;
+    let assignment_set = assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
+    let parts = assignment_set.unwrap().unwrap().parts;
     let parts = parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
     let to_entry = |assignment: wire::Assignment| {
         (MonitorId::from_slice(&assignment.monitor_id).unwrap(), assignment.revision)
@@ -50,7 +50,7 @@ async fn execute(fixture: &Fixture, sql: &'static str) {
 }
 
 #[tokio::test]
-async fn single_change_reads_one_spec_and_rewrites_one_part() {
+async fn changing_one_monitor_rewrites_only_one_assignment_chunk() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut ids = Vec::new();
@@ -60,8 +60,8 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
 
         let mut planner = Planner::new(clock::new_id());
         planner.plan_pending(&fixture.shared).await.unwrap();
-        let mut before = stored_parts(&fixture).await;
-        assert!(before.len() > 3, "{} parts", before.len());
+        let mut old_chunks = load_assignment_chunks(&fixture).await;
+        assert!(old_chunks.len() > 3, "{} parts", old_chunks.len());
 
         // Corrupt all other specifications, so that their monitors become unassigned if the planner
         // reads them.
@@ -75,7 +75,7 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
         let spec = br#"{"name": "changed", "target": "https://example.com/changed"}"#;
         let spec = MonitorSpec::from_json(spec).unwrap();
         for change in ["made", "changed", "deleted"] {
-            let middle = ids[MONITOR_COUNT / 2];
+            let middle_monitor_id = ids[MONITOR_COUNT / 2];
             match change {
                 "made" => drop(expected.insert(fixture.create_monitor("new").await, 1)),
                 "changed" => {
@@ -84,7 +84,7 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
                         &mut tx,
                         keys,
                         organisation,
-                        middle,
+                        middle_monitor_id,
                         2,
                         &spec,
                         Timestamp::from_millis(1),
@@ -92,25 +92,25 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
                     .await
                     .unwrap();
                     tx.commit().await.unwrap();
-                    expected.insert(middle, 2);
+                    expected.insert(middle_monitor_id, 2);
                 }
                 _ => {
                     let mut tx = fixture.shared.store.begin().await.unwrap();
-                    let monitor = monitors::get(&mut tx, organisation, middle).await;
+                    let monitor = monitors::get(&mut tx, organisation, middle_monitor_id).await;
                     let monitor = monitor.unwrap().unwrap();
                     monitors::delete(&mut tx, organisation, &monitor, Timestamp::from_millis(1))
                         .await
                         .unwrap();
                     tx.commit().await.unwrap();
-                    expected.remove(&middle);
+                    expected.remove(&middle_monitor_id);
                 }
             }
 
             assert_eq!(planner.plan_pending(&fixture.shared).await.unwrap(), 1, "{change}");
-            let after = stored_parts(&fixture).await;
-            assert_eq!(rewritten_parts(&before, &after).len(), 1, "{change}");
+            let new_chunks = load_assignment_chunks(&fixture).await;
+            assert_eq!(rewritten_chunks(&old_chunks, &new_chunks).len(), 1, "{change}");
             assert_eq!(assigned_revisions(&fixture).await, expected, "{change}");
-            before = after;
+            old_chunks = new_chunks;
         }
         assert_eq!(
             planner.plan_pending(&fixture.shared).await.unwrap(),
@@ -122,7 +122,7 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
 }
 
 #[tokio::test]
-async fn revision_secrets_are_deleted_once_unassigned() {
+async fn old_monitor_secrets_are_deleted_once_no_longer_assigned() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let keys = &fixture.shared.keys;

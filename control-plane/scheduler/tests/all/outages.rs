@@ -38,7 +38,7 @@ async fn outage_during_warning_gets_separate_incident() {
         report_degraded(&mut env, &[shop]).await;
         report_and_correlate(&mut env, shop, &[]).await;
         let outbox = env.outbox().await;
-        let sent: Vec<_> = outbox
+        let notifications: Vec<_> = outbox
             .iter()
             .map(|(_, notice)| (notice.kind, notice.incident_id, &*notice.severity))
             .collect();
@@ -48,7 +48,7 @@ async fn outage_during_warning_gets_separate_incident() {
             (NoticeKind::Resolved, outage.id, "critical"),
             (NoticeKind::Resolved, warning.id, "warning"),
         ];
-        assert_eq!(sent, expected);
+        assert_eq!(notifications, expected);
         let summary = &outbox[2].1.summary;
         assert!(summary.contains("it was: connection refused. It is still degraded"), "{summary}");
     })
@@ -68,7 +68,7 @@ async fn full_recovery_resolves_outage_and_warning() {
             incidents.iter().all(|incident| incident.resolved_at.is_some() && !incident.flaps),
             "{incidents:?}"
         );
-        assert_eq!(env.sent_since(2).await, ["hook resolved shop", "hook resolved shop"]);
+        assert_eq!(env.notifications_since(2).await, ["hook resolved shop", "hook resolved shop"]);
     })
     .await;
 }
@@ -80,14 +80,14 @@ async fn outage_resolves_while_one_region_keeps_failing() {
         let shop = env.create_monitor("shop", "shop.example", json!({})).await;
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
         report_and_correlate(&mut env, shop, &[0]).await;
-        assert_eq!(env.sent_since(1).await, [""; 0], "the last region may still recover");
+        assert_eq!(env.notifications_since(1).await, [""; 0], "the last region may still recover");
 
         env.deliver_and_advance(TimeDelta::from_secs(140)).await;
         report_and_correlate(&mut env, shop, &[0]).await;
-        assert_eq!(env.sent_since(1).await, ["hook resolved shop"]);
-        let [local, outage] = env.incidents().await.try_into().unwrap();
+        assert_eq!(env.notifications_since(1).await, ["hook resolved shop"]);
+        let [local_incident, outage] = env.incidents().await.try_into().unwrap();
         assert!(outage.summary.contains("It still fails in eu-west"), "{}", outage.summary);
-        assert_eq!((local.scope, local.resolved_at), (Scope::Local, None));
+        assert_eq!((local_incident.scope, local_incident.resolved_at), (Scope::Local, None));
     })
     .await;
 }
@@ -106,17 +106,17 @@ async fn lagging_region_is_not_reported_as_still_failing() {
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         env.run_correlator().await;
-        assert_eq!(env.sent_since(1).await, [""; 0]);
+        assert_eq!(env.notifications_since(1).await, [""; 0]);
 
         report_and_correlate(&mut env, shop, &[]).await;
-        assert_eq!(env.sent_since(1).await, ["hook resolved shop"]);
+        assert_eq!(env.notifications_since(1).await, ["hook resolved shop"]);
         assert_eq!(env.incidents().await.len(), 1);
     })
     .await;
 }
 
 #[tokio::test]
-async fn notify_after_ignores_only_shorter_outages() {
+async fn outages_shorter_than_notification_delay_do_not_notify() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
         let policy = json!({ "policy": { "notify_after": "5m" } });
@@ -125,19 +125,19 @@ async fn notify_after_ignores_only_shorter_outages() {
         env.deliver_and_advance(TimeDelta::from_secs(290)).await;
         env.run_correlator().await;
         report_and_correlate(&mut env, shop, &[]).await;
-        assert_eq!(env.sent_since(0).await, [""; 0]);
+        assert_eq!(env.notifications_since(0).await, [""; 0]);
 
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
         env.deliver_and_advance(TimeDelta::from_mins(5)).await;
         env.run_correlator().await;
         report_and_correlate(&mut env, shop, &[]).await;
-        assert_eq!(env.sent_since(0).await, ["hook opened shop", "hook resolved shop"]);
+        assert_eq!(env.notifications_since(0).await, ["hook opened shop", "hook resolved shop"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn outages_shorter_than_notify_after_do_not_cause_flapping() {
+async fn outages_shorter_than_notification_delay_do_not_cause_flapping() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
         let policy = json!({ "policy": { "notify_after": "5m" } });
@@ -151,7 +151,7 @@ async fn outages_shorter_than_notify_after_do_not_cause_flapping() {
             assert!(env.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
         }
         assert_eq!(
-            env.sent_since(0).await,
+            env.notifications_since(0).await,
             ["hook opened shop", "hook resolved shop"],
             "the warning"
         );
@@ -171,9 +171,9 @@ async fn severity_override_does_not_affect_other_monitors() {
         env.set_failing_regions(&monitors, &[0, 1, 2]).await;
         env.run_correlator().await;
         let outbox = env.outbox().await;
-        let sent: Vec<_> =
+        let notifications: Vec<_> =
             outbox.iter().map(|(_, notice)| (&*notice.subject.name, &*notice.severity)).collect();
-        assert_eq!(sent, [("blog", "info"), ("shop", "critical")]);
+        assert_eq!(notifications, [("blog", "info"), ("shop", "critical")]);
     })
     .await;
 }

@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::planner;
 use hyperverge_control_store::agents::{self, AgentState, NewAgent};
-use hyperverge_control_store::assignments::{self, StoredSet};
+use hyperverge_control_store::assignments::{self, StoredAssignmentSet};
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{params, regions};
 use hyperverge_protocol::envelope::{self, Purpose};
@@ -19,7 +19,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 use sha2::{Digest, Sha256};
 
-async fn latest_set(fixture: &Fixture) -> StoredSet {
+async fn latest_assignments(fixture: &Fixture) -> StoredAssignmentSet {
     let mut tx = fixture.shared.store.read().await.unwrap();
     assignments::load_set_if_newer(
         &mut tx,
@@ -35,14 +35,14 @@ async fn latest_set(fixture: &Fixture) -> StoredSet {
 
 /// Verifies and decodes signed assignments as an agent would, checking the signature and then each
 /// chunk's hash.
-fn verify_set(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
-    let signed = wire::Envelope::decode(Bytes::from(set.envelope.clone())).unwrap();
+fn verify_assignments(fixture: &Fixture, assignment_set: &StoredAssignmentSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
+    let signed_envelope = wire::Envelope::decode(Bytes::from(assignment_set.envelope.clone())).unwrap();
     let key = fixture.shared.keys.enrolment_keys().assignment;
-    let payload = envelope::open(Purpose::AssignmentSet, &signed, &key).unwrap();
+    let payload = envelope::open(Purpose::AssignmentSet, &signed_envelope, &key).unwrap();
     let manifest = wire::AssignmentSet::decode(payload.clone()).unwrap();
-    let hashes: Vec<Vec<u8>> = set.parts.iter().map(|part| Sha256::digest(part).to_vec()).collect();
+    let hashes: Vec<Vec<u8>> = assignment_set.parts.iter().map(|part| Sha256::digest(part).to_vec()).collect();
     assert_eq!(manifest.part_hashes, hashes);
-    let parts = set.parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
+    let parts = assignment_set.parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
     (manifest, parts.flat_map(|part| part.assignments).collect())
 }
 
@@ -50,80 +50,80 @@ fn verify_set(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<w
 async fn monitor_is_assigned_and_replanning_is_idempotent() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
-        planner::run_once(&fixture.shared, holder).await.unwrap();
-        let (empty_set, initial_rows) = verify_set(&fixture, &latest_set(&fixture).await);
+        let process_id = clock::new_id();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
+        let (empty_set, initial_rows) = verify_assignments(&fixture, &latest_assignments(&fixture).await);
         assert!(
             initial_rows.is_empty(),
             "an agent without monitors still gets a set: it is known and idle"
         );
 
         let monitor = fixture.create_monitor("checkout").await;
-        planner::run_once(&fixture.shared, holder).await.unwrap();
-        let set = latest_set(&fixture).await;
-        let (manifest, rows) = verify_set(&fixture, &set);
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
+        let assignment_set = latest_assignments(&fixture).await;
+        let (manifest, rows) = verify_assignments(&fixture, &assignment_set);
         assert!(manifest.version > empty_set.version);
         assert_eq!(manifest.region, "eu-west");
         assert_eq!(rows.len(), 1);
         assert_eq!(rows[0].monitor_id, monitor.as_bytes().as_slice());
         assert_eq!((rows[0].interval_ms, rows[0].anchor_ms % 50), (60_000, 0));
 
-        planner::run_once(&fixture.shared, holder).await.unwrap();
-        assert_eq!(latest_set(&fixture).await, set);
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
+        assert_eq!(latest_assignments(&fixture).await, assignment_set);
         planner::run_once(&fixture.shared, clock::new_id()).await.unwrap();
-        assert_eq!(latest_set(&fixture).await, set, "another process does not hold the lease");
+        assert_eq!(latest_assignments(&fixture).await, assignment_set, "another process does not hold the lease");
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         tx.execute("UPDATE assignment_sets SET issued_at = issued_at - 3600000", params![])
             .await
             .unwrap();
         tx.commit().await.unwrap();
-        planner::run_once(&fixture.shared, holder).await.unwrap();
-        let renewed = latest_set(&fixture).await;
-        assert!(renewed.version > set.version);
-        assert_eq!(renewed.content_hash, set.content_hash);
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
+        let renewed_set = latest_assignments(&fixture).await;
+        assert!(renewed_set.version > assignment_set.version);
+        assert_eq!(renewed_set.content_hash, assignment_set.content_hash);
     })
     .await;
 }
 
 #[tokio::test]
-async fn large_set_is_split_and_drops_deleted_monitors() {
+async fn large_assignment_list_is_chunked_and_drops_deleted_monitors() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let long_target = format!("https://example.com/{}", "x".repeat(1_900));
         for index in 0..320 {
             fixture.create_monitor_with_target(&format!("m{index}"), &long_target).await;
         }
-        planner::run_once(&fixture.shared, holder).await.unwrap();
-        let set = latest_set(&fixture).await;
-        let (_, rows) = verify_set(&fixture, &set);
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
+        let assignment_set = latest_assignments(&fixture).await;
+        let (_, rows) = verify_assignments(&fixture, &assignment_set);
         assert_eq!(rows.len(), 320);
-        assert!(set.parts.len() > 1, "{} parts", set.parts.len());
+        assert!(assignment_set.parts.len() > 1, "{} parts", assignment_set.parts.len());
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         tx.execute("DELETE FROM monitors WHERE name <> 'm7'", params![]).await.unwrap();
         tx.commit().await.unwrap();
-        planner::run_once(&fixture.shared, holder).await.unwrap();
-        let (_, rows) = verify_set(&fixture, &latest_set(&fixture).await);
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
+        let (_, rows) = verify_assignments(&fixture, &latest_assignments(&fixture).await);
         assert_eq!(rows.len(), 1);
     })
     .await;
 }
 
 #[tokio::test]
-async fn successor_ignores_state_of_distrusted_agent() {
+async fn replacement_agent_does_not_inherit_faulty_agent_state() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let monitor = fixture.create_monitor("checkout").await;
-        let holder = clock::new_id();
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let process_id = clock::new_id();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let region =
             assignments::list_active_regions(&mut tx, fixture.organisation).await.unwrap()[0].id;
-        let down = StateRow {
+        let down_state = StateRow {
             revision: 1,
             state: RegionState::Down,
             since: Some(now),
@@ -140,7 +140,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
             failure: None,
         };
         let organisation = fixture.organisation;
-        states::upsert_region_state(&mut tx, organisation, monitor, region, &down).await.unwrap();
+        states::upsert_region_state(&mut tx, organisation, monitor, region, &down_state).await.unwrap();
 
         let successor_key = SigningKey::from_bytes(&[8; 32]).verifying_key();
         let id = Fingerprint::from_key(&successor_key).to_string();
@@ -163,13 +163,13 @@ async fn successor_ignores_state_of_distrusted_agent() {
         tx.execute(mark_distrusted, params![now]).await.unwrap();
         tx.commit().await.unwrap();
 
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let loaded =
+        let loaded_monitor =
             states::load_monitors(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
-        let vote = loaded.regions.into_iter().next().unwrap();
-        assert_eq!(vote.assignment.unwrap().predecessor_complete_through, None);
-        assert_eq!(vote.row.unwrap().state, RegionState::Unknown);
+        let monitor_region = loaded_monitor.regions.into_iter().next().unwrap();
+        assert_eq!(monitor_region.assignment.unwrap().predecessor_complete_through, None);
+        assert_eq!(monitor_region.row.unwrap().state, RegionState::Unknown);
     })
     .await;
 }
@@ -178,15 +178,15 @@ async fn successor_ignores_state_of_distrusted_agent() {
 async fn monitor_is_unassigned_until_agent_supports_its_kind() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let monitor = r#"{"name": "clock", "kind": "ntp", "target": "time.example.com"}"#;
         let monitor = fixture.create_monitor_from_json(monitor).await;
         let is_assigned = async || {
-            planner::run_once(&fixture.shared, holder).await.unwrap();
+            planner::run_once(&fixture.shared, process_id).await.unwrap();
             let mut tx = fixture.shared.store.read().await.unwrap();
-            let loaded =
+            let loaded_monitors =
                 states::load_monitors(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
-            loaded.iter().flat_map(|monitor| &monitor.regions).any(|vote| vote.assignment.is_some())
+            loaded_monitors.iter().flat_map(|monitor| &monitor.regions).any(|region| region.assignment.is_some())
         };
         assert!(!is_assigned().await);
 
@@ -201,16 +201,16 @@ async fn monitor_is_unassigned_until_agent_supports_its_kind() {
 
 async fn monitor_state(fixture: &Fixture, monitor: MonitorId) -> MonitorState {
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let by_id = states::load_verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
-    by_id[&monitor].clone()
+    let states_by_id = states::load_verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
+    states_by_id[&monitor].clone()
 }
 
 /// Marks the monitor as up with recent results, then moves its only agent to `state`.
 async fn deactivate_agent(fixture: &Fixture, monitor: MonitorId, state: AgentState) {
-    let up = MonitorState { verdict: Verdict::Up, ..monitor_state(fixture, monitor).await };
+    let up_state = MonitorState { verdict: Verdict::Up, ..monitor_state(fixture, monitor).await };
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
-    states::set_verdict(&mut tx, fixture.organisation, &up).await.unwrap();
+    states::set_verdict(&mut tx, fixture.organisation, &up_state).await.unwrap();
     tx.execute("UPDATE agents SET complete_through = $1", params![now]).await.unwrap();
     tx.execute("UPDATE assignments SET first_slot = first_slot - 10", params![]).await.unwrap();
     agents::set_state(&mut tx, fixture.organisation, &fixture.agent, state, "a test")
@@ -223,29 +223,29 @@ async fn deactivate_agent(fixture: &Fixture, monitor: MonitorId, state: AgentSta
 async fn revoking_agent_reevaluates_ongoing_outage() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let monitor = fixture.create_monitor("shop").await;
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
         deactivate_agent(&fixture, monitor, AgentState::Revoked).await;
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let until = tx.now().await.unwrap() + TimeDelta::from_secs(500);
+        let unchanged_until = tx.now().await.unwrap() + TimeDelta::from_secs(500);
         let mark_ongoing = "UPDATE monitor_states SET verdict = 'down', unchanged_until = $1";
-        tx.execute(mark_ongoing, params![until]).await.unwrap();
+        tx.execute(mark_ongoing, params![unchanged_until]).await.unwrap();
         tx.commit().await.unwrap();
 
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         let id_range = (MonitorId::nil(), MonitorId::max());
-        let due = states::due_for_evaluation(
+        let due_monitor_ids = states::due_for_evaluation(
             &mut tx,
             fixture.organisation,
-            Timestamp::UNIX_EPOCH..=until,
+            Timestamp::UNIX_EPOCH..=unchanged_until,
             id_range,
             9,
         )
         .await;
-        assert_eq!(due.unwrap(), [monitor]);
+        assert_eq!(due_monitor_ids.unwrap(), [monitor]);
     })
     .await;
 }
@@ -254,26 +254,26 @@ async fn revoking_agent_reevaluates_ongoing_outage() {
 async fn monitor_without_eligible_agents_becomes_unknown() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         for state in [AgentState::Quarantined, AgentState::Revoked] {
             let monitor = fixture.create_monitor(state.as_str()).await;
-            planner::run_once(&fixture.shared, holder).await.unwrap();
+            planner::run_once(&fixture.shared, process_id).await.unwrap();
             deactivate_agent(&fixture, monitor, state).await;
             assert_eq!(monitor_state(&fixture, monitor).await.verdict, Verdict::Up);
 
-            planner::run_once(&fixture.shared, holder).await.unwrap();
-            let unassigned = monitor_state(&fixture, monitor).await;
-            assert_eq!(unassigned.verdict, Verdict::Unknown, "{state:?}");
-            planner::run_once(&fixture.shared, holder).await.unwrap();
+            planner::run_once(&fixture.shared, process_id).await.unwrap();
+            let unassigned_state = monitor_state(&fixture, monitor).await;
+            assert_eq!(unassigned_state.verdict, Verdict::Unknown, "{state:?}");
+            planner::run_once(&fixture.shared, process_id).await.unwrap();
             assert_eq!(
                 monitor_state(&fixture, monitor).await,
-                unassigned,
+                unassigned_state,
                 "and nothing more is done"
             );
 
             let mut tx = fixture.shared.store.begin().await.unwrap();
-            let enrolled = AgentState::Enrolled;
-            agents::set_state(&mut tx, fixture.organisation, &fixture.agent, enrolled, "a test")
+            let enrolled_state = AgentState::Enrolled;
+            agents::set_state(&mut tx, fixture.organisation, &fixture.agent, enrolled_state, "a test")
                 .await
                 .unwrap();
             tx.commit().await.unwrap();
@@ -287,14 +287,14 @@ async fn new_regions_without_active_agents_make_verdict_unknown() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let monitor = fixture.create_monitor("checkout").await;
-        let holder = clock::new_id();
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let process_id = clock::new_id();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let states = states::lock(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
-        let up = MonitorState { verdict: Verdict::Up, ..states[0].clone() };
-        states::set_verdict(&mut tx, fixture.organisation, &up).await.unwrap();
+        let up_state = MonitorState { verdict: Verdict::Up, ..states[0].clone() };
+        states::set_verdict(&mut tx, fixture.organisation, &up_state).await.unwrap();
         tx.execute("UPDATE agents SET complete_through = $1", params![now]).await.unwrap();
 
         for (region, key) in [("us-east", 9), ("ap-south", 10)] {
@@ -313,7 +313,7 @@ async fn new_regions_without_active_agents_make_verdict_unknown() {
         }
         tx.commit().await.unwrap();
 
-        planner::run_once(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, process_id).await.unwrap();
         assert_eq!(monitor_state(&fixture, monitor).await.verdict, Verdict::Unknown);
     })
     .await;

@@ -30,7 +30,7 @@ async fn setup_with_local_route(store: Store) -> MultiRegionFixture {
 /// Returns the channel, kind and monitor names of each notification after the first `skip`.
 async fn sent_notices(env: &MultiRegionFixture, skip: usize) -> Vec<SentNotice> {
     let outbox = env.outbox().await.into_iter().skip(skip);
-    let mut sent: Vec<SentNotice> = outbox
+    let mut notifications: Vec<SentNotice> = outbox
         .map(|(channel, notice)| {
             let mut names = notice.group.map(|group| group.members).unwrap_or_default();
             names.sort_unstable();
@@ -38,8 +38,8 @@ async fn sent_notices(env: &MultiRegionFixture, skip: usize) -> Vec<SentNotice> 
             (channel, notice.kind, names)
         })
         .collect();
-    sent.sort();
-    sent
+    notifications.sort();
+    notifications
 }
 
 fn notices(entries: &[(&str, NoticeKind, &str)]) -> Vec<SentNotice> {
@@ -49,9 +49,9 @@ fn notices(entries: &[(&str, NoticeKind, &str)]) -> Vec<SentNotice> {
         .collect()
 }
 
-async fn run_until_settled(env: &mut MultiRegionFixture) {
+async fn flush_notifications(env: &mut MultiRegionFixture) {
     for _ in 0..3 {
-        env.make_all_due().await;
+        env.make_notifications_due().await;
         env.run_correlator().await;
     }
 }
@@ -65,18 +65,18 @@ async fn all_groups(env: &MultiRegionFixture) -> Vec<StoredGroup> {
 async fn outage_starting_in_one_region_alerts_and_resolves_once() {
     on_both_databases(async |store| {
         let mut env = setup(store).await;
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", json!({})).await;
-        env.set_failing_regions(&[first, second], &[0]).await;
-        run_until_settled(&mut env).await;
-        let low_priority = all_groups(&env).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
+        flush_notifications(&mut env).await;
+        let low_priority_groups = all_groups(&env).await;
         assert_eq!(
-            (low_priority.len(), low_priority[0].quiet, low_priority[0].paged),
+            (low_priority_groups.len(), low_priority_groups[0].quiet, low_priority_groups[0].paged),
             (1, true, false)
         );
 
-        env.set_failing_regions(&[first, second], &[0, 1]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0, 1]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await, notices(&[("hook", Opened, "one+two")]));
         let groups = all_groups(&env).await;
         assert_eq!((groups.len(), groups[0].quiet, groups[0].paged), (1, false, true));
@@ -85,8 +85,8 @@ async fn outage_starting_in_one_region_alerts_and_resolves_once() {
             assert_eq!(incident.group_id, Some(groups[0].id));
         }
 
-        env.set_failing_regions(&[first, second], &[]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Resolved, "one+two")]));
         assert!(all_groups(&env).await[0].resolved_at.is_some());
     })
@@ -94,23 +94,23 @@ async fn outage_starting_in_one_region_alerts_and_resolves_once() {
 }
 
 #[tokio::test]
-async fn low_priority_group_and_outage_resolve_separately() {
+async fn single_region_warning_and_outage_send_separate_recoveries() {
     on_both_databases(async |store| {
         let mut env = setup_with_local_route(store).await;
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", json!({})).await;
-        env.set_failing_regions(&[first, second], &[0]).await;
-        run_until_settled(&mut env).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await, notices(&[("near", Opened, "one+two")]));
 
-        env.set_failing_regions(&[first, second], &[0, 1]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0, 1]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Opened, "one+two")]));
         let is_open = |group: &&StoredGroup| group.resolved_at.is_none();
         assert_eq!(all_groups(&env).await.iter().filter(is_open).count(), 2);
 
-        env.set_failing_regions(&[first, second], &[]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[]).await;
+        flush_notifications(&mut env).await;
         let expected = [("hook", Resolved, "one+two"), ("near", Resolved, "one+two")];
         assert_eq!(sent_notices(&env, 2).await, notices(&expected));
     })
@@ -118,54 +118,54 @@ async fn low_priority_group_and_outage_resolve_separately() {
 }
 
 #[tokio::test]
-async fn low_priority_lead_can_lead_later_outage_group() {
+async fn single_region_failure_can_grow_into_grouped_outage() {
     on_both_databases(async |store| {
         let mut env = setup(store).await;
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", json!({})).await;
-        let late = env.create_monitor("late", "edge.example", json!({})).await;
-        env.set_failing_regions(&[first, second], &[0]).await;
-        run_until_settled(&mut env).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        let late_monitor = env.create_monitor("late", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
+        flush_notifications(&mut env).await;
 
-        env.set_failing_regions(&[second], &[]).await;
-        env.set_failing_regions(&[first], &[0, 1]).await;
-        run_until_settled(&mut env).await;
-        env.set_failing_regions(&[late], &[0, 1]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[second_monitor], &[]).await;
+        env.set_failing_regions(&[first_monitor], &[0, 1]).await;
+        flush_notifications(&mut env).await;
+        env.set_failing_regions(&[late_monitor], &[0, 1]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await.len(), 1, "named when a minute is over");
 
         env.advance_one_minute().await;
-        run_until_settled(&mut env).await;
+        flush_notifications(&mut env).await;
         // The late member wasn't in the first notification, so the channel gets an update.
         let expected = [("hook", Opened, "one"), ("hook", Widened, "late+one")];
         assert_eq!(sent_notices(&env, 0).await, notices(&expected));
 
-        let lead = env.incident_for("one").await;
+        let primary_incident = env.incident_for("one").await;
         let groups = all_groups(&env).await;
         let outage_group = groups.iter().find(|group| !group.quiet).unwrap();
-        assert_eq!((outage_group.lead_incident_id, outage_group.paged), (lead.id, true));
+        assert_eq!((outage_group.lead_incident_id, outage_group.paged), (primary_incident.id, true));
         assert_eq!(env.incident_for("late").await.group_id, Some(outage_group.id));
 
-        env.set_failing_regions(&[first, late], &[]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[first_monitor, late_monitor], &[]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 2).await, notices(&[("hook", Resolved, "late+one")]));
     })
     .await;
 }
 
 #[tokio::test]
-async fn low_priority_lead_alerts_together_with_dependants() {
+async fn spreading_failure_sends_one_alert_including_dependent_monitors() {
     on_both_databases(async |store| {
         let mut env = setup_with_local_route(store).await;
         let gateway = env.create_monitor("gateway", "edge.example", json!({})).await;
-        let other = env.create_monitor("other", "edge.example", json!({})).await;
+        let other_monitor = env.create_monitor("other", "edge.example", json!({})).await;
         let child_spec = json!({ "depends_on": ["gateway"] });
         let child = env.create_monitor("child", "child.example", child_spec).await;
-        env.set_failing_regions(&[gateway, other], &[0]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[gateway, other_monitor], &[0]).await;
+        flush_notifications(&mut env).await;
 
         env.set_failing_regions(&[gateway, child], &[0, 1]).await;
-        run_until_settled(&mut env).await;
+        flush_notifications(&mut env).await;
         let groups = all_groups(&env).await;
         let outage_group = groups.iter().find(|group| !group.quiet).unwrap();
         assert_eq!(outage_group.cause.kind, CauseKind::Parent);
@@ -177,7 +177,7 @@ async fn low_priority_lead_alerts_together_with_dependants() {
 }
 
 #[tokio::test]
-async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
+async fn monitor_channels_are_notified_once_failure_reaches_quorum() {
     on_both_databases(async |store| {
         let mut env = setup_with_local_route(store).await;
         env.create_channel("shop", false).await;
@@ -188,23 +188,23 @@ async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
 
         env.set_failing_regions(&[first_monitor, second_monitor], &[0, 1]).await;
         env.set_failing_regions(&[third_monitor], &[2]).await;
-        run_until_settled(&mut env).await;
-        let low_priority = env.incident_for("three").await;
+        flush_notifications(&mut env).await;
+        let low_priority_incident = env.incident_for("three").await;
         assert!(
-            low_priority.stays_warning && !low_priority.paged && low_priority.group_id.is_none()
+            low_priority_incident.stays_warning && !low_priority_incident.paged && low_priority_incident.group_id.is_none()
         );
         let initial_notices = [("hook", Opened, "one+two"), ("near", Opened, "three")];
         assert_eq!(sent_notices(&env, 0).await, notices(&initial_notices));
 
         env.set_failing_regions(&[third_monitor], &[1, 2]).await;
         env.advance_one_minute().await;
-        run_until_settled(&mut env).await;
+        flush_notifications(&mut env).await;
         let later_notices = [("shop", Opened, "one+three+two")];
         assert_eq!(sent_notices(&env, 2).await, notices(&later_notices));
         assert!(env.incident_for("three").await.paged);
 
         env.set_failing_regions(&[first_monitor, second_monitor, third_monitor], &[]).await;
-        run_until_settled(&mut env).await;
+        flush_notifications(&mut env).await;
         let resolutions = sent_notices(&env, 3).await;
         let count_for = |channel: &str| {
             resolutions.iter().filter(|(recipient, ..)| recipient == channel).count()
@@ -220,27 +220,27 @@ async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
 
 /// Checks the notifications when two single-region failures are grouped and only the group's
 /// primary monitor then goes down. The other monitor recovers either first or last.
-async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
+async fn check_only_primary_goes_down(store: Store, member_recovers_first: bool) {
     let mut env = setup_with_local_route(store).await;
-    let first = env.create_monitor("one", "edge.example", json!({})).await;
-    let second = env.create_monitor("two", "edge.example", json!({})).await;
-    env.set_failing_regions(&[first, second], &[0]).await;
-    run_until_settled(&mut env).await;
-    let lead = all_groups(&env).await[0].lead_incident_id;
-    let [(lead, name), (member, _)] = if env.incident_for("one").await.id == lead {
-        [(first, "one"), (second, "two")]
+    let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+    let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+    env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
+    flush_notifications(&mut env).await;
+    let primary_incident_id = all_groups(&env).await[0].lead_incident_id;
+    let [(primary_monitor, name), (member, _)] = if env.incident_for("one").await.id == primary_incident_id {
+        [(first_monitor, "one"), (second_monitor, "two")]
     } else {
-        [(second, "two"), (first, "one")]
+        [(second_monitor, "two"), (first_monitor, "one")]
     };
 
     if member_recovers_first {
         env.set_failing_regions(&[member], &[]).await;
-        run_until_settled(&mut env).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, [], "the lead still fails");
     }
-    for (monitor, failing) in [(lead, &[0, 1][..]), (lead, &[]), (member, &[])] {
-        env.set_failing_regions(&[monitor], failing).await;
-        run_until_settled(&mut env).await;
+    for (monitor, failing_regions) in [(primary_monitor, &[0, 1][..]), (primary_monitor, &[]), (member, &[])] {
+        env.set_failing_regions(&[monitor], failing_regions).await;
+        flush_notifications(&mut env).await;
     }
 
     let mut expected =
@@ -251,27 +251,27 @@ async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
 }
 
 #[tokio::test]
-async fn low_priority_group_resolves_when_lead_recovers_first() {
-    on_both_databases(async |store| check_lead_alerting_alone(store, false).await).await;
+async fn warning_group_resolves_when_primary_monitor_recovers_first() {
+    on_both_databases(async |store| check_only_primary_goes_down(store, false).await).await;
 }
 
 #[tokio::test]
-async fn low_priority_group_resolves_when_member_recovers_first() {
-    on_both_databases(async |store| check_lead_alerting_alone(store, true).await).await;
+async fn warning_group_resolves_when_primary_monitor_recovers_last() {
+    on_both_databases(async |store| check_only_primary_goes_down(store, true).await).await;
 }
 
 #[tokio::test]
-async fn unnotified_group_notifies_once_channel_exists() {
+async fn ongoing_grouped_outage_notifies_newly_added_channel() {
     on_both_databases(async |store| {
         let mut env = setup(store).await;
         let mut tx = env.begin().await;
         tx.execute("DELETE FROM channels", params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", json!({})).await;
-        env.set_failing_regions(&[first, second], &[0, 1]).await;
-        run_until_settled(&mut env).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0, 1]).await;
+        flush_notifications(&mut env).await;
         let group = &all_groups(&env).await[0];
         assert_eq!((group.resolved_at, sent_notices(&env, 0).await), (None, vec![]));
         for incident in env.incidents().await {
@@ -282,34 +282,34 @@ async fn unnotified_group_notifies_once_channel_exists() {
 
         // Add a channel, then widen the outage to all regions.
         env.create_channel("hook", true).await;
-        env.set_failing_regions(&[first, second], &[0, 1, 2]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0, 1, 2]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await, notices(&[("hook", Opened, "one+two")]));
         let groups = all_groups(&env).await;
         assert_eq!((groups.len(), groups[0].paged), (1, true));
         assert!(env.incidents().await.iter().all(|incident| incident.paged));
 
-        env.set_failing_regions(&[first, second], &[]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Resolved, "one+two")]));
     })
     .await;
 }
 
 #[tokio::test]
-async fn unnotified_group_resolves_silently_with_last_member() {
+async fn group_that_never_alerted_sends_no_recovery_notification() {
     on_both_databases(async |store| {
         let mut env = setup(store).await;
-        let first = env.create_monitor("one", "edge.example", json!({})).await;
-        let second = env.create_monitor("two", "edge.example", json!({})).await;
-        env.set_failing_regions(&[first, second], &[0]).await;
-        run_until_settled(&mut env).await;
-        env.set_failing_regions(&[first], &[]).await;
-        run_until_settled(&mut env).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
+        flush_notifications(&mut env).await;
+        env.set_failing_regions(&[first_monitor], &[]).await;
+        flush_notifications(&mut env).await;
         assert_eq!(all_groups(&env).await[0].resolved_at, None);
 
-        env.set_failing_regions(&[second], &[]).await;
-        run_until_settled(&mut env).await;
+        env.set_failing_regions(&[second_monitor], &[]).await;
+        flush_notifications(&mut env).await;
         assert!(all_groups(&env).await[0].resolved_at.is_some());
         assert_eq!(sent_notices(&env, 0).await, []);
     })

@@ -68,20 +68,20 @@ async fn headline_shows_currently_failing_count_and_names() {
         let mut api = ApiFixture::new(store, 3).await;
         api.execute("UPDATE channels SET remind_every = 120000").await;
         let cart = api.add_failing_monitor("cart", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened cart"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened cart"]);
 
-        let mut others = Vec::new();
+        let mut other_monitors = Vec::new();
         for name in ["login", "shop", "blog", "docs"] {
-            others.push(api.add_failing_monitor(name, json!({})).await);
+            other_monitors.push(api.add_failing_monitor(name, json!({})).await);
         }
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(MINUTE).await, ["hook widened cart"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(MINUTE).await, ["hook widened cart"]);
         let expected = "[DOWN] 5 monitors on the host edge.example: login, shop, blog and 2 more";
         assert_eq!(api.last_message().await.headline, expected);
 
-        api.env.set_failing_regions(&[&[cart], &others[1..]].concat(), &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(2 * MINUTE).await, ["hook reminder login"]);
+        api.env.set_failing_regions(&[&[cart], &other_monitors[1..]].concat(), &[]).await;
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(2 * MINUTE).await, ["hook reminder login"]);
         let expected = "[STILL DOWN] 1 of 5 monitors on the host edge.example: login";
         assert_eq!(api.last_message().await.headline, expected);
         let summary = &api.get("groups").await["items"][0]["summary"];
@@ -91,42 +91,42 @@ async fn headline_shows_currently_failing_count_and_names() {
 }
 
 #[tokio::test]
-async fn headline_names_only_members_routed_to_channel() {
+async fn headline_lists_only_monitors_routed_to_channel() {
     on_both_databases(async |store| {
         let mut api = crate::follow_ups::fixture_with_escalation(store).await;
         api.add_failing_monitor("cart", json!({})).await;
         api.add_failing_monitor("shop", json!({})).await;
-        api.sent_after(TimeDelta::ZERO).await;
-        let lead = api.env.incident_for("cart").await.id;
-        api.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
+        api.notifications_after(TimeDelta::ZERO).await;
+        let incident_id = api.env.incident_for("cart").await.id;
+        api.call(&format!("POST incidents/{incident_id}/acknowledge"), 200).await;
 
         let search = api.add_failing_monitor("search", json!({})).await;
-        assert_eq!(api.sent_after(MINUTE).await.len(), 1);
+        assert_eq!(api.notifications_after(MINUTE).await.len(), 1);
         let title = "[DOWN] 3 monitors on the host edge.example";
         assert_eq!(api.last_message().await.headline, format!("{title}: search, cart, shop"));
-        assert_eq!(api.sent_after(10 * MINUTE).await, ["lead opened search"]);
+        assert_eq!(api.notifications_after(10 * MINUTE).await, ["lead opened search"]);
         assert_eq!(api.last_message().await.headline, format!("{title}: search and 2 more"));
 
         api.env.set_failing_regions(&[search], &[]).await;
-        api.sent_after(TimeDelta::ZERO).await;
-        assert_eq!(api.sent_after(2 * MINUTE).await, ["lead resolved search"]);
+        api.notifications_after(TimeDelta::ZERO).await;
+        assert_eq!(api.notifications_after(2 * MINUTE).await, ["lead resolved search"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn recovered_flapping_member_is_not_reported_as_down() {
+async fn recovered_flapping_monitor_is_not_reported_as_down() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let cart = api.add_failing_monitor("cart", json!({})).await;
         let shop = api
             .add_failing_monitor("shop", json!({ "policy": { "flap": { "changes": 2 } } }))
             .await;
-        api.sent_after(TimeDelta::ZERO).await;
+        api.notifications_after(TimeDelta::ZERO).await;
 
         api.env.set_failing_regions(&[shop], &[0]).await;
         api.env.set_failing_regions(&[cart, shop], &[]).await;
-        assert_eq!(api.sent_after(MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(MINUTE).await, NO_NOTIFICATIONS);
         let summary = &api.get("groups").await["items"][0]["summary"];
         assert_eq!(summary, "2 monitors on the host edge.example were down; 1 is flapping");
         let id = api.env.incident_for("shop").await.id;
@@ -136,7 +136,7 @@ async fn recovered_flapping_member_is_not_reported_as_down() {
         assert!(post_mortem.contains(expected), "{post_mortem}");
 
         api.env.set_failing_regions(&[shop], &[0, 1, 2]).await;
-        api.sent_after(MINUTE).await;
+        api.notifications_after(MINUTE).await;
         let summary = &api.get("groups").await["items"][0]["summary"];
         assert_eq!(summary, "1 of 2 monitors on the host edge.example are down");
     })
@@ -144,18 +144,18 @@ async fn recovered_flapping_member_is_not_reported_as_down() {
 }
 
 #[tokio::test]
-async fn update_mentions_member_that_already_recovered() {
+async fn group_update_mentions_monitor_that_already_recovered() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.add_failing_monitor("cart", json!({})).await;
         api.add_failing_monitor("shop", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened cart"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened cart"]);
 
         let login = api.add_failing_monitor("login", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
         api.env.set_failing_regions(&[login], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::from_secs(20)).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(TimeDelta::from_secs(40)).await, ["hook widened cart"]);
+        assert_eq!(api.notifications_after(TimeDelta::from_secs(20)).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::from_secs(40)).await, ["hook widened cart"]);
         let intro = api.last_message().await.lead;
         assert!(intro.starts_with("login was down too for a while. 2 of 3 monitors"), "{intro}");
     })
@@ -163,7 +163,7 @@ async fn update_mentions_member_that_already_recovered() {
 }
 
 #[tokio::test]
-async fn group_sends_one_scope_update_for_all_members() {
+async fn grouped_outage_spreading_to_more_regions_sends_one_update() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut ids = Vec::new();
@@ -182,7 +182,7 @@ async fn group_sends_one_scope_update_for_all_members() {
             (&ids[..1], &[0, 1], &["hook widened a"]),
         ] {
             api.env.set_failing_regions(monitors, regions).await;
-            assert_eq!(api.sent_after(TimeDelta::ZERO).await, expected, "{regions:?}");
+            assert_eq!(api.notifications_after(TimeDelta::ZERO).await, expected, "{regions:?}");
         }
     })
     .await;
@@ -196,34 +196,34 @@ async fn raising_severity_notifies_route_and_clears_acknowledgement() {
         let route = json!({ "name": "critical", "match": { "severity": ["critical"] }, "channels": ["pager"] });
         api.post("routes", route).await;
         let shop = api.add_failing_monitor("shop", json!({ "notify": ["hook"], "labels": { "severity": "warning" } })).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
         api.acknowledge(api.env.incident_for("shop").await.id).await;
         api.edit_monitor(shop, |spec| spec.labels.clear()).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook widened shop", "pager opened shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook widened shop", "pager opened shop"]);
         let incident = api.env.incident_for("shop").await;
         assert_eq!((incident.state, incident.severity.as_str()), (IncidentState::Open, "critical"));
 
         api.acknowledge(incident.id).await;
         api.edit_monitor(shop, |_| {}).await;
-        assert_eq!(api.sent_after(MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(MINUTE).await, NO_NOTIFICATIONS);
         assert_eq!(api.env.incident_for("shop").await.state, IncidentState::Acknowledged);
     })
     .await;
 }
 
 #[tokio::test]
-async fn parent_resolution_omits_children_still_failing() {
+async fn recovery_notification_omits_dependent_monitors_still_failing() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let db = api.env.create_monitor("db", "db.example", json!({})).await;
         let shop = api.add_failing_monitor("shop", json!({ "depends_on": ["db"] })).await;
         api.env.set_failing_regions(&[db], ALL_REGIONS).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened db"]);
-        assert_eq!(api.sent_after(10 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened db"]);
+        assert_eq!(api.notifications_after(10 * MINUTE).await, NO_NOTIFICATIONS);
 
         api.env.set_failing_regions(&[db], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved db"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved db"]);
         let resolution = api.last_message().await;
         assert!(
             resolution.members.is_empty() && resolution.lead.starts_with("db is up again"),
@@ -232,7 +232,7 @@ async fn parent_resolution_omits_children_still_failing() {
 
         api.env.advance_time(TimeDelta::from_secs(10)).await;
         api.env.set_failing_regions(&[shop], ALL_REGIONS).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened shop"]);
     })
     .await;
 }
@@ -265,7 +265,7 @@ async fn disabled_channel_is_notified_once_reenabled() {
 }
 
 #[tokio::test]
-async fn legacy_alerts_are_not_resent_and_keep_their_key() {
+async fn alerts_sent_before_upgrade_are_not_resent() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("boss", false).await;
@@ -275,7 +275,7 @@ async fn legacy_alerts_are_not_resent_and_keep_their_key() {
             api.add_failing_monitor("a", json!({})).await,
             api.add_failing_monitor("b", json!({})).await,
         ];
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
         for sql in [
             "DELETE FROM alert_members",
@@ -284,11 +284,11 @@ async fn legacy_alerts_are_not_resent_and_keep_their_key() {
         ] {
             api.execute(sql).await;
         }
-        assert_eq!(api.sent_after(5 * MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.sent_after(5 * MINUTE).await, ["boss opened a"]);
+        assert_eq!(api.notifications_after(5 * MINUTE).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(5 * MINUTE).await, ["boss opened a"]);
 
         api.env.set_failing_regions(&ids, &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved a", "boss resolved a"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved a", "boss resolved a"]);
         let outbox = api.env.outbox().await;
         assert!(outbox.iter().all(|(_, notice)| notice.incident_id == outbox[0].1.incident_id));
     })
@@ -296,14 +296,14 @@ async fn legacy_alerts_are_not_resent_and_keep_their_key() {
 }
 
 #[tokio::test]
-async fn parent_alert_counts_transitive_dependants() {
+async fn alert_counts_direct_and_indirect_dependent_monitors() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let net = api.env.create_monitor("net", "net.example", json!({})).await;
         api.add_failing_monitor("api", json!({ "depends_on": ["net"] })).await;
         api.add_failing_monitor("ui", json!({ "depends_on": ["api"] })).await;
         api.env.set_failing_regions(&[net], ALL_REGIONS).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened net"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened net"]);
         let expected = "[DOWN] net and 2 monitors that depend on it";
         assert_eq!(api.last_message().await.headline, expected);
     })
@@ -311,12 +311,12 @@ async fn parent_alert_counts_transitive_dependants() {
 }
 
 #[tokio::test]
-async fn reminder_after_downtime_waits_for_new_failure() {
+async fn reminder_after_server_downtime_waits_for_fresh_failure() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.execute("UPDATE channels SET remind_every = 120000").await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
         api.env.deliver_and_advance(2 * MINUTE).await;
         let mut tx = api.env.begin().await;
@@ -331,35 +331,35 @@ async fn reminder_after_downtime_waits_for_new_failure() {
         tx.execute(sql, params![now - TimeDelta::from_millis(1)]).await.unwrap();
         tx.commit().await.unwrap();
 
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
         api.env.set_failing_regions(&[shop], ALL_REGIONS).await;
         api.execute("UPDATE alert_marks SET due_at = 1").await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook reminder shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook reminder shop"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn delayed_group_delivery_stays_open_while_any_member_fails() {
+async fn group_alert_stays_open_while_any_monitor_fails() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let members = [
             api.add_failing_monitor("cart", json!({})).await,
             api.add_failing_monitor("login", json!({})).await,
         ];
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened cart"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened cart"]);
 
         for (member, expected_state) in members.into_iter().zip(["open", "resolved"]) {
             api.env.set_failing_regions(&[member], &[]).await;
-            api.sent_after(TimeDelta::ZERO).await;
+            api.notifications_after(TimeDelta::ZERO).await;
             let mut tx = api.env.begin().await;
             let query =
                 tx.fetch_optional("SELECT id FROM deliveries WHERE kind = 'opened'", params![]);
             let id = query.await.unwrap().unwrap().get("id").unwrap();
-            let opening =
+            let opening_delivery =
                 deliveries::get(&mut tx, api.env.organisation(), id).await.unwrap().unwrap();
             assert_eq!(
-                deliveries::load_alert_status(&mut tx, &opening).await.unwrap().unwrap().state,
+                deliveries::load_alert_status(&mut tx, &opening_delivery).await.unwrap().unwrap().state,
                 expected_state
             );
         }

@@ -52,7 +52,7 @@ impl ApiFixture {
 
     /// Makes all pending notifications due and runs the correlator.
     pub(crate) async fn flush_notifications(&mut self) {
-        self.env.make_all_due().await;
+        self.env.make_notifications_due().await;
         self.env.run_correlator().await;
     }
 
@@ -69,36 +69,36 @@ impl ApiFixture {
             };
             let mut tx = self.env.base.shared.store.read().await.unwrap();
             let outages = history::load_outages(&mut tx, span, 9).await.unwrap();
-            let pages = &outages[0].notifications;
-            let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
+            let notifications = &outages[0].notifications;
+            let kinds: Vec<NoticeKind> = notifications.iter().map(|notification| notification.kind).collect();
             assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
             assert!(
                 outages[0]
                     .first_notified_at()
                     .is_some_and(|paged_at| paged_at >= outages[0].opened_at)
             );
-            assert_eq!(pages[0].regions, ["eu-west"]);
+            assert_eq!(notifications[0].regions, ["eu-west"]);
         }
     }
 
     /// Asserts that both the incident and the monitor explanations describe the monitors' group.
     async fn assert_group_is_explained(
         &self,
-        [lead_monitor, second_monitor, late_monitor]: [MonitorId; 3],
+        [primary_monitor, second_monitor, late_monitor]: [MonitorId; 3],
     ) {
         let incident_id = async |name: &str| self.env.incident_for(name).await.id;
-        let lead = incident_id("one").await;
-        let late = incident_id("three").await;
-        let explanation = self.explain(late).await;
+        let primary_incident_id = incident_id("one").await;
+        let late_incident_id = incident_id("three").await;
+        let explanation = self.explain(late_incident_id).await;
         let group = &explanation["group"];
         assert_eq!(group["cause"], json!({ "kind": "host", "value": "edge.example" }));
-        assert_eq!(group["lead"], json!({ "id": lead, "name": "one" }));
+        assert_eq!(group["lead"], json!({ "id": primary_incident_id, "name": "one" }));
         assert_eq!((&group["role"], &group["paged"]), (&json!("member"), &json!(true)));
         assert_eq!((&group["member_count"], &group["unresolved_count"]), (&json!(3), &json!(0)));
         let names = group["members"].as_array().unwrap().iter();
         let names: Vec<_> = names.map(|member| &member["subject"]["name"]).collect();
         assert_eq!(names, ["one", "two", "three"]);
-        assert_eq!(group["members"][0]["id"], json!(lead));
+        assert_eq!(group["members"][0]["id"], json!(primary_incident_id));
         let notified_text = group["told"].as_str().unwrap();
         assert!(
             notified_text.starts_with("notified with one; its end is reported"),
@@ -108,13 +108,13 @@ impl ApiFixture {
         // Both the failure and the recovery were notified as part of the group's primary incident.
         let deliveries = explanation["deliveries"].as_array().unwrap();
         assert!(
-            deliveries.iter().all(|delivery| delivery["through"] == json!(lead)),
+            deliveries.iter().all(|delivery| delivery["through"] == json!(primary_incident_id)),
             "{deliveries:?}"
         );
         let channels_for = |kind: &str| {
-            let matching = deliveries.iter().filter(|delivery| delivery["kind"] == kind);
+            let matching_deliveries = deliveries.iter().filter(|delivery| delivery["kind"] == kind);
             let mut channels: Vec<_> =
-                matching.map(|delivery| delivery["channel"].as_str().unwrap()).collect();
+                matching_deliveries.map(|delivery| delivery["channel"].as_str().unwrap()).collect();
             channels.sort_unstable();
             channels
         };
@@ -122,7 +122,7 @@ impl ApiFixture {
         assert_eq!(channels_for("resolved"), ["hook", "late", "shop"]);
         let summary = explanation["summary"].as_str().unwrap();
         assert!(summary.contains("late was notified with one"), "{summary}");
-        let lead_explanation = self.explain(lead).await;
+        let lead_explanation = self.explain(primary_incident_id).await;
         assert_eq!(lead_explanation["group"]["role"], "lead");
         assert!(
             lead_explanation["deliveries"]
@@ -143,11 +143,11 @@ impl ApiFixture {
         assert_eq!(during_outage["group"]["lead"]["name"], "one");
         let outage_summary = during_outage["summary"].as_str().unwrap();
         assert!(outage_summary.contains("with one, which leads its group"), "{outage_summary}");
-        assert_eq!(during_outage["deliveries"][0]["through"], json!(lead));
+        assert_eq!(during_outage["deliveries"][0]["through"], json!(primary_incident_id));
         let opened_at = self.env.incident_for("one").await.opened_at;
-        let before_grouping = explain_at(lead_monitor, opened_at).await;
+        let before_grouping = explain_at(primary_monitor, opened_at).await;
         assert_eq!(before_grouping["group"], Value::Null, "there was no group yet");
-        let path = format!("/api/v1/incidents/{late}/post-mortem");
+        let path = format!("/api/v1/incidents/{late_incident_id}/post-mortem");
         let post_mortem = self.app.get(&path, &self.token).await.assert_status(200).text;
         assert!(post_mortem.contains("late, with its group"), "{post_mortem}");
 
@@ -202,8 +202,8 @@ fn assert_any_contains(lines: &[String], expected: &str) {
     );
 }
 
-pub(crate) fn json_timestamp(ms: Timestamp) -> Value {
-    serde_json::to_value(ApiTimestamp::from(ms)).unwrap()
+pub(crate) fn json_timestamp(timestamp: Timestamp) -> Value {
+    serde_json::to_value(ApiTimestamp::from(timestamp)).unwrap()
 }
 
 fn quorum_any() -> Value {
@@ -211,34 +211,34 @@ fn quorum_any() -> Value {
 }
 
 #[tokio::test]
-async fn individual_withdrawn_and_unrouted_notifications_are_reproducible() {
+async fn decisions_to_send_or_skip_notifications_are_reproducible() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let env = &mut api.env;
         // Put all monitors on one site, so that failures from a single region aren't blamed on its
         // agent.
-        let standalone = env.create_monitor("alone", "alone.site.example", quorum_any()).await;
-        let brief = env.create_monitor("brief", "brief.site.example", json!({})).await;
-        let narrowing = env.create_monitor("narrow", "narrow.site.example", json!({})).await;
+        let standalone_monitor = env.create_monitor("alone", "alone.site.example", quorum_any()).await;
+        let brief_outage_monitor = env.create_monitor("brief", "brief.site.example", json!({})).await;
+        let recovering_monitor = env.create_monitor("narrow", "narrow.site.example", json!({})).await;
         let below_quorum = env.create_monitor("quiet", "quiet.site.example", json!({})).await;
-        let stale = env.create_monitor("old", "old.site.example", json!({})).await;
+        let stale_monitor = env.create_monitor("old", "old.site.example", json!({})).await;
 
-        env.set_failing_regions(&[standalone, below_quorum], &[0]).await;
-        env.set_failing_regions(&[brief, narrowing], &[0, 1]).await;
-        env.set_failing_regions(&[brief], &[]).await;
-        env.set_failing_regions(&[narrowing], &[0]).await;
+        env.set_failing_regions(&[standalone_monitor, below_quorum], &[0]).await;
+        env.set_failing_regions(&[brief_outage_monitor, recovering_monitor], &[0, 1]).await;
+        env.set_failing_regions(&[brief_outage_monitor], &[]).await;
+        env.set_failing_regions(&[recovering_monitor], &[0]).await;
         api.flush_notifications().await;
-        api.env.set_failing_regions(&[standalone], &[0, 1, 2]).await;
+        api.env.set_failing_regions(&[standalone_monitor], &[0, 1, 2]).await;
         api.flush_notifications().await;
-        api.env.set_failing_regions(&[standalone, narrowing, below_quorum], &[]).await;
+        api.env.set_failing_regions(&[standalone_monitor, recovering_monitor, below_quorum], &[]).await;
         api.flush_notifications().await;
 
-        api.env.set_failing_regions(&[stale], &[0, 1]).await;
+        api.env.set_failing_regions(&[stale_monitor], &[0, 1]).await;
         let mut tx = api.env.begin().await;
-        let backdate = "UPDATE agents SET complete_through = complete_through - 3600000";
-        tx.execute(backdate, params![]).await.unwrap();
-        let backdate = "UPDATE region_states SET observed_at = observed_at - 3600000";
-        tx.execute(backdate, params![]).await.unwrap();
+        let backdate_sql = "UPDATE agents SET complete_through = complete_through - 3600000";
+        tx.execute(backdate_sql, params![]).await.unwrap();
+        let backdate_sql = "UPDATE region_states SET observed_at = observed_at - 3600000";
+        tx.execute(backdate_sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         api.flush_notifications().await;
 
@@ -269,9 +269,9 @@ async fn grouping_decisions_are_reproducible() {
         let mut api = ApiFixture::new(store, 1).await;
         let env = &mut api.env;
         env.create_channel("shop", false).await;
-        let lead = env.create_monitor("one", "edge.example", json!({})).await;
+        let primary_monitor = env.create_monitor("one", "edge.example", json!({})).await;
         let member = env.create_monitor("two", "edge.example", json!({ "notify": ["shop"] })).await;
-        env.set_failing_regions(&[lead, member], &[0]).await;
+        env.set_failing_regions(&[primary_monitor, member], &[0]).await;
         env.run_correlator().await;
 
         env.create_channel("late", false).await;
@@ -282,23 +282,23 @@ async fn grouping_decisions_are_reproducible() {
         env.run_correlator().await;
 
         // The group's primary monitor recovers before the other members.
-        env.set_failing_regions(&[lead], &[]).await;
+        env.set_failing_regions(&[primary_monitor], &[]).await;
         env.run_correlator().await;
         env.set_failing_regions(&[member, late_member], &[]).await;
         api.flush_notifications().await;
         api.env.deliver_all().await;
-        api.assert_group_is_explained([lead, member, late_member]).await;
+        api.assert_group_is_explained([primary_monitor, member, late_member]).await;
 
         // An incident that has already been notified becomes the primary incident of a group when
         // others start at about the same time.
         let env = &mut api.env;
-        let first = env.create_monitor("first", "host.example", json!({})).await;
-        env.set_failing_regions(&[first], &[0]).await;
+        let first_monitor = env.create_monitor("first", "host.example", json!({})).await;
+        env.set_failing_regions(&[first_monitor], &[0]).await;
         env.backdate_unnotified_incidents().await;
         env.run_correlator().await;
-        let second =
+        let second_monitor =
             env.create_monitor("second", "host.example", json!({ "notify": ["shop"] })).await;
-        env.set_failing_regions(&[second], &[0]).await;
+        env.set_failing_regions(&[second_monitor], &[0]).await;
         env.backdate_unnotified_incidents().await;
         env.run_correlator().await;
         env.advance_one_minute().await;
@@ -319,20 +319,20 @@ async fn grouping_decisions_are_reproducible() {
 }
 
 #[tokio::test]
-async fn large_group_decisions_are_reproducible_from_truncated_evidence() {
+async fn large_group_decisions_are_reproducible_from_truncated_inputs() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut tx = api.env.begin().await;
-        let mut failing = Vec::new();
-        let mut healthy = Vec::new();
+        let mut failing_monitors = Vec::new();
+        let mut healthy_monitors = Vec::new();
         for number in 0..180 {
             let name = format!("m{number}");
             let host = format!("m{number}.site.example");
-            let ids = if number < 130 { &mut failing } else { &mut healthy };
+            let ids = if number < 130 { &mut failing_monitors } else { &mut healthy_monitors };
             ids.push(api.env.insert_monitor(&mut tx, &name, &host, quorum_any()).await);
         }
-        api.env.set_failing_regions_in_tx(&mut tx, &failing, &[0]).await;
-        api.env.set_failing_regions_in_tx(&mut tx, &healthy, &[]).await;
+        api.env.set_failing_regions_in_tx(&mut tx, &failing_monitors, &[0]).await;
+        api.env.set_failing_regions_in_tx(&mut tx, &healthy_monitors, &[]).await;
         tx.commit().await.unwrap();
 
         api.flush_notifications().await;
@@ -349,7 +349,7 @@ async fn large_group_decisions_are_reproducible_from_truncated_evidence() {
 async fn suppression_decisions_are_reproducible() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
-        let noisy = api.env.create_monitor("noisy", "noisy.example", json!({})).await;
+        let silenced_monitor = api.env.create_monitor("noisy", "noisy.example", json!({})).await;
         let in_maintenance = api.env.create_monitor("moved", "moved.example", json!({})).await;
         let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
@@ -362,7 +362,7 @@ async fn suppression_decisions_are_reproducible() {
             "ends_at": ends_at, "matchers": { "monitors": ["moved"] } });
         let window = api.post("maintenance-windows", window).await;
 
-        api.env.set_failing_regions(&[noisy, in_maintenance], &[0]).await;
+        api.env.set_failing_regions(&[silenced_monitor, in_maintenance], &[0]).await;
         api.flush_notifications().await;
         api.env.set_failing_regions(&[in_maintenance], &[]).await;
         api.flush_notifications().await;
@@ -391,11 +391,11 @@ async fn dependency_decisions_are_reproducible() {
             "policy": { "recover_after": 1 } });
         let env = &mut api.env;
         let gateway = env.create_monitor("gateway", "gateway.example", json!({})).await;
-        let early = env.create_monitor("early", "early.example", child_spec.clone()).await;
-        env.set_failing_regions(&[gateway, early], &[0]).await;
+        let early_child = env.create_monitor("early", "early.example", child_spec.clone()).await;
+        env.set_failing_regions(&[gateway, early_child], &[0]).await;
         env.run_correlator().await;
-        let late = env.create_monitor("late", "late.example", child_spec).await;
-        env.set_failing_regions(&[late], &[0]).await;
+        let late_child = env.create_monitor("late", "late.example", child_spec).await;
+        env.set_failing_regions(&[late_child], &[0]).await;
         api.flush_notifications().await;
 
         api.env.set_failing_regions(&[gateway], &[]).await;
@@ -405,7 +405,7 @@ async fn dependency_decisions_are_reproducible() {
         tx.execute(sql, params![gateway.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
         api.env.backdate_unnotified_incidents().await;
-        api.env.set_failing_regions(&[early, late], &[0]).await;
+        api.env.set_failing_regions(&[early_child, late_child], &[0]).await;
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
@@ -457,7 +457,7 @@ async fn flapping_decisions_are_reproducible() {
 }
 
 #[tokio::test]
-async fn trust_loss_and_recovery_are_reproducible() {
+async fn unreliable_agent_decisions_are_reproducible() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut tx = api.env.begin().await;
@@ -476,9 +476,9 @@ async fn trust_loss_and_recovery_are_reproducible() {
 
         api.env.set_failing_regions(&ids, &[]).await;
         let mut tx = api.env.begin().await;
-        let backdate_distrust =
+        let backdate_sql =
             "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
-        tx.execute(backdate_distrust, params![]).await.unwrap();
+        tx.execute(backdate_sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         api.flush_notifications().await;
         api.flush_notifications().await;
@@ -499,7 +499,7 @@ async fn trust_loss_and_recovery_are_reproducible() {
 }
 
 #[tokio::test]
-async fn resolutions_caused_by_distrust_are_reproducible() {
+async fn closing_false_incidents_from_faulty_agent_is_reproducible() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut ids = Vec::new();
@@ -530,7 +530,7 @@ async fn region_offline_and_online_decisions_are_reproducible() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let shared = api.env.base.shared.clone();
-        let holder = clock::new_id();
+        let process_id = clock::new_id();
         let set_heartbeat_age = async |age: TimeDelta| {
             let mut tx = shared.store.begin().await.unwrap();
             let now = tx.now().await.unwrap();
@@ -542,9 +542,9 @@ async fn region_offline_and_online_decisions_are_reproducible() {
         api.env.base.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         set_heartbeat_age(TimeDelta::from_secs(65)).await;
         let mut cursor = Cursor::default();
-        run_once(&shared, holder, &mut cursor).await.unwrap();
+        run_once(&shared, process_id, &mut cursor).await.unwrap();
         set_heartbeat_age(TimeDelta::ZERO).await;
-        run_once(&shared, holder, &mut cursor).await.unwrap();
+        run_once(&shared, process_id, &mut cursor).await.unwrap();
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
@@ -558,7 +558,7 @@ async fn region_offline_and_online_decisions_are_reproducible() {
 }
 
 #[tokio::test]
-async fn suppressed_child_is_listed_without_deliveries() {
+async fn monitor_suppressed_by_dependency_shows_no_deliveries() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let child_spec = json!({ "depends_on": ["gateway"] });
@@ -579,15 +579,15 @@ async fn suppressed_child_is_listed_without_deliveries() {
         );
         let summary = explanation["summary"].as_str().unwrap();
         assert!(summary.contains("nobody was notified (it depends on gateway"), "{summary}");
-        let current = api.get(&format!("monitors/{child}/explain")).await;
-        let summary = current["summary"].as_str().unwrap();
+        let monitor_explanation = api.get(&format!("monitors/{child}/explain")).await;
+        let summary = monitor_explanation["summary"].as_str().unwrap();
         assert!(summary.contains("it depends on gateway, which is down"), "{summary}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn evidence_size_stays_bounded_for_many_late_members() {
+async fn stored_decision_inputs_stay_bounded_as_group_grows() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut ids = Vec::new();
@@ -596,8 +596,8 @@ async fn evidence_size_stays_bounded_for_many_late_members() {
                 api.env.create_monitor(&format!("m{number}"), "edge.example", json!({})).await,
             );
         }
-        for failing in [&ids[..2], &ids[2..]] {
-            api.env.set_failing_regions(failing, &[0, 1, 2]).await;
+        for failing_monitors in [&ids[..2], &ids[2..]] {
+            api.env.set_failing_regions(failing_monitors, &[0, 1, 2]).await;
             api.env.run_correlator().await;
         }
 

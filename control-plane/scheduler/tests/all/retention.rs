@@ -41,8 +41,8 @@ async fn only_expired_batch_records_are_deleted() {
 
         retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let remaining = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
-        let numbers: Vec<i64> = remaining.iter().map(|row| row.get("number").unwrap()).collect();
+        let remaining_rows = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
+        let numbers: Vec<i64> = remaining_rows.iter().map(|row| row.get("number").unwrap()).collect();
         assert_eq!(numbers, [2]);
     })
     .await;
@@ -70,7 +70,7 @@ async fn suppressions_are_retained_as_long_as_related_data() {
                 let created_at = starts_at;
                 let row = StoredSuppression {
                     suppression,
-                    repeats: None,
+                    recurrence: None,
                     name_changes: Default::default(),
                     revision,
                     created_by,
@@ -84,8 +84,8 @@ async fn suppressions_are_retained_as_long_as_related_data() {
         retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for (table, kind, retention_days) in SUPPRESSION_TABLES {
-            let unfiltered = params![None::<bool>, now];
-            let remaining = table.list(&mut tx, organisation, None, 9, unfiltered).await.unwrap();
+            let empty_filter = params![None::<bool>, now];
+            let remaining = table.list(&mut tx, organisation, None, 9, empty_filter).await.unwrap();
             let remaining: Vec<_> = remaining.into_iter().map(|row| row.suppression).collect();
             let texts: Vec<_> =
                 remaining.iter().map(|suppression| suppression.text.as_str()).collect();
@@ -94,14 +94,14 @@ async fn suppressions_are_retained_as_long_as_related_data() {
         }
 
         let past_time = now - 95 * DAY;
-        let active = suppressions::list_active(&mut tx, organisation, past_time).await.unwrap();
-        assert_eq!(active.len(), 3, "the past is still answered for");
+        let active_suppressions = suppressions::list_active(&mut tx, organisation, past_time).await.unwrap();
+        assert_eq!(active_suppressions.len(), 3, "the past is still answered for");
     })
     .await;
 }
 
 #[tokio::test]
-async fn confirmations_expire_with_results() {
+async fn confirmation_requests_are_deleted_after_result_retention_period() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -136,7 +136,7 @@ async fn confirmations_expire_with_results() {
 }
 
 #[tokio::test]
-async fn distrust_and_skipped_confirmations_expire_with_results() {
+async fn retention_deletes_old_agent_trust_and_confirmation_records() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -158,8 +158,8 @@ async fn distrust_and_skipped_confirmations_expire_with_results() {
             let region_id = clock::new_id();
             let agent_id = "it".to_owned();
             let reason = SkipReason::Cooldown;
-            let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
-            confirmations::record_skipped(&mut tx, organisation, &skipped, event_time)
+            let skipped_confirmations = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
+            confirmations::record_skipped(&mut tx, organisation, &skipped_confirmations, event_time)
                 .await
                 .unwrap();
             presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), event_time)

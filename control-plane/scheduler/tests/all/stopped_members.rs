@@ -1,7 +1,7 @@
 //! Tests for group members that are deleted or disabled while failing.
 
 use crate::replay::ApiFixture;
-use hyperverge_control_core::incident::ClosureReason;
+use hyperverge_control_core::incident::IncidentCloseReason;
 use hyperverge_control_core::notification::{DeliveryContext, compose};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::evaluation;
@@ -19,22 +19,22 @@ async fn deleted_and_disabled_members_are_not_reported_as_recovered() {
             ids.push(api.env.create_monitor(name, "edge.example", json!({})).await);
         }
         api.env.set_failing_regions(&ids, &[0]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened one"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened one"]);
 
         api.env.set_failing_regions(&ids[..1], &[]).await;
         let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
-        for (id, ending) in [(ids[1], ClosureReason::Deleted), (ids[2], ClosureReason::Disabled)] {
+        for (id, close_reason) in [(ids[1], IncidentCloseReason::Deleted), (ids[2], IncidentCloseReason::Disabled)] {
             let spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
-            evaluation::reset_monitor(&mut tx, organisation, id, &spec, ending, now).await.unwrap();
+            evaluation::reset_monitor(&mut tx, organisation, id, &spec, close_reason, now).await.unwrap();
         }
         tx.commit().await.unwrap();
-        assert_eq!(api.sent_after(TimeDelta::from_mins(1)).await, ["hook resolved one"]);
+        assert_eq!(api.notifications_after(TimeDelta::from_mins(1)).await, ["hook resolved one"]);
 
         let (_, notice) = api.env.outbox().await.pop().unwrap();
-        let on_time =
+        let delivery_context =
             DeliveryContext { created_at: now, now, replayed: false, incident_state: None };
-        let message = compose(&notice, None, &on_time);
+        let message = compose(&notice, None, &delivery_context);
         let expected_suffix = ": 2 monitors were deleted or disabled, so the failure may go on";
         assert!(message.lead.ends_with(expected_suffix), "{}", message.lead);
         let members: Vec<_> =

@@ -9,7 +9,7 @@ use serde_json::json;
 const NO_NOTIFICATIONS: [&str; 0] = [];
 
 #[tokio::test]
-async fn group_stays_open_while_late_member_is_pending() {
+async fn group_stays_open_while_newly_added_monitor_is_failing() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let never_flaps = json!({ "policy": { "flap": { "changes": 0 } } });
@@ -17,40 +17,40 @@ async fn group_stays_open_while_late_member_is_pending() {
             api.add_failing_monitor("a", never_flaps).await,
             api.add_failing_monitor("b", json!({})).await,
         ];
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
-        let late = api.add_failing_monitor("c", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened a"]);
+        let late_monitor = api.add_failing_monitor("c", json!({})).await;
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
         api.env.set_failing_regions(&initial_members, &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook widened c"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook widened c"]);
 
         api.env.set_failing_regions(&initial_members[..1], &[0, 1, 2]).await;
-        assert_eq!(api.sent_after(TimeDelta::from_secs(61)).await.len(), 1);
+        assert_eq!(api.notifications_after(TimeDelta::from_secs(61)).await.len(), 1);
         let group = api.env.outbox().await.pop().unwrap().1.group.unwrap();
         assert_eq!(group.count, 3, "a monitor that fails again counts once");
-        api.env.set_failing_regions(&[initial_members[0], late], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::from_secs(61)).await, ["hook resolved a"]);
+        api.env.set_failing_regions(&[initial_members[0], late_monitor], &[]).await;
+        assert_eq!(api.notifications_after(TimeDelta::from_secs(61)).await, ["hook resolved a"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn late_member_notifies_own_team_immediately_with_own_labels() {
+async fn monitor_joining_group_notifies_its_team_immediately() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("search", false).await;
         let a = api.add_failing_monitor("a", json!({})).await;
         let b = api.add_failing_monitor("b", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
-        let late = api
+        let late_monitor = api
             .add_failing_monitor("c", json!({ "notify": ["search"], "labels": { "team": "c" } }))
             .await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["search opened c"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["search opened c"]);
 
-        api.env.set_failing_regions(&[late], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        api.env.set_failing_regions(&[late_monitor], &[]).await;
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
         api.env.set_failing_regions(&[a, b], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved a", "search resolved c"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved a", "search resolved c"]);
         for (channel, notice) in api.env.outbox().await {
             assert_eq!(notice.labels.contains_key("team"), channel == "search");
         }
@@ -59,35 +59,35 @@ async fn late_member_notifies_own_team_immediately_with_own_labels() {
 }
 
 #[tokio::test]
-async fn member_dropping_below_quorum_sends_no_recovery() {
+async fn partial_recovery_of_grouped_monitor_sends_no_notification() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("search", false).await;
         let a = api.add_failing_monitor("a", json!({})).await;
         let b = api.add_failing_monitor("b", json!({})).await;
         api.add_failing_monitor("c", json!({ "notify": ["search"] })).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await.len(), 2);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await.len(), 2);
         api.env.set_failing_regions(&[b], &[]).await;
-        assert_eq!(api.sent_after(TimeDelta::from_mins(2)).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::from_mins(2)).await, NO_NOTIFICATIONS);
 
         let mut tx = api.env.begin().await;
         let sql = "UPDATE incidents SET verdict = 'up', scope = 'local' WHERE subject_id = $1";
         tx.execute(sql, params![a.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
     })
     .await;
 }
 
 #[tokio::test]
-async fn late_outage_stays_critical_when_lead_is_downgraded() {
+async fn group_update_stays_critical_when_first_incident_is_downgraded() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let (a, _) = (
             api.add_failing_monitor("a", json!({})).await,
             api.add_failing_monitor("b", json!({})).await,
         );
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
         let mut tx = api.env.begin().await;
         let sql = "UPDATE incidents SET verdict = 'up', scope = 'local', severity = 'warning'
@@ -99,7 +99,7 @@ async fn late_outage_stays_critical_when_lead_is_downgraded() {
         tx.commit().await.unwrap();
 
         api.add_failing_monitor("c", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::from_mins(2)).await, ["hook widened c"]);
+        assert_eq!(api.notifications_after(TimeDelta::from_mins(2)).await, ["hook widened c"]);
         let (_, update) = api.env.outbox().await.pop().unwrap();
         assert_eq!((update.verdict.as_str(), update.severity.as_str()), ("down", "critical"));
     })
@@ -115,14 +115,14 @@ async fn newly_routed_channel_receives_outage_and_reminders() {
         tx.execute("UPDATE channels SET remind_every = 60000", params![]).await.unwrap();
         tx.commit().await.unwrap();
         let shop = api.add_failing_monitor("shop", json!({})).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
         api.post("routes", json!({ "name": "night", "channels": ["night"] })).await;
-        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["night opened shop"]);
-        assert_eq!(api.sent_after(TimeDelta::from_mins(1)).await, ["night reminder shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["night opened shop"]);
+        assert_eq!(api.notifications_after(TimeDelta::from_mins(1)).await, ["night reminder shop"]);
         api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(
-            api.sent_after(TimeDelta::ZERO).await,
+            api.notifications_after(TimeDelta::ZERO).await,
             ["hook resolved shop", "night resolved shop"]
         );
     })
@@ -141,7 +141,7 @@ async fn http_errors_from_unrelated_targets_are_not_grouped_by_region() {
         api.env.set_failing_regions_with_reason(&mut tx, &ids, &[0], "status").await;
         tx.commit().await.unwrap();
         assert_eq!(
-            api.sent_after(TimeDelta::from_mins(1)).await,
+            api.notifications_after(TimeDelta::from_mins(1)).await,
             ["hook opened a", "hook opened b", "hook opened c"]
         );
     })

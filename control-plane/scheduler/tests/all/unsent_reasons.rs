@@ -56,7 +56,7 @@ impl ApiFixture {
 }
 
 #[tokio::test]
-async fn pending_alert_explanation_ignores_unsent_low_priority_notice() {
+async fn explanation_reports_why_outage_alert_is_still_pending() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let shop = api.env.create_monitor("shop", "shop.example", json!({})).await;

@@ -30,9 +30,9 @@ async fn monitors_degraded_before_upgrade_share_one_notification() {
         let mut tx = env.begin().await;
         env.set_degraded(&mut tx, &ids).await;
         // Simulate the older version, which by default didn't notify about degraded monitors.
-        let suppress_intents =
+        let suppress_notifications_sql =
             "UPDATE page_intents SET settled_at = 1, outcome = 'held', hold_reason = 'x'";
-        assert_eq!(tx.execute(suppress_intents, params![]).await.unwrap(), 3);
+        assert_eq!(tx.execute(suppress_notifications_sql, params![]).await.unwrap(), 3);
         tx.execute("UPDATE incidents SET started_at = started_at - 90000", params![])
             .await
             .unwrap();
@@ -44,7 +44,7 @@ async fn monitors_degraded_before_upgrade_share_one_notification() {
 
         env.run_correlator().await;
         assert_eq!(env.outbox().await.len(), 0, "two minutes for the agents to come back");
-        env.make_all_due().await;
+        env.make_notifications_due().await;
         env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1, "{outbox:?}");

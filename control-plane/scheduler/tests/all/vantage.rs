@@ -30,15 +30,15 @@ async fn failures_from_single_agent_open_agent_incident() {
 
         let agent_incidents = |incidents: Vec<_>| {
             let all_incidents: Vec<Incident> = incidents;
-            let matching = all_incidents
+            let matching_incidents = all_incidents
                 .iter()
                 .filter(|incident| incident.subject_kind == SubjectKind::Agent)
                 .cloned();
-            matching.collect::<Vec<_>>()
+            matching_incidents.collect::<Vec<_>>()
         };
-        let opened = agent_incidents(env.incidents().await);
-        assert_eq!(opened.len(), 1);
-        assert!(opened[0].summary.contains("5 monitors"), "{}", opened[0].summary);
+        let opened_incidents = agent_incidents(env.incidents().await);
+        assert_eq!(opened_incidents.len(), 1);
+        assert!(opened_incidents[0].summary.contains("5 monitors"), "{}", opened_incidents[0].summary);
         let all_incidents = env.incidents().await;
         assert!(
             all_incidents
@@ -48,11 +48,11 @@ async fn failures_from_single_agent_open_agent_incident() {
         );
 
         let mut tx = env.begin().await;
-        let standings = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
-        assert_eq!(standings.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 1);
+        let trust_states = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
+        assert_eq!(trust_states.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 1);
         drop(tx);
 
-        env.make_all_due().await;
+        env.make_notifications_due().await;
         env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1, "{outbox:?}");
@@ -61,11 +61,11 @@ async fn failures_from_single_agent_open_agent_incident() {
         // Once the agent agrees with the others, its results count again and its incident resolves.
         env.set_failing_regions(&ids, &[]).await;
         let mut tx = env.begin().await;
-        let backdate = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
-        tx.execute(backdate, params![]).await.unwrap();
+        let backdate_sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
+        tx.execute(backdate_sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         for _ in 0..2 {
-            env.make_all_due().await;
+            env.make_notifications_due().await;
             env.run_correlator().await;
         }
         assert!(agent_incidents(env.incidents().await)[0].resolved_at.is_some());
@@ -78,7 +78,7 @@ async fn failures_from_single_agent_open_agent_incident() {
 
 /// Gets the second region's agent flagged as unreliable, by making it the only agent to report
 /// failures for five unrelated monitors (each with a quorum of one). Returns the monitor IDs.
-async fn distrust_second_agent(env: &mut MultiRegionFixture) -> Vec<MonitorId> {
+async fn make_second_agent_unreliable(env: &mut MultiRegionFixture) -> Vec<MonitorId> {
     let mut ids = Vec::new();
     for number in 0..5 {
         let quorum_any = json!({ "policy": { "quorum": "any" } });
@@ -89,12 +89,12 @@ async fn distrust_second_agent(env: &mut MultiRegionFixture) -> Vec<MonitorId> {
     env.run_correlator().await;
 
     let mut tx = env.begin().await;
-    let standings = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
-    assert_eq!(standings.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 1);
+    let trust_states = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
+    assert_eq!(trust_states.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 1);
     ids
 }
 
-async fn backdate_distrust(env: &MultiRegionFixture) {
+async fn backdate_unreliable_flags(env: &MultiRegionFixture) {
     let mut tx = env.begin().await;
     let sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
     tx.execute(sql, params![]).await.unwrap();
@@ -102,10 +102,10 @@ async fn backdate_distrust(env: &MultiRegionFixture) {
 }
 
 #[tokio::test]
-async fn revoking_distrusted_agent_resolves_its_incident() {
+async fn revoking_faulty_agent_resolves_its_incident() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
-        distrust_second_agent(&mut env).await;
+        make_second_agent_unreliable(&mut env).await;
         let agent = env.region_agent(1).1.to_owned();
         let mut tx = env.begin().await;
         let organisation = env.organisation();
@@ -113,7 +113,7 @@ async fn revoking_distrusted_agent_resolves_its_incident() {
         assert!(agents::set_state(&mut tx, organisation, &agent, state, "gone").await.unwrap());
         tx.commit().await.unwrap();
         for _ in 0..3 {
-            env.make_all_due().await;
+            env.make_notifications_due().await;
             env.run_correlator().await;
         }
 
@@ -127,20 +127,20 @@ async fn revoking_distrusted_agent_resolves_its_incident() {
         let mut tx = env.begin().await;
         tx.execute("DELETE FROM region_states", params![]).await.unwrap();
         let now = tx.now().await.unwrap();
-        let with_work = intents::organisations_with_work(&mut tx, now, 3, 9).await.unwrap();
-        assert!(with_work.is_empty(), "nothing is left to do");
+        let busy_organisations = intents::organisations_with_work(&mut tx, now, 3, 9).await.unwrap();
+        assert!(busy_organisations.is_empty(), "nothing is left to do");
     })
     .await;
 }
 
 #[tokio::test]
-async fn regaining_trust_preserves_concurrently_ingested_state() {
+async fn reinstating_agent_preserves_concurrently_ingested_results() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
-        let ids = distrust_second_agent(&mut env).await;
+        let ids = make_second_agent_unreliable(&mut env).await;
         env.set_failing_regions(&ids[1..], &[]).await;
         env.set_failing_regions(&ids[..1], &[1]).await;
-        backdate_distrust(&env).await;
+        backdate_unreliable_flags(&env).await;
         let organisation = env.organisation();
         let (region, _) = env.region_agent(1);
 
@@ -148,9 +148,9 @@ async fn regaining_trust_preserves_concurrently_ingested_state() {
         let mut ingest_tx = env.begin().await;
         states::lock(&mut ingest_tx, organisation, vec![ids[0]]).await.unwrap();
         let now = ingest_tx.now().await.unwrap();
-        let newer =
+        let newer_state =
             StateRow { latest_slot: now.as_millis() / 60_000 + 7, ..down_state_row(now, "status") };
-        states::upsert_region_state(&mut ingest_tx, organisation, ids[0], region, &newer)
+        states::upsert_region_state(&mut ingest_tx, organisation, ids[0], region, &newer_state)
             .await
             .unwrap();
 
@@ -165,10 +165,10 @@ async fn regaining_trust_preserves_concurrently_ingested_state() {
         correlator_task.await.unwrap().unwrap();
 
         let mut tx = store.read().await.unwrap();
-        let standings = agents::list_trust_states(&mut tx, organisation).await.unwrap();
-        assert!(standings.iter().all(|agent| agent.distrusted_at.is_none()), "believed again");
+        let trust_states = agents::list_trust_states(&mut tx, organisation).await.unwrap();
+        assert!(trust_states.iter().all(|agent| agent.distrusted_at.is_none()), "believed again");
         let rows = states::load_region_states(&mut tx, organisation, vec![ids[0]]).await.unwrap();
-        assert_eq!(rows[0].2.latest_slot, newer.latest_slot, "the newest is not forgotten");
+        assert_eq!(rows[0].2.latest_slot, newer_state.latest_slot, "the newest is not forgotten");
         assert_eq!(rows[0].2.state, RegionState::Unknown, "and counts no more than the others");
     })
     .await;
@@ -199,7 +199,7 @@ async fn region_with_only_faulty_agents_gets_one_incident() {
         // Store a recent success from another region for comparison.
         let mut tx = env.begin().await;
         let now = tx.now().await.unwrap();
-        let up = StateRow {
+        let up_state = StateRow {
             state: RegionState::Up,
             failures: 0,
             successes: 1,
@@ -208,7 +208,7 @@ async fn region_with_only_faulty_agents_gets_one_incident() {
         };
         for monitor in &ids {
             let region = env.region_agent(0).0;
-            states::upsert_region_state(&mut tx, env.organisation(), *monitor, region, &up)
+            states::upsert_region_state(&mut tx, env.organisation(), *monitor, region, &up_state)
                 .await
                 .unwrap();
         }
@@ -226,8 +226,8 @@ async fn region_with_only_faulty_agents_gets_one_incident() {
         let expected = "region-1 is distrusted: its agents see 8 monitors fail";
         assert!(summary.starts_with(expected), "{summary}");
         let mut tx = env.begin().await;
-        let standings = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
-        assert_eq!(standings.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 2);
+        let trust_states = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
+        assert_eq!(trust_states.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 2);
     })
     .await;
 }

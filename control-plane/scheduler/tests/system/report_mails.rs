@@ -10,7 +10,7 @@ use hyperverge_test_servers::python::{SmtpServer, remaining_output};
 use serde_json::json;
 
 #[tokio::test]
-async fn missed_periods_are_emailed_once_and_failures_recorded() {
+async fn missed_reports_are_emailed_once_and_failures_recorded() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store.clone()).await;
         let mut server = SmtpServer::start().await;
@@ -29,13 +29,13 @@ async fn missed_periods_are_emailed_once_and_failures_recorded() {
         for _ in 0..2 {
             report_mails::run_once(&editor.app.shared).await.unwrap();
         }
-        let first = server.next_email().await;
-        let second = server.next_email().await;
-        assert_ne!(first.headers["subject"], second.headers["subject"]);
-        assert!(first.text.contains("Average uptime: no data"), "{first:?}");
-        assert!(first.html.contains("&lt;b&gt;Shop</h1>") && !first.html.contains("var("), "{first:?}");
-        assert!(first.attachments[0].as_str().unwrap().contains("<h1>&lt;b&gt;Shop</h1>"), "{first:?}");
-        assert!(first.attachments[1].as_str().unwrap().starts_with("monitor,title,"), "{first:?}");
+        let first_email = server.next_email().await;
+        let second_email = server.next_email().await;
+        assert_ne!(first_email.headers["subject"], second_email.headers["subject"]);
+        assert!(first_email.text.contains("Average uptime: no data"), "{first_email:?}");
+        assert!(first_email.html.contains("&lt;b&gt;Shop</h1>") && !first_email.html.contains("var("), "{first_email:?}");
+        assert!(first_email.attachments[0].as_str().unwrap().contains("<h1>&lt;b&gt;Shop</h1>"), "{first_email:?}");
+        assert!(first_email.attachments[1].as_str().unwrap().starts_with("monitor,title,"), "{first_email:?}");
         assert_eq!(remaining_output(server).await, "");
 
         let emails = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"].take();

@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationI
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{AlertSnapshot, RESUME_GRACE_PERIOD, RecipientResolver};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::alerts::marks::{self, StoredMark};
+use hyperverge_control_store::alerts::marks::{self, StoredReconcileRequest};
 use hyperverge_control_store::{
     StoreError, Tx, alerts, channels, groups, incidents, intents, objectives, presence,
     suppressions,
@@ -19,7 +19,7 @@ pub use subjects::{load_affected_monitors, load_monitor_facts};
 
 /// An alert snapshot, the queued reconciliation requests that it covers, and the organisation's
 /// channels and routes.
-pub type LoadedAlerts = (AlertSnapshot, Vec<StoredMark>, RecipientResolver);
+pub type LoadedAlerts = (AlertSnapshot, Vec<StoredReconcileRequest>, RecipientResolver);
 
 /// Loads the given incidents and all incidents that share a group or an alert with them.
 ///
@@ -53,62 +53,62 @@ pub fn load_alerts(
 async fn load_related(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    mut to_load: Vec<IncidentId>,
-) -> Result<(AlertSnapshot, Vec<StoredMark>), StoreError> {
+    mut ids_to_load: Vec<IncidentId>,
+) -> Result<(AlertSnapshot, Vec<StoredReconcileRequest>), StoreError> {
     let mut snapshot = AlertSnapshot::default();
-    let mut loaded_marks = Vec::new();
+    let mut reconcile_requests = Vec::new();
     let mut sent_alerts = BTreeMap::new();
-    while !to_load.is_empty() {
-        loaded_marks.extend(marks::list_for_incidents(tx, organisation_id, &to_load).await?);
-        let mut loaded = incidents::get_many(tx, organisation_id, to_load.clone()).await?;
-        let led_groups = groups::find_by_leads(tx, organisation_id, to_load).await?;
-        if !led_groups.is_empty() {
-            loaded_marks.extend(
+    while !ids_to_load.is_empty() {
+        reconcile_requests.extend(marks::list_for_incidents(tx, organisation_id, &ids_to_load).await?);
+        let mut loaded_incidents = incidents::get_many(tx, organisation_id, ids_to_load.clone()).await?;
+        let related_groups = groups::find_by_primary_incidents(tx, organisation_id, ids_to_load).await?;
+        if !related_groups.is_empty() {
+            reconcile_requests.extend(
                 marks::list_for_groups(
                     tx,
                     organisation_id,
-                    led_groups.iter().map(|group| group.id).collect(),
+                    related_groups.iter().map(|group| group.id).collect(),
                 )
                 .await?,
             );
-            loaded.extend(
+            loaded_incidents.extend(
                 incidents::list_in_groups(
                     tx,
                     organisation_id,
-                    led_groups.iter().map(|group| group.id).collect(),
+                    related_groups.iter().map(|group| group.id).collect(),
                 )
                 .await?,
             );
         }
-        snapshot.groups.extend(led_groups.into_iter().map(|group| (group.id, group)));
+        snapshot.groups.extend(related_groups.into_iter().map(|group| (group.id, group)));
 
-        let ids: Vec<IncidentId> = loaded.iter().map(|incident| incident.id).collect();
+        let ids: Vec<IncidentId> = loaded_incidents.iter().map(|incident| incident.id).collect();
         let rows = alerts::load_members(tx, organisation_id, &ids).await?;
-        let missing_groups = loaded
+        let missing_groups = loaded_incidents
             .iter()
             .filter_map(|incident| incident.group_id)
             .filter(|id| !snapshot.groups.contains_key(id));
         let missing_groups: BTreeSet<GroupId> = missing_groups.collect();
-        let mut referenced: BTreeSet<IncidentId> =
+        let mut referenced_ids: BTreeSet<IncidentId> =
             rows.iter().flat_map(|row| [row.incident_id, row.key.lead]).collect();
         sent_alerts
             .extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
         snapshot
             .paging
             .incidents
-            .extend(loaded.into_iter().map(|incident| (incident.id, incident)));
+            .extend(loaded_incidents.into_iter().map(|incident| (incident.id, incident)));
 
-        referenced.retain(|id| !snapshot.paging.incidents.contains_key(id));
+        referenced_ids.retain(|id| !snapshot.paging.incidents.contains_key(id));
         if !missing_groups.is_empty() {
             let other_groups =
                 groups::get_many(tx, organisation_id, missing_groups.into_iter().collect()).await?;
-            referenced.extend(other_groups.iter().map(|group| group.lead_incident_id));
+            referenced_ids.extend(other_groups.iter().map(|group| group.lead_incident_id));
         }
-        to_load = referenced.into_iter().collect();
+        ids_to_load = referenced_ids.into_iter().collect();
     }
 
-    snapshot.sent = sent_alerts.into_values().collect();
-    Ok((snapshot, loaded_marks))
+    snapshot.sent_alerts = sent_alerts.into_values().collect();
+    Ok((snapshot, reconcile_requests))
 }
 
 async fn load_context(
@@ -120,33 +120,33 @@ async fn load_context(
     let paging = &mut snapshot.paging;
     let incidents = &paging.incidents;
     let ids = Vec::from_iter(paging.incidents.keys().copied());
-    snapshot.pending = intents::incidents_with_pending(tx, organisation_id, ids.clone()).await?;
+    snapshot.pending_incidents = intents::incidents_with_pending_notifications(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::load_outboxes(tx, organisation_id, ids).await?;
 
-    let legacy: Vec<&Incident> =
+    let legacy_incidents: Vec<&Incident> =
         incidents.values().filter(|incident| incident.has_legacy_announcement()).collect();
-    if !legacy.is_empty() {
+    if !legacy_incidents.is_empty() {
         let decision_times = intents::opening_decision_times(
             tx,
             organisation_id,
-            legacy.iter().map(|incident| incident.id).collect(),
+            legacy_incidents.iter().map(|incident| incident.id).collect(),
         )
         .await?;
         let announced_at = |incident: &&Incident| {
             (incident.id, decision_times.get(&incident.id).copied().unwrap_or(incident.opened_at))
         };
-        snapshot.legacy_announcements = legacy.iter().map(announced_at).collect();
+        snapshot.legacy_announcements = legacy_incidents.iter().map(announced_at).collect();
     }
 
-    let open: Vec<&Incident> =
+    let open_incidents: Vec<&Incident> =
         incidents.values().filter(|incident| incident.resolved_at.is_none()).collect();
-    paging.affected = load_affected_monitors(tx, organisation_id, &open).await?;
+    paging.affected_monitors = load_affected_monitors(tx, organisation_id, &open_incidents).await?;
     snapshot.resumed_at = presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
-    let to_reevaluate =
-        open.iter().filter_map(|incident| snapshot.resumed_at.and(incident.monitor_id()));
-    let to_reevaluate: Vec<MonitorId> = to_reevaluate.collect();
+    let ids_to_reevaluate =
+        open_incidents.iter().filter_map(|incident| snapshot.resumed_at.and(incident.monitor_id()));
+    let ids_to_reevaluate: Vec<MonitorId> = ids_to_reevaluate.collect();
     paging.monitors =
-        load_monitor_facts(tx, organisation_id, incidents, &to_reevaluate, now).await?;
+        load_monitor_facts(tx, organisation_id, incidents, &ids_to_reevaluate, now).await?;
     paging.objectives = objectives::specs_for_incidents(tx, organisation_id, incidents).await?;
     Ok(())
 }
@@ -157,26 +157,26 @@ async fn load_escalation_pauses(
     snapshot: &mut AlertSnapshot,
     until: Timestamp,
 ) -> Result<(), StoreError> {
-    let open = snapshot.paging.incidents.values();
-    let open = open.filter(|incident| incident.resolved_at.is_none() && incident.is_announced());
-    let from = open
+    let all_incidents = snapshot.paging.incidents.values();
+    let open_incidents = all_incidents.filter(|incident| incident.resolved_at.is_none() && incident.is_announced());
+    let earliest_start = open_incidents
         .clone()
         .map(|incident| {
             incident.announcement.map_or(incident.opened_at, |announcement| announcement.at)
         })
         .min();
-    if let Some(range) = from.map(|from| from..until).filter(|range| !range.is_empty()) {
-        let monitors: BTreeSet<MonitorId> = open.filter_map(Incident::monitor_id).collect();
+    if let Some(range) = earliest_start.map(|from| from..until).filter(|range| !range.is_empty()) {
+        let monitors: BTreeSet<MonitorId> = open_incidents.filter_map(Incident::monitor_id).collect();
         let monitors = monitors.into_iter().collect();
-        let by_monitor =
+        let monitor_periods =
             suppressions::suppressed_periods(tx, organisation_id, monitors, &range).await?;
-        let by_incident =
+        let incident_periods =
             suppressions::incident_silence_periods(tx, organisation_id, &range).await?;
         snapshot.suppressed_periods =
-            by_monitor.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
+            monitor_periods.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
         snapshot
             .suppressed_periods
-            .extend(by_incident.into_iter().map(|(id, times)| (id.as_uuid(), times)));
+            .extend(incident_periods.into_iter().map(|(id, times)| (id.as_uuid(), times)));
     }
     Ok(())
 }

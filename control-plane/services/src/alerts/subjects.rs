@@ -30,11 +30,11 @@ pub async fn load_monitor_facts(
     let mut verdicts: BTreeMap<MonitorId, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
 
-    let mut intermittent = BTreeSet::new();
+    let mut intermittent_ids = BTreeSet::new();
     let mut revision_times = BTreeMap::new();
     let mut failure_times = BTreeMap::new();
     for monitor in states::load_monitors(tx, organisation_id, to_reevaluate).await? {
-        intermittent
+        intermittent_ids
             .extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revision_times.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
         failure_times.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
@@ -52,7 +52,7 @@ pub async fn load_monitor_facts(
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
             revised_at: revision_times.remove(&id),
             failed_at: failure_times.remove(&id),
-            is_intermittent: intermittent.contains(&id),
+            is_intermittent: intermittent_ids.contains(&id),
             addresses: Default::default(),
             certificate: None,
             output: outputs.remove(&id),
@@ -67,9 +67,9 @@ pub async fn load_monitor_facts(
 pub async fn load_affected_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    pending: &[&Incident],
+    pending_incidents: &[&Incident],
 ) -> Result<BTreeMap<IncidentId, AffectedMonitors>, StoreError> {
-    let platform_incidents = pending.iter().filter(|incident| {
+    let platform_incidents = pending_incidents.iter().filter(|incident| {
         let is_offline =
             incident.scope == Scope::Global && is_offline_cause(incident.cause.as_deref());
         incident.monitor_id().is_none()
@@ -87,25 +87,25 @@ pub async fn load_affected_monitors(
     let monitors = monitors::load_all_enabled(tx, organisation_id).await?;
     let states =
         states::load_verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
-    let mut with_verdicts: Vec<_> = monitors
+    let mut specs_with_verdicts: Vec<_> = monitors
         .iter()
         .map(|(id, monitor)| {
             (&*monitor.spec, states.get(id).map_or(Verdict::Unknown, |state| state.verdict))
         })
         .collect();
-    with_verdicts.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
+    specs_with_verdicts.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
 
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
-    let affected_by = |incident: &&&Incident| {
+    let find_affected_monitors = |incident: &&&Incident| {
         let region = incident.regions.first().map(|region| region.region.as_str());
         let is_private = regions
             .iter()
             .any(|candidate| candidate.is_private && Some(&*candidate.name) == region);
-        let monitors = with_verdicts
+        let monitors = specs_with_verdicts
             .iter()
             .copied()
             .filter(|(spec, _)| !(is_private && spec.runs_in_all_regions()));
         (incident.id, AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
-    Ok(platform_incidents.iter().map(affected_by).collect())
+    Ok(platform_incidents.iter().map(find_affected_monitors).collect())
 }

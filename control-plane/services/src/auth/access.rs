@@ -85,7 +85,7 @@ impl AccessTokens {
         user: UserId,
         role: Role,
         generation: i64,
-        family: SessionId,
+        session_id: SessionId,
         now: Timestamp,
     ) -> Result<String, AccessError> {
         let iat = u64::try_from(now.as_secs()).unwrap_or(0);
@@ -98,7 +98,7 @@ impl AccessTokens {
             org: organisation,
             role,
             generation,
-            sid: family,
+            sid: session_id,
         };
 
         let mut header = Header::new(Algorithm::EdDSA);
@@ -219,18 +219,18 @@ mod tests {
     #[test]
     fn expired_token_is_rejected() {
         let tokens = seeded_issuer(1);
-        let expired =
+        let expired_token =
             issue(&tokens, hyperverge_control_base::clock::wall() - TimeDelta::from_mins(16));
-        assert!(matches!(tokens.verify(&expired), Err(AccessError::Expired)));
+        assert!(matches!(tokens.verify(&expired_token), Err(AccessError::Expired)));
     }
 
     #[test]
     fn forged_and_malformed_tokens_are_rejected() {
         let issuer = seeded_issuer(1);
         let now = hyperverge_control_base::clock::wall();
-        let wrong_key = issue(&seeded_issuer(2), now);
-        let valid = issue(&issuer, now);
-        let parts: Vec<&str> = valid.split('.').collect();
+        let wrong_key_token = issue(&seeded_issuer(2), now);
+        let valid_token = issue(&issuer, now);
+        let parts: Vec<&str> = valid_token.split('.').collect();
 
         let none_header = URL_SAFE_NO_PAD.encode(r#"{"alg":"none","typ":"JWT"}"#);
         let hmac_header = URL_SAFE_NO_PAD.encode(r#"{"alg":"HS256","typ":"JWT"}"#);
@@ -239,7 +239,7 @@ mod tests {
         let tampered = URL_SAFE_NO_PAD.encode(tampered);
 
         for token in [
-            wrong_key,
+            wrong_key_token,
             format!("{none_header}.{}.", parts[1]),
             format!("{hmac_header}.{}.{}", parts[1], parts[2]),
             format!("{}.{tampered}.{}", parts[0], parts[2]),

@@ -8,7 +8,7 @@ use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, accounts, identities};
 
 /// Returns `true` if SSO is configured for this organisation.
-pub async fn has_provider(
+pub async fn has_sso_provider(
     tx: &mut Tx,
     settings: &OidcSettings,
     organisation: OrganisationId,
@@ -24,7 +24,7 @@ pub async fn allows_passwords(
     settings: &OidcSettings,
     organisation: OrganisationId,
 ) -> Result<bool, StoreError> {
-    Ok(settings.passwords || !has_provider(tx, settings, organisation).await?)
+    Ok(settings.passwords || !has_sso_provider(tx, settings, organisation).await?)
 }
 
 /// Returns `true` if the account is linked to an SSO identity.
@@ -47,7 +47,7 @@ pub async fn may_reset_password(
     settings: &OidcSettings,
     user: &User,
 ) -> Result<bool, StoreError> {
-    if !has_provider(tx, settings, user.organisation).await? {
+    if !has_sso_provider(tx, settings, user.organisation).await? {
         return Ok(true);
     }
 

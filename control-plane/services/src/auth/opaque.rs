@@ -53,8 +53,8 @@ mod tests {
         let (token, hash) = REFRESH.generate(&mut rng);
         assert_eq!(REFRESH.hash_token(&token), Some(hash));
         assert_eq!(API.hash_token(&token), None);
-        let (other, _) = REFRESH.generate(&mut rng);
-        assert_ne!(token, other);
+        let (other_token, _) = REFRESH.generate(&mut rng);
+        assert_ne!(token, other_token);
         for malformed in ["", "hvr1_", "abc", &token[1..], &format!("{token}A")] {
             assert_eq!(REFRESH.hash_token(malformed), None);
         }

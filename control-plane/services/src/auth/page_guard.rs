@@ -41,7 +41,7 @@ pub struct PageGuard {
     passwords: Passwords,
     digests: RecentPasswords,
     /// Digests of verified passwords, keyed by the stored password hash.
-    verified: Mutex<BTreeMap<String, Digest>>,
+    verified_digests: Mutex<BTreeMap<String, Digest>>,
     attempts: Mutex<TokenBuckets<(StatusPageId, Network)>>,
     epoch: Instant,
 }
@@ -51,7 +51,7 @@ impl Default for PageGuard {
         Self {
             passwords: Passwords::with_concurrency(1),
             digests: RecentPasswords::default(),
-            verified: Mutex::default(),
+            verified_digests: Mutex::default(),
             attempts: Mutex::new(TokenBuckets::new(MAX_THROTTLE_ENTRIES)),
             epoch: clock::monotonic(),
         }
@@ -66,14 +66,14 @@ impl PageGuard {
     pub async fn verify_password(
         &self,
         visitor: (StatusPageId, Network),
-        stored: &PagePassword,
-        entered: &str,
+        stored_password: &PagePassword,
+        entered_password: &str,
     ) -> Result<(), PageAccessError> {
         let now = clock::monotonic() - self.epoch;
         lock(&self.attempts)
             .try_acquire(visitor, ATTEMPT_RATE, now)
             .map_err(PageAccessError::RateLimited)?;
-        let result = match self.matches(stored, entered).await {
+        let result = match self.matches(stored_password, entered_password).await {
             Ok(true) => Ok(()),
             Ok(false) => return Err(PageAccessError::WrongPassword),
             Err(_) => Err(PageAccessError::Busy),
@@ -82,22 +82,22 @@ impl PageGuard {
         result
     }
 
-    async fn matches(&self, stored: &PagePassword, entered: &str) -> Result<bool, PasswordError> {
-        let digest = self.digests.digest(&stored.hash, entered);
-        let cached = lock(&self.verified).get(&stored.hash).copied();
-        if let Some(expected) = cached {
+    async fn matches(&self, stored_password: &PagePassword, entered_password: &str) -> Result<bool, PasswordError> {
+        let digest = self.digests.digest(&stored_password.hash, entered_password);
+        let cached_digest = lock(&self.verified_digests).get(&stored_password.hash).copied();
+        if let Some(expected) = cached_digest {
             return Ok(expected == digest);
         }
 
-        let hash = stored.hash.clone();
+        let hash = stored_password.hash.clone();
         let is_correct =
-            self.passwords.verify(entered.to_owned(), Some(hash.clone()), false).await?;
+            self.passwords.verify(entered_password.to_owned(), Some(hash.clone()), false).await?;
         if is_correct {
-            let mut verified = lock(&self.verified);
-            if verified.len() >= MAX_CACHED_STATUS_PAGES {
-                verified.pop_first();
+            let mut verified_digests = lock(&self.verified_digests);
+            if verified_digests.len() >= MAX_CACHED_STATUS_PAGES {
+                verified_digests.pop_first();
             }
-            verified.insert(hash, digest);
+            verified_digests.insert(hash, digest);
         }
         Ok(is_correct)
     }
@@ -105,23 +105,23 @@ impl PageGuard {
 
 /// Issues a token that grants access to a status page until `expires_at`, or until the page's
 /// password changes.
-pub fn issue_pass(keys: &Keys, stored: &PagePassword, expires_at: Timestamp) -> String {
+pub fn issue_page_token(keys: &Keys, stored_password: &PagePassword, expires_at: Timestamp) -> String {
     BASE64_URL_SAFE_NO_PAD.encode(
-        keys.encrypt(encryption_context(stored).as_bytes(), &expires_at.as_millis().to_be_bytes()),
+        keys.encrypt(encryption_context(stored_password).as_bytes(), &expires_at.as_millis().to_be_bytes()),
     )
 }
 
 /// Returns `true` if `token` has not expired and was issued for the page's current password.
-pub fn is_valid_pass(keys: &Keys, stored: &PagePassword, token: &str, now: Timestamp) -> bool {
+pub fn is_valid_page_token(keys: &Keys, stored_password: &PagePassword, token: &str, now: Timestamp) -> bool {
     let ciphertext = BASE64_URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
     let plaintext =
-        keys.decrypt(encryption_context(stored).as_bytes(), &ciphertext).unwrap_or_default();
+        keys.decrypt(encryption_context(stored_password).as_bytes(), &ciphertext).unwrap_or_default();
     <[u8; 8]>::try_from(plaintext)
         .is_ok_and(|expires_at| now < Timestamp::from_millis(i64::from_be_bytes(expires_at)))
 }
 
-fn encryption_context(stored: &PagePassword) -> String {
-    format!("status-pass/{}", stored.hash)
+fn encryption_context(stored_password: &PagePassword) -> String {
+    format!("status-pass/{}", stored_password.hash)
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -133,16 +133,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pass_is_invalid_after_expiry_or_password_change() {
+    fn page_token_is_invalid_after_expiry_or_password_change() {
         let keys = Keys::generate(&mut clock::rng());
         let [password, new_password] = ["a", "b"]
             .map(|hash| PagePassword { hash: hash.into(), set_at: Timestamp::UNIX_EPOCH });
-        let token = issue_pass(&keys, &password, Timestamp::from_millis(7));
-        assert!(is_valid_pass(&keys, &password, &token, Timestamp::from_millis(6)));
+        let token = issue_page_token(&keys, &password, Timestamp::from_millis(7));
+        assert!(is_valid_page_token(&keys, &password, &token, Timestamp::from_millis(6)));
         assert!(
-            !is_valid_pass(&keys, &password, &token, Timestamp::from_millis(7))
-                && !is_valid_pass(&keys, &new_password, &token, Timestamp::from_millis(6))
+            !is_valid_page_token(&keys, &password, &token, Timestamp::from_millis(7))
+                && !is_valid_page_token(&keys, &new_password, &token, Timestamp::from_millis(6))
         );
-        assert!(!is_valid_pass(&keys, &password, "", Timestamp::UNIX_EPOCH));
+        assert!(!is_valid_page_token(&keys, &password, "", Timestamp::UNIX_EPOCH));
     }
 }

@@ -88,7 +88,7 @@ impl Passwords {
     pub async fn verify(
         &self,
         password: String,
-        stored: Option<String>,
+        stored_hash: Option<String>,
         from_known_address: bool,
     ) -> Result<bool, PasswordError> {
         if password.len() > limits::PASSWORD_MAX_BYTES {
@@ -98,9 +98,9 @@ impl Passwords {
         let permits = if from_known_address { &self.known_address_permits } else { &self.permits };
         let permit = acquire_permit(permits).await?;
         // SSO accounts have an empty hash, which is treated as having no password.
-        let stored = stored.filter(|hash| !hash.is_empty());
-        let has_password = stored.is_some();
-        let expected_hash = match stored {
+        let stored_hash = stored_hash.filter(|hash| !hash.is_empty());
+        let has_password = stored_hash.is_some();
+        let expected_hash = match stored_hash {
             Some(hash) => hash,
             None => self.dummy_hash()?,
         };
@@ -120,8 +120,8 @@ impl Passwords {
         }
         let mut rng = hyperverge_control_base::clock::rng();
         let password = hex::encode(rng.random::<[u8; 32]>());
-        let generated = hash(&password, &rng.random::<[u8; SALT_BYTES]>())?;
-        Ok(self.dummy_hash.get_or_init(|| generated).clone())
+        let generated_hash = hash(&password, &rng.random::<[u8; SALT_BYTES]>())?;
+        Ok(self.dummy_hash.get_or_init(|| generated_hash).clone())
     }
 }
 
@@ -155,14 +155,14 @@ mod tests {
     #[tokio::test]
     async fn only_correct_password_verifies() {
         let passwords = Passwords::default();
-        let stored = passwords.hash("correct horse".into()).await.expect("hashes");
-        assert!(stored.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{stored}");
+        let stored_hash = passwords.hash("correct horse".into()).await.expect("hashes");
+        assert!(stored_hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{stored_hash}");
         let rehashed = passwords.hash("correct horse".into()).await.expect("hashes");
-        assert_ne!(stored, rehashed, "each has a salt of its own");
+        assert_ne!(stored_hash, rehashed, "each has a salt of its own");
 
         for (password, expected) in [("correct horse", true), ("correct horsf", false), ("", false)]
         {
-            let matches = passwords.verify(password.into(), Some(stored.clone()), false).await;
+            let matches = passwords.verify(password.into(), Some(stored_hash.clone()), false).await;
             assert_eq!(matches.expect("compares"), expected, "{password}");
         }
         let missing_account = passwords.verify("correct horse".into(), None, false).await;
@@ -170,13 +170,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn full_queue_does_not_block_known_addresses() {
+    async fn full_hashing_queue_does_not_block_previously_seen_ip() {
         let passwords = Passwords::default();
-        let stored = passwords.hash("correct horse".into()).await.expect("hashes");
-        let available = u32::try_from(passwords.permits.available_permits()).expect("a few");
+        let stored_hash = passwords.hash("correct horse".into()).await.expect("hashes");
+        let available_permits = u32::try_from(passwords.permits.available_permits()).expect("a few");
         let _permits =
-            Arc::clone(&passwords.permits).acquire_many_owned(available).await.expect("free");
-        let matches = passwords.verify("correct horse".into(), Some(stored), true).await;
+            Arc::clone(&passwords.permits).acquire_many_owned(available_permits).await.expect("free");
+        let matches = passwords.verify("correct horse".into(), Some(stored_hash), true).await;
         assert!(matches.expect("compares"));
     }
 

@@ -30,10 +30,10 @@ impl Default for RecentPasswords {
 
 impl RecentPasswords {
     /// Returns the digest of `password` for the account whose password hash is `stored_hash`.
-    pub fn digest(&self, stored: &str, password: &str) -> Digest {
+    pub fn digest(&self, stored_hash: &str, password: &str) -> Digest {
         let mut mac =
             Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC takes a key of any length");
-        mac.update(stored.as_bytes());
+        mac.update(stored_hash.as_bytes());
         mac.update(&[0]);
         mac.update(password.as_bytes());
         mac.finalize().into_bytes().into()
@@ -72,11 +72,11 @@ mod tests {
 
     #[test]
     fn cached_password_is_per_account_and_expires() {
-        let recent = RecentPasswords::default();
+        let cache = RecentPasswords::default();
         let now = hyperverge_control_base::clock::monotonic();
-        recent.insert(recent.digest("stored", "password"), now);
+        cache.insert(cache.digest("stored", "password"), now);
         let is_cached =
-            |stored, password, at| recent.contains(&recent.digest(stored, password), at);
+            |stored_hash, password, at| cache.contains(&cache.digest(stored_hash, password), at);
         assert!(is_cached("stored", "password", now + PASSWORD_CACHE_TTL - Duration::from_secs(1)));
         assert!(!is_cached("stored", "password", now + PASSWORD_CACHE_TTL));
         assert!(!is_cached("changed", "password", now) && !is_cached("stored", "other", now));

@@ -9,7 +9,7 @@ use hyperverge_control_core::incident::{EventKind, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
-use hyperverge_control_store::record::MarkReason;
+use hyperverge_control_store::record::RecalculationReason;
 use hyperverge_control_store::states::{self, EvaluationHints, RegionStateKey};
 use hyperverge_control_store::{StoreError, Tx, record};
 use hyperverge_protocol::monitor::Kind;
@@ -28,16 +28,16 @@ pub async fn apply(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = write_changes(tx, organisation_id, monitors, now).await?;
 
-    let with_warning = monitors.iter().filter(|monitor| monitor.changes.has_remaining_warning);
+    let monitors_with_warning = monitors.iter().filter(|monitor| monitor.changes.has_remaining_warning);
     let ids: Vec<MonitorId> =
-        with_warning.map(|monitor| monitor.snapshot.state.monitor_id).collect();
+        monitors_with_warning.map(|monitor| monitor.snapshot.state.monitor_id).collect();
     if !ids.is_empty() {
-        let locked = states::lock(tx, organisation_id, ids).await?;
-        let mut reloaded = load(tx, organisation_id, locked).await?;
-        for monitor in &mut reloaded {
+        let locked_states = states::lock(tx, organisation_id, ids).await?;
+        let mut reloaded_monitors = load(tx, organisation_id, locked_states).await?;
+        for monitor in &mut reloaded_monitors {
             monitor.changes = evaluate(&mut monitor.snapshot, &[], group_wait, now);
         }
-        summary.merge(write_changes(tx, organisation_id, &mut reloaded, now).await?);
+        summary.merge(write_changes(tx, organisation_id, &mut reloaded_monitors, now).await?);
     }
     Ok(summary)
 }
@@ -49,36 +49,36 @@ async fn write_changes(
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut rows = Vec::new();
-    let mut steady_regions = Vec::new();
+    let mut healthy_regions = Vec::new();
     let mut verdicts = Vec::new();
     let mut changes = Vec::new();
     let mut summary = EvaluationSummary::default();
-    let mut outdated = BTreeMap::new();
-    let mut resolved = Vec::new();
-    let mut opened = Vec::new();
+    let mut outdated_history = BTreeMap::new();
+    let mut resolved_incidents = Vec::new();
+    let mut alerting_monitor_ids = Vec::new();
 
-    let size = OutageSize::classify(tx, organisation_id, monitors, now).await?;
-    let outlook = |monitor: &mut LoadedMonitor| EvaluationHints {
+    let outage_size = OutageSize::classify(tx, organisation_id, monitors, now).await?;
+    let take_hints = |monitor: &mut LoadedMonitor| EvaluationHints {
         monitor_id: monitor.snapshot.state.monitor_id,
-        unchanged_until: size.unchanged_until(monitor, now),
-        recent: monitor.changes.recent_checks.take(),
+        unchanged_until: outage_size.unchanged_until(monitor, now),
+        recent_checks: monitor.changes.recent_checks.take(),
     };
-    let outlooks: Vec<EvaluationHints> = monitors.iter_mut().map(outlook).collect();
+    let hints: Vec<EvaluationHints> = monitors.iter_mut().map(take_hints).collect();
 
     let mut deferred_until = BTreeMap::new();
     for monitor in monitors {
-        let deadline = size.wait_for_regions(monitor, now);
+        let deadline = outage_size.wait_for_regions(monitor, now);
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
             let key = RegionStateKey { monitor_id: state.monitor_id, region_id };
             match row {
                 Some(row) => rows.push((key, row)),
-                None => steady_regions.push(key),
+                None => healthy_regions.push(key),
             }
         }
         if let Some(new_state) = monitor.changes.state.take() {
-            let changed = (new_state.verdict, new_state.scope) != (state.verdict, state.scope);
-            summary.changed_verdicts += usize::from(changed);
+            let has_changed = (new_state.verdict, new_state.scope) != (state.verdict, state.scope);
+            summary.changed_verdicts += usize::from(has_changed);
             verdicts.push(new_state);
         }
 
@@ -86,24 +86,24 @@ async fn write_changes(
         deferred_until.extend(deadline.map(|until| (monitor_id, until)));
         // The verdict history of heartbeat monitors is never recalculated.
         if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
-            outdated.extend(monitor.changes.outdated_history.map(|since| (monitor_id, since)));
+            outdated_history.extend(monitor.changes.outdated_history.map(|since| (monitor_id, since)));
         }
 
         let Some(new_change) = take_incident_change(monitor)? else { continue };
         match &new_change.incident {
             None if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
-                opened.push(monitor_id)
+                alerting_monitor_ids.push(monitor_id)
             }
-            Some(existing) if new_change.recovered_at.is_some() => {
+            Some(existing_incident) if new_change.recovered_at.is_some() => {
                 let is_uncertain = monitor.changes.is_recovery_uncertain;
-                resolved.push(record::ResolvedIncident {
-                    incident_id: existing.id,
+                resolved_incidents.push(record::ResolvedIncident {
+                    incident_id: existing_incident.id,
                     monitor_id,
                     is_uncertain,
                 });
             }
             Some(_) if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
-                opened.push(monitor_id)
+                alerting_monitor_ids.push(monitor_id)
             }
             _ => {}
         }
@@ -111,26 +111,26 @@ async fn write_changes(
     }
 
     states::upsert_region_states(tx, organisation_id, &rows).await?;
-    states::delete_region_states(tx, organisation_id, &steady_regions).await?;
+    states::delete_region_states(tx, organisation_id, &healthy_regions).await?;
     summary.reached_scopes = incidents::newly_reached_scopes(tx, organisation_id, &changes).await?;
     let events = incidents::record_all(tx, organisation_id, &changes, now).await?;
     summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
-    states::save_evaluation_hints(tx, organisation_id, &outlooks).await?;
+    states::save_evaluation_hints(tx, organisation_id, &hints).await?;
 
     record::mark_outdated(
         tx,
         organisation_id,
-        &outdated,
-        MarkReason::Evaluation(&deferred_until),
+        &outdated_history,
+        RecalculationReason::Evaluation(&deferred_until),
         now,
     )
     .await?;
-    resolved.retain(|end| outdated.contains_key(&end.monitor_id));
-    record::defer_recoveries(tx, organisation_id, &resolved, now).await?;
+    resolved_incidents.retain(|resolution| outdated_history.contains_key(&resolution.monitor_id));
+    record::defer_recoveries(tx, organisation_id, &resolved_incidents, now).await?;
     // Expedite pending recovery notifications, so that they don't arrive after the next outage's
     // alert.
-    record::expedite_recoveries(tx, organisation_id, &opened, now).await?;
+    record::expedite_recoveries(tx, organisation_id, &alerting_monitor_ids, now).await?;
 
     for NewChange { subject, change, .. } in &changes {
         summary.record_change(&subject.name, change);
@@ -142,9 +142,9 @@ fn take_incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>
     let Some(change) = monitor.changes.change.take() else { return Ok(None) };
     let evidence = serde_json::to_value(&monitor.changes.input)
         .map_err(|error| StoreError::Column { column: "evidence", source: Box::new(error) })?;
-    let evaluated = &monitor.snapshot.monitor;
-    let id = evaluated.monitor_id.to_string();
-    let name = evaluated.spec.name.clone();
+    let evaluated_monitor = &monitor.snapshot.monitor;
+    let id = evaluated_monitor.monitor_id.to_string();
+    let name = evaluated_monitor.spec.name.clone();
     let subject = Subject { kind: SubjectKind::Monitor, id, name };
 
     let recovered_at = monitor.changes.recovered_at;

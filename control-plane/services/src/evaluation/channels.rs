@@ -1,6 +1,6 @@
 //! Opens and resolves incidents for persistently failing notification channels.
 
-use hyperverge_control_core::incident::{ClosureReason, Condition, channel as condition};
+use hyperverge_control_core::incident::{IncidentCloseReason, Condition, channel as condition};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
@@ -18,7 +18,7 @@ pub async fn resolve_deleted_channel(
     update_incident(
         tx,
         channel,
-        condition::unrecovered_condition(&channel.name, ClosureReason::Deleted),
+        condition::unrecovered_condition(&channel.name, IncidentCloseReason::Deleted),
         now,
     )
     .await
@@ -34,25 +34,25 @@ pub async fn evaluate_channel(
     let organisation = channel.organisation_id;
     let name = &channel.name;
     let id = channel.id.to_string();
-    let open = incidents::lock_open(tx, organisation, SubjectKind::Channel, &id).await?;
-    let condition = match (open, channel.failing_since) {
+    let locked_incident = incidents::lock_open(tx, organisation, SubjectKind::Channel, &id).await?;
+    let condition = match (locked_incident, channel.failing_since) {
         (Some(_), _) if !channel.is_expected_to_deliver() => {
-            condition::unrecovered_condition(name, ClosureReason::Disabled)
+            condition::unrecovered_condition(name, IncidentCloseReason::Disabled)
         }
-        (Some((_, open)), None) => {
+        (Some((_, open_incident)), None) => {
             let accepted_at = deliveries::last_accepted_at(tx, organisation, channel.id).await?;
-            condition::cleared_condition(&open, name, accepted_at, now)
+            condition::cleared_condition(&open_incident, name, accepted_at, now)
         }
-        (open, Some(since))
+        (open_incident, Some(failing_since))
             if channel.is_expected_to_deliver()
-                && (open.is_some()
+                && (open_incident.is_some()
                     || channel.disabled_reason.is_some()
-                    || now - since >= condition::FAILURE_GRACE_PERIOD) =>
+                    || now - failing_since >= condition::FAILURE_GRACE_PERIOD) =>
         {
             let last_error = deliveries::last_error(tx, organisation, channel.id).await?;
             condition::failing_condition(
                 name,
-                since,
+                failing_since,
                 &channel.disabled_reason.clone().or(last_error).unwrap_or_default(),
                 now,
             )

@@ -16,19 +16,19 @@ use std::collections::BTreeMap;
 /// Confirmation activity in a transaction, used to update metrics and wake tasks after the commit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConfirmationStats {
-    pub requested: u64,
+    pub requested_count: u64,
     /// Number of times that confirmation checks were skipped, keyed by reason.
-    pub skipped: BTreeMap<&'static str, u64>,
+    pub skipped_by_reason: BTreeMap<&'static str, u64>,
     /// Number of confirmation requests that have received results from all regions.
-    pub completed: u64,
+    pub completed_count: u64,
 }
 
 impl ConfirmationStats {
     pub fn add(&mut self, other: Self) {
-        self.requested += other.requested;
-        self.completed += other.completed;
-        for (reason, count) in other.skipped {
-            *self.skipped.entry(reason).or_default() += count;
+        self.requested_count += other.requested_count;
+        self.completed_count += other.completed_count;
+        for (reason, count) in other.skipped_by_reason {
+            *self.skipped_by_reason.entry(reason).or_default() += count;
         }
     }
 }
@@ -50,29 +50,29 @@ pub async fn request_checks(
     }
 
     let mut budget = load_budget(tx, organisation_id, now).await?;
-    let within_budget = candidates
+    let eligible_monitors = candidates
         .clone()
         .filter(|monitor| budget.has_capacity(&monitor.snapshot.monitor, &monitor.changes));
-    let within_budget: Vec<MonitorId> =
-        within_budget.map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
+    let eligible_ids: Vec<MonitorId> =
+        eligible_monitors.map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
     // Only take the lock if a check may be requested. In a large outage, the rate limits have
     // usually been reached already.
-    if !within_budget.is_empty() {
+    if !eligible_ids.is_empty() {
         organisations::lock(tx, organisation_id).await?;
         budget = load_budget(tx, organisation_id, now).await?;
         budget.targets =
-            confirmations::confirmation_targets(tx, organisation_id, within_budget).await?;
+            confirmations::confirmation_targets(tx, organisation_id, eligible_ids).await?;
     }
     budget.latest_by_monitor = confirmations::load_latest(tx, organisation_id, ids, now).await?;
 
-    let evaluated = candidates.map(|monitor| (&monitor.snapshot.monitor, &monitor.changes));
-    let plan = confirm(evaluated, budget, &mut clock::new_id, now);
+    let evaluated_monitors = candidates.map(|monitor| (&monitor.snapshot.monitor, &monitor.changes));
+    let plan = confirm(evaluated_monitors, budget, &mut clock::new_id, now);
     for (confirmation, regions) in &plan.requested {
         confirmations::start_round(tx, organisation_id, confirmation, regions).await?;
-        stats.requested += 1;
+        stats.requested_count += 1;
     }
-    for skipped in &plan.skipped {
-        *stats.skipped.entry(skipped.reason.as_str()).or_default() += 1;
+    for skipped_confirmation in &plan.skipped {
+        *stats.skipped_by_reason.entry(skipped_confirmation.reason.as_str()).or_default() += 1;
     }
     confirmations::record_skipped(tx, organisation_id, &plan.skipped, now).await?;
     Ok(stats)
@@ -85,8 +85,8 @@ pub(super) async fn load_budget(
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<ConfirmationBudget, StoreError> {
-    let recent =
+    let recent_counts =
         confirmations::count_recent(tx, organisation_id, now.saturating_sub(RATE_LIMIT_WINDOW))
             .await?;
-    Ok(ConfirmationBudget { recent, ..ConfirmationBudget::default() })
+    Ok(ConfirmationBudget { recent_requests: recent_counts, ..ConfirmationBudget::default() })
 }

@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::OutdatedHistory;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::incident::{ClosureReason, close_unrecovered as end_incident};
+use hyperverge_control_core::incident::{IncidentCloseReason, close_unrecovered as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
@@ -25,10 +25,10 @@ pub async fn reset_monitor(
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     spec: &MonitorSpec,
-    ending: ClosureReason,
+    close_reason: IncidentCloseReason,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    reset_monitors(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
+    reset_monitors(tx, organisation_id, &[(monitor_id, spec)], close_reason, now).await
 }
 
 /// Like [`reset_monitor`], but for multiple monitors.
@@ -36,21 +36,21 @@ pub fn reset_monitors<'a>(
     tx: &'a mut Tx,
     organisation_id: OrganisationId,
     monitors: &'a [(MonitorId, &'a MonitorSpec)],
-    ending: ClosureReason,
+    close_reason: IncidentCloseReason,
     now: Timestamp,
 ) -> BoxFuture<'a, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
         let ids: Vec<MonitorId> = monitors.iter().map(|(id, _)| *id).collect();
-        let locked = states::lock(tx, organisation_id, ids.clone()).await?;
+        let locked_states = states::lock(tx, organisation_id, ids.clone()).await?;
         let mut summary =
-            EvaluationSummary { changed_verdicts: locked.len(), ..EvaluationSummary::default() };
-        let mut recovery_times: BTreeMap<MonitorId, Timestamp> = locked
+            EvaluationSummary { changed_verdicts: locked_states.len(), ..EvaluationSummary::default() };
+        let mut recovery_times: BTreeMap<MonitorId, Timestamp> = locked_states
             .iter()
             .filter_map(|state| Some((state.monitor_id, state.recovered_at?)))
             .collect();
 
-        let stops_checks = matches!(ending, ClosureReason::Deleted | ClosureReason::Disabled);
-        reset_verdicts(tx, organisation_id, locked, now).await?;
+        let stops_checks = matches!(close_reason, IncidentCloseReason::Deleted | IncidentCloseReason::Disabled);
+        reset_verdicts(tx, organisation_id, locked_states, now).await?;
         if stops_checks {
             states::mark_unmonitored(tx, organisation_id, ids.clone(), now).await?;
         }
@@ -60,25 +60,25 @@ pub fn reset_monitors<'a>(
         let kind = SubjectKind::Monitor;
         // A monitor can have three open incidents: an outage, a warning that preceded it, and a
         // certificate warning. Each pass resolves one of them.
-        for is_certificate_track in [false, false, true] {
+        for is_certificate_warning in [false, false, true] {
             let ids = ids.iter().map(MonitorId::to_string).collect();
             let mut open_incidents =
-                incidents::load_open_by_track(tx, organisation_id, kind, ids, is_certificate_track)
+                incidents::load_open_by_category(tx, organisation_id, kind, ids, is_certificate_warning)
                     .await?;
             let mut changes = Vec::new();
             let mut resolutions = Vec::new();
             for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
-                let Some((id, (incident, open))) =
+                let Some((id, (incident, open_incident))) =
                     open_incidents.remove_entry(&monitor_id.to_string())
                 else {
                     continue;
                 };
-                let Some(change) = end_incident(name, labels, &open, ending, now) else { continue };
+                let Some(change) = end_incident(name, labels, &open_incident, close_reason, now) else { continue };
                 let evidence = serde_json::json!({
-                    "name": name, "labels": labels, "ending": ending, "open": open,
+                    "name": name, "labels": labels, "ending": close_reason, "open": open_incident,
                 });
                 summary.record_change(name, &change);
-                if stops_checks && open.max_down_scope.is_some() {
+                if stops_checks && open_incident.max_down_scope.is_some() {
                     resolutions.push(record::ResolvedIncident {
                         incident_id: incident.id,
                         monitor_id,
@@ -111,7 +111,7 @@ pub fn reset_monitors<'a>(
 async fn reset_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    locked: Vec<MonitorState>,
+    locked_states: Vec<MonitorState>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let to_unknown = |state: MonitorState| MonitorState {
@@ -124,25 +124,25 @@ async fn reset_verdicts(
         recheck: None,
         ..state
     };
-    let new_states: Vec<MonitorState> = locked.into_iter().map(to_unknown).collect();
+    let new_states: Vec<MonitorState> = locked_states.into_iter().map(to_unknown).collect();
     states::set_verdicts(tx, organisation_id, &new_states).await?;
 
-    let outdated = new_states
+    let outdated_history = new_states
         .iter()
         .map(|state| (state.monitor_id, OutdatedHistory { from: now, is_late: false }))
         .collect();
     record::mark_outdated(
         tx,
         organisation_id,
-        &outdated,
-        record::MarkReason::Evaluation(&BTreeMap::new()),
+        &outdated_history,
+        record::RecalculationReason::Evaluation(&BTreeMap::new()),
         now,
     )
     .await?;
 
-    let outlooks: Vec<_> = new_states
+    let hints: Vec<_> = new_states
         .iter()
-        .map(|state| states::EvaluationHints::with_recent(state.monitor_id, Default::default()))
+        .map(|state| states::EvaluationHints::with_recent_checks(state.monitor_id, Default::default()))
         .collect();
-    states::save_evaluation_hints(tx, organisation_id, &outlooks).await
+    states::save_evaluation_hints(tx, organisation_id, &hints).await
 }

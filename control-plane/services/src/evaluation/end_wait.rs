@@ -21,15 +21,15 @@ pub fn resolve_flapping<'a>(
     group_wait: TimeDelta,
 ) -> BoxFuture<'a, Result<Result<EvaluationSummary, ResolveFlappingError>, StoreError>> {
     Box::pin(async move {
-        let locked =
+        let locked_states =
             states::lock(tx, organisation_id, Vec::from_iter(incident.monitor_id())).await?;
-        let mut monitors = load(tx, organisation_id, locked).await?;
+        let mut monitors = load(tx, organisation_id, locked_states).await?;
         let now = tx.now().await?;
 
         // Only the monitor's active incident can be resolved. While a monitor has an open outage,
         // that outage is active and any earlier warning is not.
-        let has_incident = |loaded: &&mut LoadedMonitor| {
-            loaded.incident.as_ref().is_some_and(|active| active.id == incident.id)
+        let has_incident = |monitor: &&mut LoadedMonitor| {
+            monitor.incident.as_ref().is_some_and(|active_incident| active_incident.id == incident.id)
         };
         let Some(monitor) = monitors.iter_mut().find(has_incident) else {
             return Ok(Err(ResolveFlappingError::NotFlapping));

@@ -17,13 +17,13 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 pub fn evaluate_jobs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    locked: Vec<MonitorState>,
+    locked_states: Vec<MonitorState>,
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
-        let ids: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
-        let summary = evaluate_locked(tx, organisation_id, locked, group_wait, now).await?;
+        let ids: Vec<MonitorId> = locked_states.iter().map(|state| state.monitor_id).collect();
+        let summary = evaluate_locked(tx, organisation_id, locked_states, group_wait, now).await?;
 
         let ping_states = heartbeats::load_states(tx, organisation_id, ids.clone()).await?;
         for (id, _, spec) in states::load_specs(tx, organisation_id, &ids).await? {
@@ -45,7 +45,7 @@ pub async fn record_ping(
     report: &JobReport,
     group_wait: TimeDelta,
 ) -> Result<Option<EvaluationSummary>, StoreError> {
-    let Some(LockedJob { locked, spec, mut ping_state, mut summary }) =
+    let Some(LockedJob { locked_states, spec, mut ping_state, mut summary }) =
         lock_job(tx, job, group_wait, report.at).await?
     else {
         return Ok(None);
@@ -54,7 +54,7 @@ pub async fn record_ping(
     ping_state.record_ping(&spec, report.kind, report.exit_code, report.at);
     heartbeats::insert_report(tx, job, report, &ping_state).await?;
     let now = tx.now().await?.max(report.at);
-    summary.merge(evaluate_jobs(tx, organisation_id, locked, group_wait, now).await?);
+    summary.merge(evaluate_jobs(tx, organisation_id, locked_states, group_wait, now).await?);
     Ok(Some(summary))
 }
 
@@ -68,7 +68,7 @@ pub async fn lock_job(
     group_wait: TimeDelta,
     as_of: Timestamp,
 ) -> Result<Option<LockedJob>, StoreError> {
-    let mut locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
+    let mut locked_states = states::lock(tx, organisation_id, vec![monitor_id]).await?;
     let ping_state =
         heartbeats::load_states(tx, organisation_id, vec![monitor_id]).await?.remove(&monitor_id);
     let spec = states::load_specs(tx, organisation_id, &[monitor_id]).await?.pop();
@@ -77,18 +77,18 @@ pub async fn lock_job(
     let now = tx.now().await?;
     let mut summary = EvaluationSummary::default();
     let JobStatus { fault, no_data, .. } = job_status(&spec, &ping_state, as_of);
-    let is_up = locked.iter().any(|state| state.verdict == Verdict::Up);
+    let is_up = locked_states.iter().any(|state| state.verdict == Verdict::Up);
     if is_up && spec.kind == Kind::Heartbeat && (fault.is_some() || no_data.is_some()) {
-        summary = evaluate_jobs(tx, organisation_id, locked, group_wait, now).await?;
-        locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
+        summary = evaluate_jobs(tx, organisation_id, locked_states, group_wait, now).await?;
+        locked_states = states::lock(tx, organisation_id, vec![monitor_id]).await?;
     }
-    Ok(Some(LockedJob { locked, spec, ping_state, summary }))
+    Ok(Some(LockedJob { locked_states, spec, ping_state, summary }))
 }
 
 /// A heartbeat monitor locked by [`lock_job`], with any changes from evaluating it.
 #[derive(Debug)]
 pub struct LockedJob {
-    pub locked: Vec<MonitorState>,
+    pub locked_states: Vec<MonitorState>,
     pub spec: MonitorSpec,
     pub ping_state: PingHistory,
     pub summary: EvaluationSummary,

@@ -23,26 +23,26 @@ pub struct LoadedMonitor {
 pub async fn load(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    locked: Vec<MonitorState>,
+    locked_states: Vec<MonitorState>,
 ) -> Result<Vec<LoadedMonitor>, StoreError> {
-    let ids: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
-    let unknown = locked.iter().filter(|state| state.verdict == Verdict::Unknown);
-    let unknown_ids = unknown.map(|state| state.monitor_id).collect();
+    let ids: Vec<MonitorId> = locked_states.iter().map(|state| state.monitor_id).collect();
+    let unknown_states = locked_states.iter().filter(|state| state.verdict == Verdict::Unknown);
+    let unknown_ids = unknown_states.map(|state| state.monitor_id).collect();
     let delays = states::delayed_until(tx, organisation_id, unknown_ids).await?;
 
     let mut states: BTreeMap<MonitorId, MonitorState> =
-        locked.into_iter().map(|state| (state.monitor_id, state)).collect();
+        locked_states.into_iter().map(|state| (state.monitor_id, state)).collect();
     let monitors = states::load_monitors(tx, organisation_id, &ids).await?;
     let subjects = ids.iter().map(MonitorId::to_string).collect();
     let mut open_incidents =
         incidents::lock_open_many(tx, organisation_id, SubjectKind::Monitor, subjects).await?;
 
-    let loaded = monitors.into_iter().filter_map(|monitor| {
+    let loaded_monitors = monitors.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;
-        let (incident, open) = open_incidents.remove(&monitor.monitor_id.to_string()).unzip();
+        let (incident, open_incident) = open_incidents.remove(&monitor.monitor_id.to_string()).unzip();
         let results_delayed_until = delays.get(&monitor.monitor_id).copied();
-        let snapshot = MonitorSnapshot { monitor, state, incident: open, results_delayed_until };
+        let snapshot = MonitorSnapshot { monitor, state, incident: open_incident, results_delayed_until };
         Some(LoadedMonitor { snapshot, incident, changes: MonitorChanges::default() })
     });
-    Ok(loaded.collect())
+    Ok(loaded_monitors.collect())
 }

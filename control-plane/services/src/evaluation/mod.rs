@@ -46,20 +46,20 @@ pub async fn evaluate(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let locked = states::lock(tx, organisation_id, monitor_ids).await?;
-    evaluate_locked(tx, organisation_id, locked, group_wait, now).await
+    let locked_states = states::lock(tx, organisation_id, monitor_ids).await?;
+    evaluate_locked(tx, organisation_id, locked_states, group_wait, now).await
 }
 
 /// Evaluates monitors that have already been locked with [`states::lock`].
 pub fn evaluate_locked(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    locked: Vec<MonitorState>,
+    locked_states: Vec<MonitorState>,
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
-        let mut monitors = load(tx, organisation_id, locked).await?;
+        let mut monitors = load(tx, organisation_id, locked_states).await?;
         for monitor in &mut monitors {
             monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait, now);
         }
@@ -79,14 +79,14 @@ pub fn evaluate_and_recheck(
     now: Timestamp,
 ) -> BoxFuture<'_, Result<(EvaluationSummary, u64), StoreError>> {
     Box::pin(async move {
-        let locked = states::lock_available(tx, organisation_id, monitor_ids).await?;
-        let mut monitors = load(tx, organisation_id, locked).await?;
-        let size = large::OutageSize::classify(tx, organisation_id, &monitors, now).await?;
+        let locked_states = states::lock_available(tx, organisation_id, monitor_ids).await?;
+        let mut monitors = load(tx, organisation_id, locked_states).await?;
+        let outage_size = large::OutageSize::classify(tx, organisation_id, &monitors, now).await?;
         for monitor in &mut monitors {
             monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait, now);
-            size.rechecks(monitor).plan(&monitor.snapshot, &mut monitor.changes, now);
+            outage_size.recheck_availability(monitor).plan(&monitor.snapshot, &mut monitor.changes, now);
         }
         let summary = apply(tx, organisation_id, &mut monitors, group_wait, now).await?;
-        Ok((summary, confirm::request_checks(tx, organisation_id, &monitors, now).await?.requested))
+        Ok((summary, confirm::request_checks(tx, organisation_id, &monitors, now).await?.requested_count))
     })
 }

@@ -10,11 +10,11 @@ use hyperverge_logging::info;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EvaluationSummary {
     /// The scope of each newly opened incident.
-    pub opened: Vec<Scope>,
+    pub opened_scopes: Vec<Scope>,
     /// The scopes (local, regional or global) that open incidents spread to for the first time.
     pub reached_scopes: Vec<Scope>,
     /// Number of pending notifications created for the correlator to process.
-    pub intents: usize,
+    pub queued_notifications: usize,
     /// Number of verdicts that changed.
     pub changed_verdicts: usize,
     /// Changes to monitor incidents, for export as OpenTelemetry spans.
@@ -24,17 +24,17 @@ pub struct EvaluationSummary {
 impl EvaluationSummary {
     /// Merges another summary into this one.
     pub fn merge(&mut self, other: Self) {
-        self.opened.extend(other.opened);
+        self.opened_scopes.extend(other.opened_scopes);
         self.reached_scopes.extend(other.reached_scopes);
-        self.intents += other.intents;
+        self.queued_notifications += other.queued_notifications;
         self.changed_verdicts += other.changed_verdicts;
         self.events.extend(other.events);
     }
 
     /// Logs an incident change and adds it to the summary.
     pub fn record_change(&mut self, subject: &str, change: &Change) {
-        self.opened.extend((change.kind() == EventKind::Opened).then_some(change.scope));
-        self.intents += usize::from(change.intent.is_some());
+        self.opened_scopes.extend((change.kind() == EventKind::Opened).then_some(change.scope));
+        self.queued_notifications += usize::from(change.intent.is_some());
         info!(
             subject, kind = %change.kind(), verdict = %change.verdict, scope = %change.scope,
             summary = change.summary, "incident changed"
@@ -43,10 +43,10 @@ impl EvaluationSummary {
 
     /// Updates the incident metrics. Call this after the commit.
     pub fn record_metrics(&self, metrics: &Metrics) {
-        for scope in &self.opened {
+        for scope in &self.opened_scopes {
             metrics.incidents_created_total.with_label_values(&[scope.as_str()]).inc();
         }
-        for scope in self.opened.iter().chain(&self.reached_scopes) {
+        for scope in self.opened_scopes.iter().chain(&self.reached_scopes) {
             metrics.incidents_reached_total.with_label_values(&[scope.as_str()]).inc();
         }
     }

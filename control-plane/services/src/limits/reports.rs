@@ -3,7 +3,7 @@
 /// Maximum number of monitor histories loaded into memory at once.
 pub const HISTORY_BATCH_SIZE: usize = 100;
 /// Number of days of a monitor's checks loaded at once when searching for slow periods.
-pub const SLOW_SCAN_BATCH_DAYS: usize = 8;
+pub const LATENCY_SCAN_BATCH_DAYS: usize = 8;
 /// Maximum number of monitors in a report.
 pub const MAX_REPORT_MONITORS: usize = 20_000;
 /// Maximum number of outages listed in a report. The totals still include all outages.

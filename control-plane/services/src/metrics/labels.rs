@@ -144,9 +144,9 @@ pub(super) fn rejection_codes() -> Vec<String> {
 
 /// Returns the possible outcomes for a batch: stored, duplicate or one of the rejection codes.
 pub(super) fn batch_outcomes() -> Vec<String> {
-    let accepted = [IngestOutcome::Stored, IngestOutcome::Duplicate]
+    let accepted_labels = [IngestOutcome::Stored, IngestOutcome::Duplicate]
         .map(|variant| <&str>::from(variant).to_owned());
-    accepted.into_iter().chain(proto_enum_values(|code: RefusalCode| code.as_str_name())).collect()
+    accepted_labels.into_iter().chain(proto_enum_values(|code: RefusalCode| code.as_str_name())).collect()
 }
 
 pub(super) fn confirmation_skip_reasons() -> Vec<String> {
@@ -163,7 +163,7 @@ pub(super) fn causes() -> Vec<String> {
 
 /// Returns the label values for what can be flagged as unreliable: agents and regions, but not
 /// monitors.
-pub(super) fn distrust_subjects() -> Vec<String> {
+pub(super) fn fault_source_kinds() -> Vec<String> {
     [SubjectKind::Agent, SubjectKind::Region].map(|kind| kind.as_str().to_owned()).into()
 }
 
@@ -172,8 +172,8 @@ pub(super) fn channel_kinds() -> Vec<String> {
 }
 
 pub(super) fn tables() -> Vec<String> {
-    let others = retention::RULES.iter().map(|table| table.name);
-    std::iter::once("results").chain(others).map(str::to_owned).collect()
+    let other_tables = retention::RULES.iter().map(|table| table.name);
+    std::iter::once("results").chain(other_tables).map(str::to_owned).collect()
 }
 
 /// Returns the label value for each variant of `E`.
@@ -201,14 +201,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_documented_status_has_label_value() {
+    fn every_documented_http_status_has_metric_label() {
         let document: serde_json::Value =
             serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
         let paths = document["paths"].as_object().expect("paths").values();
         let operations = paths.flat_map(|path| path.as_object().expect("operations").values());
-        let documented = operations
+        let documented_statuses = operations
             .flat_map(|operation| operation["responses"].as_object().expect("some").keys());
-        let documented = documented.filter(|status| *status != "default").map(String::as_str);
+        let documented_statuses = documented_statuses.filter(|status| *status != "default").map(String::as_str);
 
         // Parse the table in the module docs of `problem.rs`, whose rows look like `//! | 400 | …`.
         let problems = include_str!("../../../api/src/problem.rs").lines().filter_map(|line| {
@@ -218,7 +218,7 @@ mod tests {
                 .filter(|status| status.parse::<u16>().is_ok())
         });
 
-        let all_statuses: Vec<&str> = documented.chain(problems).collect();
+        let all_statuses: Vec<&str> = documented_statuses.chain(problems).collect();
         assert!(all_statuses.contains(&"201") && all_statuses.contains(&"503"), "{all_statuses:?}");
         for status in all_statuses {
             assert!(HTTP_STATUSES.contains(&status), "{status} has no series at the start");

@@ -58,7 +58,7 @@ pub async fn send_account_email(
     email: AccountEmail,
 ) -> Result<(), AccountEmailError> {
     let senders = Senders::new(settings, roots)?;
-    let outgoing = OutgoingMessage {
+    let outgoing_message = OutgoingMessage {
         id: clock::new_id(),
         channel_name: String::new(),
         recipient: email.to,
@@ -80,7 +80,7 @@ pub async fn send_account_email(
     };
 
     let progress = SendProgress::default();
-    let send = senders.send_email(&outgoing, &progress);
+    let send = senders.send_email(&outgoing_message, &progress);
     let reason = match tokio::time::timeout(CHANNEL_TEST_TIMEOUT, send).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
         Ok(result) => result.error().unwrap_or_default().to_owned(),

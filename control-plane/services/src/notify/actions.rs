@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ticket_rejects_wrong_key_and_truncation() {
+    fn action_link_with_wrong_key_or_truncated_token_is_rejected() {
         let keys = Keys::generate(&mut hyperverge_control_base::clock::rng());
         let ticket = ActionTicket {
             organisation: OrganisationId::from_u128(1),

@@ -58,8 +58,8 @@ enum SendOutcome {
 /// A claimed delivery with the stored context needed to compose its message.
 pub(super) struct AttemptInput {
     claimed: ClaimedDelivery,
-    circumstances: DeliveryContext,
-    opening: Option<OpeningNotification>,
+    delivery_context: DeliveryContext,
+    opening_notification: Option<OpeningNotification>,
     reference: Option<Value>,
     trace: Option<DeliveryTrace>,
 }
@@ -72,17 +72,17 @@ pub(super) async fn load_input(
     now: Timestamp,
 ) -> Result<AttemptInput, StoreError> {
     let delivery = &claimed.delivery;
-    let mut circumstances = DeliveryContext {
+    let mut delivery_context = DeliveryContext {
         created_at: delivery.created_at,
         now,
         replayed: delivery.replayed_at.is_some(),
         incident_state: None,
     };
-    if circumstances.late_by().is_some() {
-        circumstances.incident_state = deliveries::load_alert_status(tx, delivery).await?;
+    if delivery_context.late_by().is_some() {
+        delivery_context.incident_state = deliveries::load_alert_status(tx, delivery).await?;
     }
 
-    let opening = if claimed.is_sole_delivery {
+    let opening_notification = if claimed.is_sole_delivery {
         None
     } else {
         deliveries::find_opening_notification(tx, delivery).await?
@@ -93,7 +93,7 @@ pub(super) async fn load_input(
     let reference =
         if is_reply { deliveries::find_provider_reference(tx, delivery).await? } else { None };
     let trace = DeliveryTrace::load(tx, exporter, delivery).await?;
-    Ok(AttemptInput { claimed, circumstances, opening, reference, trace })
+    Ok(AttemptInput { claimed, delivery_context, opening_notification, reference, trace })
 }
 
 impl Attempt {
@@ -101,22 +101,22 @@ impl Attempt {
     pub(super) fn new(
         shared: &Shared,
         channel: &Channel,
-        decrypted: Arc<Result<DecryptedChannel, String>>,
+        decrypted_channel: Arc<Result<DecryptedChannel, String>>,
         input: AttemptInput,
     ) -> Self {
-        let AttemptInput { claimed, circumstances, opening, reference, trace } = input;
+        let AttemptInput { claimed, delivery_context, opening_notification, reference, trace } = input;
         let delivery = &claimed.delivery;
         // A digest covers several incidents, so it has no opening notification to refer to.
-        let opening = if delivery.notice.digest.is_none() { opening } else { None };
+        let opening = if delivery.notice.digest.is_none() { opening_notification } else { None };
         let is_legacy = opening.as_ref().map_or(delivery.is_legacy, |opening| opening.is_legacy);
         let (opening_id, opening) = opening.map(|opening| (opening.id, opening.notice)).unzip();
 
-        let mut outgoing = OutgoingMessage {
+        let mut outgoing_message = OutgoingMessage {
             id: delivery.id,
             channel_name: channel.name.clone(),
             recipient: delivery.recipient.clone(),
-            message: compose(&delivery.notice, opening.as_ref(), &circumstances),
-            content: Content::Notice(Box::new(delivery.notice.clone()), circumstances),
+            message: compose(&delivery.notice, opening.as_ref(), &delivery_context),
+            content: Content::Notice(Box::new(delivery.notice.clone()), delivery_context),
             channel_id: (!is_legacy).then_some(channel.id),
             opening_id,
             reference,
@@ -126,18 +126,18 @@ impl Attempt {
         let channel_key = (delivery.organisation_id, delivery.channel_id);
         let public_url = &shared.settings().server.public_url;
         let created_at = delivery.replayed_at.unwrap_or(delivery.created_at);
-        outgoing.message.actions =
+        outgoing_message.message.actions =
             action_links(&shared.keys, public_url, channel_key, &delivery.notice, created_at);
-        channel.templates.apply(&mut outgoing);
+        channel.templates.apply(&mut outgoing_message);
         if let Some(zone) = &channel.time_zone {
-            localise_times(&mut outgoing.message, zone);
+            localise_times(&mut outgoing_message.message, zone);
         }
 
         Self {
             kind: channel.kind(),
             claimed: Arc::new(claimed),
-            channel: decrypted,
-            outgoing,
+            channel: decrypted_channel,
+            outgoing: outgoing_message,
             trace,
         }
     }
@@ -153,7 +153,7 @@ pub(super) async fn run(
     timings: DeliveryTimings,
     abort: &CancellationToken,
 ) -> FinishedAttempt {
-    let started = clock::monotonic();
+    let started_at = clock::monotonic();
     let timeout = if attempt.kind == ChannelKind::Email {
         timings.email_timeout
     } else {
@@ -178,7 +178,7 @@ pub(super) async fn run(
         .metrics
         .notifier_attempt_duration_seconds
         .with_label_values(&[kind])
-        .observe(started.elapsed().as_secs_f64());
+        .observe(started_at.elapsed().as_secs_f64());
 
     let delivery = &attempt.claimed.delivery;
     let channel = (delivery.organisation_id, delivery.channel_id);
@@ -188,10 +188,10 @@ pub(super) async fn run(
             None
         }
         SendOutcome::Completed(result) => {
-            if let Some((trace, exporter)) = attempt.trace.zip(shared.spans.get()) {
+            if let Some((trace, exporter)) = attempt.trace.zip(shared.span_exporter.get()) {
                 let error =
                     (result != AttemptResult::Accepted).then(|| result_label(&result).into());
-                trace.end(exporter, delivery, attempt.kind, error, started.elapsed());
+                trace.end(exporter, delivery, attempt.kind, error, started_at.elapsed());
             }
 
             let finish = async {
@@ -292,11 +292,11 @@ fn log_result(
     let kind = attempt.kind.as_str();
     let trace_id = attempt.trace.map(|trace| trace.context.trace_id_hex());
 
-    match decision.next {
+    match decision.next_step {
         NextStep::Delivered => {
             let delay = now.saturating_since(delivery.replayed_at.unwrap_or(delivery.created_at));
             let seconds = delay.to_std().as_secs_f64();
-            shared.metrics.notifier_page_delay_seconds.observe(seconds);
+            shared.metrics.notification_delay_seconds.observe(seconds);
             info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
         }
         NextStep::RetryAt(retry_at) => {

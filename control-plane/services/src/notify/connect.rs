@@ -144,7 +144,7 @@ impl Connector {
             .parsed_proxy()
             .map_err(|message| ConnectError::Proxy(message.to_string()))?;
         let addresses =
-            match self.resolve_allowed(url, url.port_or_known_default().unwrap_or(443)).await {
+            match self.resolve_allowed_addresses(url, url.port_or_known_default().unwrap_or(443)).await {
                 // Let the proxy resolve the name, because public names often don't resolve on hosts
                 // behind a proxy.
                 Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
@@ -190,7 +190,7 @@ impl Connector {
         url: &Url,
         port: u16,
     ) -> Result<TcpStream, ConnectError> {
-        connect_any(&self.resolve_allowed(url, port).await?).await
+        connect_any(&self.resolve_allowed_addresses(url, port).await?).await
     }
 
     /// Performs a TLS handshake, verifying the server's certificate for `host`.
@@ -216,7 +216,7 @@ impl Connector {
         &self.roots
     }
 
-    async fn resolve_allowed(&self, url: &Url, port: u16) -> Result<Vec<SocketAddr>, ConnectError> {
+    async fn resolve_allowed_addresses(&self, url: &Url, port: u16) -> Result<Vec<SocketAddr>, ConnectError> {
         let addresses = match self.policy.check_url_host(url)? {
             Destination::Addresses(addresses) => addresses,
             Destination::Name(name) => {
@@ -251,10 +251,10 @@ pub(super) fn is_untrusted(error: &(dyn Error + 'static)) -> bool {
 }
 
 async fn resolve(name: String) -> Result<Vec<IpAddr>, ConnectError> {
-    let resolved = tokio::net::lookup_host((name.as_str(), 0)).await;
-    let resolved = resolved.map_err(|error| ConnectError::Resolve(name.clone(), error))?;
+    let lookup_result = tokio::net::lookup_host((name.as_str(), 0)).await;
+    let socket_addrs = lookup_result.map_err(|error| ConnectError::Resolve(name.clone(), error))?;
     let mut addresses: Vec<IpAddr> = Vec::new();
-    for address in resolved {
+    for address in socket_addrs {
         if !addresses.contains(&address.ip()) {
             addresses.push(address.ip());
         }

@@ -67,9 +67,9 @@ pub struct Notifier {
     outcomes: Arc<OutcomeRecorder>,
     settings: Option<watch::Receiver<Arc<Settings>>>,
     timings: DeliveryTimings,
-    holder: ProcessId,
-    stalls: StallDetector,
-    running: JoinSet<FinishedAttempt>,
+    process_id: ProcessId,
+    stall_detector: StallDetector,
+    running_attempts: JoinSet<FinishedAttempt>,
     in_flight: BTreeMap<ChannelKey, usize>,
     /// When sending may resume, for each channel whose receiver asked the notifier to back off.
     paused_until: BTreeMap<ChannelKey, Instant>,
@@ -77,7 +77,7 @@ pub struct Notifier {
     /// Whether the last poll found due deliveries, which may be waiting for a running attempt to
     /// finish.
     has_due_deliveries: bool,
-    abort: CancellationToken,
+    abort_token: CancellationToken,
 }
 
 impl Notifier {
@@ -89,14 +89,14 @@ impl Notifier {
             outcomes: Arc::default(),
             settings: None,
             timings,
-            holder: clock::new_id(),
-            stalls: StallDetector::default(),
-            running: JoinSet::new(),
+            process_id: clock::new_id(),
+            stall_detector: StallDetector::default(),
+            running_attempts: JoinSet::new(),
             in_flight: BTreeMap::new(),
             paused_until: BTreeMap::new(),
             metrics_updated_at: None,
             has_due_deliveries: false,
-            abort: CancellationToken::new(),
+            abort_token: CancellationToken::new(),
         }
     }
 
@@ -122,14 +122,14 @@ impl Notifier {
 
     /// Waits until a delivery may be ready to start.
     async fn wait_for_work(&mut self, cancel: &CancellationToken) {
-        let poll = tokio::time::sleep(self.timings.poll_interval);
+        let poll_timer = tokio::time::sleep(self.timings.poll_interval);
         tokio::pin!(poll);
         loop {
             tokio::select! {
                 () = cancel.cancelled() => return,
-                () = self.shared.wake.delivery.notified() => return,
+                () = self.shared.wake_signals.delivery.notified() => return,
                 () = &mut poll => return,
-                Some(finished) = self.running.join_next() => {
+                Some(finished) = self.running_attempts.join_next() => {
                     self.handle_finished(finished);
                     if self.has_due_deliveries {
                         return;
@@ -140,13 +140,13 @@ impl Notifier {
     }
 
     async fn drain(mut self) {
-        let abort = self.abort.clone();
+        let abort = self.abort_token.clone();
         let grace = self.timings.shutdown_grace;
         let timer = tokio::spawn(async move {
             tokio::time::sleep(grace).await;
             abort.cancel();
         });
-        while let Some(finished) = self.running.join_next().await {
+        while let Some(finished) = self.running_attempts.join_next().await {
             self.handle_finished(finished);
         }
         timer.abort();
@@ -166,32 +166,32 @@ impl Notifier {
     /// Starts as many due deliveries as the concurrency limits allow.
     async fn poll_outbox(&mut self) -> Result<(), StoreError> {
         self.reload_senders_if_changed();
-        while let Some(finished) = self.running.try_join_next() {
+        while let Some(finished) = self.running_attempts.try_join_next() {
             self.handle_finished(finished);
         }
 
         let mut tx = self.shared.store.read().await?;
         let now = tx.now().await?;
-        self.stalls.record_response(now, self.timings.lease);
-        let mut due = deliveries::due_channels(&mut tx, now, limits::MAX_CHANNELS_PER_POLL).await?;
-        let monotonic = clock::monotonic();
+        self.stall_detector.record_response(now, self.timings.lease);
+        let mut due_channels = deliveries::due_channels(&mut tx, now, limits::MAX_CHANNELS_PER_POLL).await?;
+        let monotonic_now = clock::monotonic();
         if self
             .metrics_updated_at
-            .is_none_or(|updated_at| monotonic - updated_at >= limits::OUTBOX_METRICS_INTERVAL)
+            .is_none_or(|updated_at| monotonic_now - updated_at >= limits::OUTBOX_METRICS_INTERVAL)
         {
             let (pending, dead) = deliveries::count_pending_and_dead(&mut tx).await?;
             self.shared.metrics.deliveries_pending.set(pending);
             self.shared.metrics.deliveries_dead.set(dead);
-            self.metrics_updated_at = Some(monotonic);
-            due.extend(deliveries::deleted_channels(&mut tx, limits::MAX_CHANNELS_PER_POLL).await?);
+            self.metrics_updated_at = Some(monotonic_now);
+            due_channels.extend(deliveries::deleted_channels(&mut tx, limits::MAX_CHANNELS_PER_POLL).await?);
         }
         drop(tx);
 
-        self.has_due_deliveries = !due.is_empty();
-        self.paused_until.retain(|_, until| *until > monotonic);
-        let mut is_stalled = false;
-        for channel in due {
-            if self.running.len() >= limits::MAX_CONCURRENT_DELIVERIES {
+        self.has_due_deliveries = !due_channels.is_empty();
+        self.paused_until.retain(|_, until| *until > monotonic_now);
+        let mut any_claim_failed = false;
+        for channel in due_channels {
+            if self.running_attempts.len() >= limits::MAX_CONCURRENT_DELIVERIES {
                 break;
             }
             if self.paused_until.contains_key(&channel) {
@@ -201,13 +201,13 @@ impl Notifier {
             if let Err(error) = self.dispatch_channel(channel).await {
                 let error = error_chain(&error);
                 warn!(channel = %channel.1, error, "deliveries of a channel cannot be claimed");
-                is_stalled = true;
+                any_claim_failed = true;
             }
         }
 
         // Only update the last-success timestamp if all claims worked, because the watchdog relies
         // on it.
-        if is_stalled {
+        if any_claim_failed {
             return Ok(());
         }
         let finished_at = (clock::wall() - Timestamp::UNIX_EPOCH).to_std();
@@ -225,8 +225,8 @@ impl Notifier {
 
         let mut tx = self.shared.store.begin().await?;
         let now = tx.now().await?;
-        self.stalls.record_response(now, self.timings.lease);
-        self.stalls.extend_leases(&mut tx, self.holder, now).await?;
+        self.stall_detector.record_response(now, self.timings.lease);
+        self.stall_detector.extend_leases(&mut tx, self.process_id, now).await?;
         let Some(channel) = self.load_active_channel(&mut tx, key, now).await? else {
             return tx.commit().await;
         };
@@ -238,7 +238,7 @@ impl Notifier {
         };
         let concurrency = concurrency.min(channel.kind().info().max_connections);
         let capacity = concurrency
-            .min(limits::MAX_CONCURRENT_DELIVERIES - self.running.len() + in_flight)
+            .min(limits::MAX_CONCURRENT_DELIVERIES - self.running_attempts.len() + in_flight)
             .saturating_sub(in_flight);
         if capacity == 0 {
             return Ok(());
@@ -247,38 +247,38 @@ impl Notifier {
         let claim = ClaimRequest {
             organisation_id: key.0,
             channel_id: key.1,
-            lease_holder: self.holder,
+            lease_holder: self.process_id,
             now,
-            lease: lease::to_millis(self.timings.lease),
+            lease_duration: lease::to_time_delta(self.timings.lease),
             limit: i64::try_from(capacity).unwrap_or(1),
             is_human_facing: channel.kind().info().is_human_facing,
         };
         let mut inputs = Vec::new();
         let recipients = channel.config.recipients();
-        for claimed in deliveries::claim(&mut tx, &claim).await? {
-            if !recipients.contains(&claimed.delivery.recipient) {
+        for claimed_delivery in deliveries::claim(&mut tx, &claim).await? {
+            if !recipients.contains(&claimed_delivery.delivery.recipient) {
                 deliveries::finish_attempt(
                     &mut tx,
-                    &claimed,
-                    &recipient_removed_outcome(&claimed),
+                    &claimed_delivery,
+                    &recipient_removed_outcome(&claimed_delivery),
                     now,
                 )
                 .await?;
                 continue;
             }
-            inputs.push(attempt::load_input(&mut tx, self.shared.spans.get(), claimed, now).await?);
+            inputs.push(attempt::load_input(&mut tx, self.shared.span_exporter.get(), claimed_delivery, now).await?);
         }
         tx.commit().await?;
 
         if inputs.is_empty() {
             return Ok(());
         }
-        let decrypted = Arc::new(DecryptedChannel::decrypt(&self.shared.keys, &channel, now));
+        let decrypted_channel = Arc::new(DecryptedChannel::decrypt(&self.shared.keys, &channel, now));
         let channel = Arc::new(channel);
         for input in inputs {
             let channel = channel.clone();
-            let decrypted = decrypted.clone();
-            self.spawn_attempt(key, move |shared| Attempt::new(shared, &channel, decrypted, input));
+            let decrypted_channel = decrypted_channel.clone();
+            self.spawn_attempt(key, move |shared| Attempt::new(shared, &channel, decrypted_channel, input));
         }
         Ok(())
     }
@@ -310,20 +310,20 @@ impl Notifier {
     fn spawn_attempt(
         &mut self,
         key: ChannelKey,
-        compose: impl FnOnce(&Shared) -> Attempt + Send + 'static,
+        build_attempt: impl FnOnce(&Shared) -> Attempt + Send + 'static,
     ) {
         *self.in_flight.entry(key).or_default() += 1;
         let shared = self.shared.clone();
         let senders = self.senders.clone();
         let outcomes = self.outcomes.clone();
         let timings = self.timings;
-        let abort = self.abort.clone();
-        self.running.spawn(async move {
-            let run = async {
-                attempt::run(&shared, &senders, &outcomes, compose(&shared), timings, &abort).await
+        let abort = self.abort_token.clone();
+        self.running_attempts.spawn(async move {
+            let attempt_future = async {
+                attempt::run(&shared, &senders, &outcomes, build_attempt(&shared), timings, &abort).await
             };
             // Catch panics, so that the channel's in-flight count is always decremented.
-            AssertUnwindSafe(run).catch_unwind().await.unwrap_or_else(|_| {
+            AssertUnwindSafe(attempt_future).catch_unwind().await.unwrap_or_else(|_| {
                 error!(channel = %key.1, "an attempt had an internal error; it is repeated when its lease ends");
                 FinishedAttempt { channel: key, retry_after: None }
             })
@@ -351,7 +351,7 @@ impl Notifier {
 /// Returns the outcome that dead-letters a delivery whose recipient was removed from the channel.
 fn recipient_removed_outcome(claimed: &ClaimedDelivery) -> DeliveryUpdate {
     DeliveryUpdate {
-        next: NextStep::DeadLetter,
+        next_step: NextStep::DeadLetter,
         outcome_unknown: claimed.prior_outcome_unknown,
         error: Some("no longer a recipient of the channel".to_owned()),
         disable_channel: false,

@@ -56,8 +56,8 @@ impl EmailSender {
         let mail = &settings.mail;
         let server = SmtpServer::parse(mail.smtp_url.expose()).map_err(NotifyError::SmtpUrl)?;
         let key = (format!("{}:{}", server.host(), server.port), mail.connections);
-        let mut by_server = CONNECTION_PERMITS.lock().unwrap_or_else(PoisonError::into_inner);
-        let permits = by_server
+        let mut permits_by_server = CONNECTION_PERMITS.lock().unwrap_or_else(PoisonError::into_inner);
+        let permits = permits_by_server
             .entry(key)
             .or_insert_with(|| Arc::new(ConnectionPermits::new(mail.connections as usize)));
 
@@ -96,10 +96,10 @@ impl EmailSender {
         is_urgent: bool,
         progress: &SendProgress,
     ) -> AttemptResult {
-        let failed = |reason| AttemptResult::Failed { error: reason, retry_after: None };
+        let retryable_failure = |reason| AttemptResult::Failed { error: reason, retry_after: None };
         let message = match message {
             Ok(message) => message,
-            Err(error) => return failed(format!("no message: {error}")),
+            Err(error) => return retryable_failure(format!("no message: {error}")),
         };
 
         let _bulk_permit = if is_urgent { None } else { Some(self.permits.bulk.acquire().await) };
@@ -107,7 +107,7 @@ impl EmailSender {
 
         let login = match self.credentials().await {
             Ok(login) => login,
-            Err(error) => return failed(format!("no access token for the mail server: {error}")),
+            Err(error) => return retryable_failure(format!("no access token for the mail server: {error}")),
         };
         let result =
             session::send(&self.connector, &self.server, login, &message, progress).await;

@@ -148,12 +148,12 @@ async fn read_and_release(
     connection: HttpConnection,
     pool: &ConnectionPool, origin: String,
 ) -> HttpResponse {
-    let (parsed, is_complete) =
+    let (parsed_response, is_complete) =
         read_response(response, &channel.config, connection.may_show_response).await;
     if is_complete {
         pool.put(origin, connection);
     }
-    parsed
+    parsed_response
 }
 
 /// Sends a `GET` request to `url` and returns the response status.
@@ -320,21 +320,21 @@ async fn read_response(
 }
 
 /// Parses the `Retry-After` header, which is either a number of seconds or an HTTP date.
-fn parse_retry_after(headers: &http::HeaderMap, wall: Timestamp) -> Option<Duration> {
+fn parse_retry_after(headers: &http::HeaderMap, now: Timestamp) -> Option<Duration> {
     let text = headers.get(http::header::RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = text.parse::<u64>() {
         return Some(Duration::from_secs(seconds));
     }
     let retry_at =
         jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
-    Some(Timestamp::from_millis(retry_at).saturating_since(wall).to_std())
+    Some(Timestamp::from_millis(retry_at).saturating_since(now).to_std())
 }
 
 /// Returns the body as text and `true`, or an empty string and `false` if the body is too large or
 /// too slow.
 async fn read_body(body: Incoming) -> (String, bool) {
-    let read = Limited::new(body, MAX_RECEIVER_RESPONSE_BYTES).collect();
-    match tokio::time::timeout(BODY_READ_TIMEOUT, read).await {
+    let body_future = Limited::new(body, MAX_RECEIVER_RESPONSE_BYTES).collect();
+    match tokio::time::timeout(BODY_READ_TIMEOUT, body_future).await {
         Ok(Ok(body)) => (String::from_utf8_lossy(&body.to_bytes()).into_owned(), true),
         Ok(Err(_)) | Err(_) => (String::new(), false),
     }

@@ -19,7 +19,7 @@ pub(super) async fn keep_alive(shared: &Shared, claimed: &ClaimedDelivery, lease
         tokio::time::sleep(lease / 3).await;
         let renew = async {
             let mut tx = shared.store.begin().await?;
-            let expires_at = tx.now().await?.saturating_add(to_millis(lease));
+            let expires_at = tx.now().await?.saturating_add(to_time_delta(lease));
             let is_held = deliveries::renew_lease(&mut tx, claimed, expires_at).await?;
             tx.commit().await?;
             Ok::<_, StoreError>(is_held)
@@ -32,7 +32,7 @@ pub(super) async fn keep_alive(shared: &Shared, claimed: &ClaimedDelivery, lease
     }
 }
 
-pub(super) fn to_millis(lease: Duration) -> TimeDelta {
+pub(super) fn to_time_delta(lease: Duration) -> TimeDelta {
     TimeDelta::from_std(lease)
 }
 
@@ -44,9 +44,9 @@ pub(super) fn to_millis(lease: Duration) -> TimeDelta {
 pub(super) struct StallDetector {
     last_response_at: Option<Timestamp>,
     /// When the leases of all processes were last extended.
-    last_extended_all_at: Option<Timestamp>,
+    last_global_extension_at: Option<Timestamp>,
     /// Leases that expire within this range must be extended to the end of the range.
-    to_extend: Option<Range<Timestamp>>,
+    extension_range: Option<Range<Timestamp>>,
     /// Whether to extend only this process's leases.
     own_leases_only: bool,
 }
@@ -54,21 +54,21 @@ pub(super) struct StallDetector {
 impl StallDetector {
     /// Records that the database responded at `now`, and detects any preceding stall.
     pub(super) fn record_response(&mut self, now: Timestamp, lease: Duration) {
-        let lease_ms = to_millis(lease);
+        let lease_duration = to_time_delta(lease);
         let stalled_at =
-            self.last_response_at.replace(now).filter(|previous| now - *previous > lease_ms / 2);
+            self.last_response_at.replace(now).filter(|previous| now - *previous > lease_duration / 2);
         let Some(stalled_at) = stalled_at else { return };
 
         self.own_leases_only = self
-            .last_extended_all_at
+            .last_global_extension_at
             .is_some_and(|extended_at| now - extended_at < MIN_LEASE_EXTENSION_INTERVAL);
         if !self.own_leases_only {
-            self.last_extended_all_at = Some(now);
+            self.last_global_extension_at = Some(now);
         }
 
-        let overlapping = self.to_extend.take().filter(|span| span.end > stalled_at);
-        self.to_extend =
-            Some(overlapping.map_or(stalled_at, |span| span.start)..now.saturating_add(lease_ms));
+        let overlapping_range = self.extension_range.take().filter(|span| span.end > stalled_at);
+        self.extension_range =
+            Some(overlapping_range.map_or(stalled_at, |span| span.start)..now.saturating_add(lease_duration));
     }
 
     /// Extends the leases affected by a recent stall. Call this in every transaction in which
@@ -79,8 +79,8 @@ impl StallDetector {
         holder: ProcessId,
         now: Timestamp,
     ) -> Result<(), StoreError> {
-        self.to_extend.take_if(|span| span.end <= now);
-        let Some(span) = self.to_extend.clone() else { return Ok(()) };
+        self.extension_range.take_if(|span| span.end <= now);
+        let Some(span) = self.extension_range.clone() else { return Ok(()) };
         deliveries::extend_leases(tx, span, self.own_leases_only.then_some(holder)).await
     }
 }
@@ -90,16 +90,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stalls_extend_other_leases_at_most_once_per_minute() {
+    fn database_stall_extends_other_processes_leases_at_most_once_per_minute() {
         let mut detector = StallDetector::default();
         let spans = [0, 1_000, 21_000, 30_000, 90_000].map(|now| {
             detector.record_response(Timestamp::from_millis(now), Duration::from_secs(5));
-            detector.to_extend.clone().map(|span| (span, detector.own_leases_only))
+            detector.extension_range.clone().map(|span| (span, detector.own_leases_only))
         });
         let expected = [(1_000..26_000, false), (1_000..35_000, true), (1_000..95_000, false)];
-        let extended = expected.map(|(span, is_only_own)| {
-            (Timestamp::from_millis(span.start)..Timestamp::from_millis(span.end), is_only_own)
+        let expected_ranges = expected.map(|(span, own_leases_only)| {
+            (Timestamp::from_millis(span.start)..Timestamp::from_millis(span.end), own_leases_only)
         });
-        assert_eq!((&spans[..2], &spans[2..]), (&[None, None][..], &extended.map(Some)[..]));
+        assert_eq!((&spans[..2], &spans[2..]), (&[None, None][..], &expected_ranges.map(Some)[..]));
     }
 }

@@ -73,9 +73,9 @@ impl OutcomeRecorder {
             Ok(results) => results.into_iter().map(Some).collect(),
             Err(_) if outcomes.len() > 1 => {
                 let mut results = Vec::with_capacity(outcomes.len());
-                for single in outcomes.chunks(1) {
-                    results.push(commit(shared, single).await.map_or_else(
-                        |error| log_commit_failure(single, &error),
+                for single_outcome in outcomes.chunks(1) {
+                    results.push(commit(shared, single_outcome).await.map_or_else(
+                        |error| log_commit_failure(single_outcome, &error),
                         |mut committed| committed.pop(),
                     ));
                 }
@@ -105,7 +105,7 @@ fn log_commit_failure(outcomes: &[Outcome], error: &StoreError) -> Option<Record
 async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOutcome>, StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let decide_next = |outcome: &Outcome| {
+    let plan_update = |outcome: &Outcome| {
         let Outcome { claimed, result, .. } = outcome;
         let attempts = claimed.delivery.attempts;
         let rng = &mut clock::rng();
@@ -116,15 +116,15 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
         decision
     };
     let decisions: Vec<(&Outcome, DeliveryUpdate)> =
-        outcomes.iter().map(|outcome| (outcome, decide_next(outcome))).collect();
+        outcomes.iter().map(|outcome| (outcome, plan_update(outcome))).collect();
 
-    let is_delivered = |decision: &DeliveryUpdate| decision.next == NextStep::Delivered;
+    let is_delivered = |decision: &DeliveryUpdate| decision.next_step == NextStep::Delivered;
     let delivered = decisions.iter().filter(|(_, decision)| is_delivered(decision));
     let delivered: Vec<&ClaimedDelivery> =
         delivered.map(|(outcome, _)| &*outcome.claimed).collect();
     let finished_ids = deliveries::mark_delivered(&mut tx, &delivered, now).await?;
 
-    let mut recorded = Vec::with_capacity(outcomes.len());
+    let mut recorded_outcomes = Vec::with_capacity(outcomes.len());
     let mut channel_health = BTreeMap::new();
     for (outcome, decision) in decisions {
         let claimed = &outcome.claimed;
@@ -135,7 +135,7 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
             deliveries::finish_attempt(&mut tx, claimed, &decision, now).await?
         };
         if !holds_lease {
-            recorded.push(None);
+            recorded_outcomes.push(None);
             continue;
         }
 
@@ -148,12 +148,12 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
             let reason = decision.error.as_deref().unwrap_or("the receiver is gone");
             channels::disable(&mut tx, channel.0, channel.1, reason).await?;
         }
-        recorded.push(Some((decision, now)));
+        recorded_outcomes.push(Some((decision, now)));
     }
 
     for ((organisation_id, id), failing_since) in channel_health {
         channels::update_health(&mut tx, organisation_id, id, failing_since).await?;
     }
     tx.commit().await?;
-    Ok(recorded)
+    Ok(recorded_outcomes)
 }

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// Incidents resolved within this period are also resent, in case the first resolution message was
 /// lost.
-const RECENTLY_RESOLVED: TimeDelta = TimeDelta::from_mins(5);
+const RESOLVED_RESEND_WINDOW: TimeDelta = TimeDelta::from_mins(5);
 /// Timeout for the request to each receiver.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -39,7 +39,7 @@ pub async fn refresh_expiring_alerts(shared: &Shared) -> Result<(), StoreError> 
             if !channel.kind().info().alerts_expire || channel.disabled_reason.is_some() {
                 continue;
             }
-            let since = now.saturating_sub(RECENTLY_RESOLVED);
+            let since = now.saturating_sub(RESOLVED_RESEND_WINDOW);
             let references =
                 deliveries::list_provider_references(&mut tx, organisation, channel.id, since)
                     .await?;
@@ -64,7 +64,7 @@ pub async fn refresh_expiring_alerts(shared: &Shared) -> Result<(), StoreError> 
         }
     };
 
-    let sends = requests.into_iter().map(|(name, channel, request)| {
+    let send_futures = requests.into_iter().map(|(name, channel, request)| {
         let connector = senders.connector();
         async move {
             let progress = SendProgress::default();
@@ -78,6 +78,6 @@ pub async fn refresh_expiring_alerts(shared: &Shared) -> Result<(), StoreError> 
             }
         }
     });
-    futures_util::future::join_all(sends).await;
+    futures_util::future::join_all(send_futures).await;
     Ok(())
 }

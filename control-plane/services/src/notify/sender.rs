@@ -83,9 +83,9 @@ pub struct Senders {
 impl Senders {
     /// Creates senders that use `settings` and trust the CAs in `roots`.
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Result<Self, NotifyError> {
-        let allow = settings.egress.allow.iter().map(|network| network.parse());
-        let allow = allow.collect::<Result<Vec<_>, _>>().map_err(|_| NotifyError::Egress)?;
-        let connector = Connector::new(allow, &settings.egress, roots).map_err(NotifyError::Tls)?;
+        let allowed_networks = settings.egress.allow.iter().map(|network| network.parse());
+        let allowed_networks = allowed_networks.collect::<Result<Vec<_>, _>>().map_err(|_| NotifyError::Egress)?;
+        let connector = Connector::new(allowed_networks, &settings.egress, roots).map_err(NotifyError::Tls)?;
         Ok(Self { email: EmailSender::new(settings, &connector)?, connector })
     }
 
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_private_address_errors_record_blocked_address() {
+    fn blocked_address_is_recorded_only_for_private_address_errors() {
         let address = IpAddr::from([10, 0, 0, 7]);
         let progress = SendProgress::default();
         progress.record_connect_error(&ConnectError::PlainHttpNotAllowed(address));

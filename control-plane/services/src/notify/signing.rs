@@ -16,7 +16,7 @@ use hyperverge_control_store::channels::Channel;
 use rand::{CryptoRng, RngExt};
 use serde::{Deserialize, Serialize};
 
-const PUBLIC_PREFIX: &str = "whpk_";
+const PUBLIC_KEY_PREFIX: &str = "whpk_";
 
 /// A channel's active signing keys, most recent first.
 pub(super) struct SigningKeys {
@@ -40,9 +40,9 @@ impl SigningKeys {
     ) -> Result<Self, SecretError> {
         let mut key_sets = vec![decrypt_current_keys(keys, channel)?];
         let signing = &channel.signing;
-        let previous = signing.sealed_previous.as_ref();
+        let encrypted_previous_keys = signing.sealed_previous.as_ref();
         if let Some(ciphertext) =
-            previous.filter(|_| signing.previous_until.is_some_and(|expires_at| now < expires_at))
+            encrypted_previous_keys.filter(|_| signing.previous_until.is_some_and(|expires_at| now < expires_at))
         {
             let context = previous_keys_context(channel.organisation_id, channel.id);
             let json = keys.decrypt(context.as_bytes(), ciphertext)?;
@@ -73,7 +73,7 @@ pub fn rotate_signing_keys(
 ) -> Result<SigningSecret, SecretError> {
     let organisation = channel.organisation_id;
     let id = channel.id;
-    let previous = match keep_until {
+    let previous_keys = match keep_until {
         Some(_) => Some(decrypt_current_keys(keys, channel)?),
         None => None,
     };
@@ -85,10 +85,10 @@ pub fn rotate_signing_keys(
 
     let signing = &mut channel.signing;
     signing.sealed_signer = Some(encrypt(private_key_context(organisation, id), signer.as_bytes()));
-    signing.public_key = Some(format!("{PUBLIC_PREFIX}{public_key}"));
-    let previous = previous.and_then(|key_set| serde_json::to_vec(&key_set).ok());
+    signing.public_key = Some(format!("{PUBLIC_KEY_PREFIX}{public_key}"));
+    let previous_keys_json = previous_keys.and_then(|key_set| serde_json::to_vec(&key_set).ok());
     signing.sealed_previous =
-        previous.map(|json| encrypt(previous_keys_context(organisation, id), &json));
+        previous_keys_json.map(|json| encrypt(previous_keys_context(organisation, id), &json));
     signing.previous_until = keep_until;
     channel.sealed_secret = Some(secret.encrypt(keys, organisation, id));
     Ok(secret)

@@ -40,7 +40,7 @@ pub async fn send_test(
     let _permit = shared.channel_test_permits.try_acquire().map_err(|_| TestError::Busy)?;
     let senders = Senders::new(&shared.settings(), shared.roots())?;
 
-    let tests = channel.config.recipients().into_iter().map(|recipient| {
+    let send_futures = channel.config.recipients().into_iter().map(|recipient| {
         let senders = &senders;
         async move {
             let progress = SendProgress::default();
@@ -55,7 +55,7 @@ pub async fn send_test(
             }
         }
     });
-    Ok(join_all(tests).await)
+    Ok(join_all(send_futures).await)
 }
 
 async fn send_to_recipient(
@@ -65,8 +65,8 @@ async fn send_to_recipient(
     recipient: &str,
     progress: &SendProgress,
 ) -> AttemptResult {
-    let open_channel = match DecryptedChannel::decrypt(&shared.keys, channel, clock::wall()) {
-        Ok(open_channel) => open_channel,
+    let decrypted_channel = match DecryptedChannel::decrypt(&shared.keys, channel, clock::wall()) {
+        Ok(decrypted_channel) => decrypted_channel,
         Err(reason) => return AttemptResult::Failed { error: reason, retry_after: None },
     };
 
@@ -82,11 +82,11 @@ async fn send_to_recipient(
         subscription: None,
     };
 
-    let send_future = senders.send(&open_channel, &outgoing, None, progress);
+    let send_future = senders.send(&decrypted_channel, &outgoing, None, progress);
     match tokio::time::timeout(CHANNEL_TEST_TIMEOUT, send_future).await {
         Ok(result) => {
             if result == AttemptResult::Accepted {
-                senders.update_original_message(&open_channel, &outgoing).await;
+                senders.update_original_message(&decrypted_channel, &outgoing).await;
             }
             result
         }

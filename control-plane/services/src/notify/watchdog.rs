@@ -70,9 +70,9 @@ async fn load_pipeline_health(shared: &Shared) -> Result<PipelineHealth, StoreEr
     tx.commit().await?;
 
     let last_success = &shared.metrics.task_last_success_timestamp_seconds;
-    let sent_at = last_success.with_label_values(&["delivery"]).get() * 1_000.0;
+    let last_success_ms = last_success.with_label_values(&["delivery"]).get() * 1_000.0;
     Ok(PipelineHealth {
-        outbox_age: clock::wall() - Timestamp::from_millis(sent_at as i64),
+        outbox_age: clock::wall() - Timestamp::from_millis(last_success_ms as i64),
         ..health
     })
 }

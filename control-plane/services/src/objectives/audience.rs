@@ -25,7 +25,7 @@ pub struct Audience<'a> {
 impl<'a> Audience<'a> {
     /// Collects the channels that receive the SLO's alerts at any severity.
     pub fn new(spec: &ObjectiveSpec, recipients: &'a RecipientResolver) -> Self {
-        let facts = |severity| IncidentAttributes {
+        let attributes_for = |severity| IncidentAttributes {
             subject: SubjectKind::Objective,
             name: spec.name.clone(),
             labels: spec.labels.clone(),
@@ -34,7 +34,7 @@ impl<'a> Audience<'a> {
             scope: Scope::Global,
         };
         let channels = [Severity::Warning, Severity::Critical]
-            .map(|severity| recipients.resolve(&spec.notify, &facts(severity)));
+            .map(|severity| recipients.resolve(&spec.notify, &attributes_for(severity)));
         Self {
             recipients,
             channels: channels.into_iter().flatten().collect(),
@@ -63,10 +63,10 @@ impl<'a> Audience<'a> {
             return Ok(());
         }
 
-        let stored = incidents::get_many(tx, organisation, ids.clone()).await?;
+        let stored_incidents = incidents::get_many(tx, organisation, ids.clone()).await?;
         // An outage suppressed by a parent monitor is listed in the parent's alert, so look up that
         // alert too.
-        let group_ids = stored
+        let group_ids = stored_incidents
             .iter()
             .filter(|incident| !incident.paged)
             .filter_map(|incident| incident.group_id)
@@ -75,18 +75,18 @@ impl<'a> Audience<'a> {
             .await?
             .into_iter()
             .filter(|group| !group.quiet);
-        let lead_by_group: BTreeMap<GroupId, IncidentId> =
+        let primary_incident_by_group: BTreeMap<GroupId, IncidentId> =
             alerting_groups.map(|group| (group.id, group.lead_incident_id)).collect();
-        let receptions = alerts::load_delivery_statuses(
+        let delivery_statuses = alerts::load_delivery_statuses(
             tx,
             organisation,
-            ids.into_iter().chain(lead_by_group.values().copied()).collect(),
+            ids.into_iter().chain(primary_incident_by_group.values().copied()).collect(),
         )
         .await?;
         let specs =
             monitors::latest_specs(tx, organisation, outages.keys().copied().collect()).await?;
         let incidents_by_id: BTreeMap<IncidentId, Incident> =
-            stored.into_iter().map(|incident| (incident.id, incident)).collect();
+            stored_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
 
         for (monitor, outage) in outages.iter_mut().flat_map(|(id, monitor_outages)| {
             monitor_outages.iter_mut().map(move |outage| (id, outage))
@@ -98,9 +98,9 @@ impl<'a> Audience<'a> {
                 continue;
             };
 
-            let lead_id =
-                incident.group_id.and_then(|id| lead_by_group.get(&id)).unwrap_or(&incident.id);
-            let mut status_by_channel = receptions.get(lead_id).cloned().unwrap_or_default();
+            let primary_incident_id =
+                incident.group_id.and_then(|id| primary_incident_by_group.get(&id)).unwrap_or(&incident.id);
+            let mut status_by_channel = delivery_statuses.get(primary_incident_id).cloned().unwrap_or_default();
             if outage.is_open
                 && let Some(spec) = specs.get(monitor)
             {
@@ -117,11 +117,11 @@ impl<'a> Audience<'a> {
                     .get(id)
                     .is_some_and(|status| *status != AlertDeliveryStatus::Failed)
             };
-            let notified: Vec<ChannelId> =
+            let notified_ids: Vec<ChannelId> =
                 self.channels.iter().filter(was_notified).copied().collect();
-            outage.is_notified = !notified.is_empty() && notified.len() == self.channels.len();
+            outage.is_notified = !notified_ids.is_empty() && notified_ids.len() == self.channels.len();
             if !outage.is_notified {
-                self.notified_channels.extend(notified);
+                self.notified_channels.extend(notified_ids);
             }
         }
         Ok(())

@@ -26,25 +26,25 @@ pub async fn load_history(
     range: &Range<Timestamp>,
     mut audience: Option<&mut Audience<'_>>,
 ) -> Result<ObjectiveHistory, StoreError> {
-    let mut combined = ObjectiveHistory::default();
-    let recent = range.end - MAX_BURN_WINDOW..range.end;
+    let mut combined_history = ObjectiveHistory::default();
+    let burn_rate_window = range.end - MAX_BURN_WINDOW..range.end;
     for batch in members.chunks(HISTORY_BATCH_SIZE) {
         let ids = Vec::from_iter(batch.iter().map(|member| member.monitor.id));
         let mut tx = store.read().await?;
         let mut histories = uptime_history::load(&mut tx, organisation, &ids, range).await?;
         let mut incidents =
-            uptime_history::outage_incidents(&mut tx, organisation, &ids, &recent).await?;
+            uptime_history::outage_incidents(&mut tx, organisation, &ids, &burn_rate_window).await?;
         if let Some(audience) = &mut audience {
             audience.mark_notified(&mut tx, organisation, &mut incidents).await?;
         }
-        let mut suppressed =
-            suppressions::suppressed_periods(&mut tx, organisation, ids, &recent).await?;
+        let mut suppressed_periods =
+            suppressions::suppressed_periods(&mut tx, organisation, ids, &burn_rate_window).await?;
         drop(tx);
 
-        let mut parts = vec![combined];
+        let mut histories_to_merge = vec![combined_history];
         for member in batch {
             let monitor = member.monitor.id;
-            let slow = match spec.latency {
+            let slow_timeline = match spec.latency {
                 Some(limit) => {
                     let cache_key = SlowDayKey {
                         organisation,
@@ -57,15 +57,15 @@ pub async fn load_history(
             };
             let member = MemberHistory {
                 history: histories.remove(&monitor).unwrap_or_default(),
-                slow,
-                selected: member.time_ranges(),
-                suppressed: suppressed.remove(&monitor).unwrap_or_default(),
+                slow_timeline,
+                included_periods: member.time_ranges(),
+                suppressed_periods: suppressed_periods.remove(&monitor).unwrap_or_default(),
                 incidents: incidents.remove(&monitor).unwrap_or_default(),
             };
-            parts.push(ObjectiveHistory::from_member(spec, member, range.end));
+            histories_to_merge.push(ObjectiveHistory::from_member(spec, member, range.end));
         }
-        combined = ObjectiveHistory::merge_worst(&parts);
+        combined_history = ObjectiveHistory::merge_worst(&histories_to_merge);
     }
 
-    Ok(combined)
+    Ok(combined_history)
 }

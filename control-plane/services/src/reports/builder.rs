@@ -73,19 +73,19 @@ impl<'a> ReportBuilder<'a> {
 
     pub(super) fn add(&mut self, monitor: &LoadedMonitor<'a>) {
         let member = monitor.member;
-        let times = monitor.member.time_ranges();
-        let mut monitor_tally = ReportTotals::default();
-        add_to_tally(&mut monitor_tally, monitor, &times);
-        if monitor_tally.time_spent == TimeSpent::default()
+        let time_ranges = monitor.member.time_ranges();
+        let mut monitor_totals = ReportTotals::default();
+        add_to_totals(&mut monitor_totals, monitor, &time_ranges);
+        if monitor_totals.time_spent == TimeSpent::default()
             && !member.monitor.existed_before(self.request.period.end)
         {
             return;
         }
 
-        add_to_tally(&mut self.total, monitor, &times);
+        add_to_totals(&mut self.total, monitor, &time_ranges);
         for label in &self.labels {
             for (value, times) in member.ranges_by_label_value(label) {
-                add_to_tally(self.groups.entry((label, value)).or_default(), monitor, &times);
+                add_to_totals(self.groups.entry((label, value)).or_default(), monitor, &times);
             }
         }
 
@@ -96,7 +96,7 @@ impl<'a> ReportBuilder<'a> {
             }
         }
 
-        let timeline = monitor.history.corrected_timeline().restrict_to(&times);
+        let timeline = monitor.history.corrected_timeline().restrict_to(&time_ranges);
         let days = self.days.iter_mut().map(|(day, sum)| {
             let time = timeline.time_spent(day.clone());
             *sum += time;
@@ -111,12 +111,12 @@ impl<'a> ReportBuilder<'a> {
             target: monitor.target.clone(),
             labels: member.latest_identity().labels.clone(),
             deleted_at: member.monitor.deleted_at.map(ApiTimestamp::from),
-            figures: (&monitor_tally).into(),
+            figures: (&monitor_totals).into(),
             regions: regions.into_iter().map(ReportRegion::new).collect(),
             days: day_times.iter().map(TimeSpent::uptime).collect(),
             day_times,
         };
-        self.add_events(monitor, &times);
+        self.add_events(monitor, &time_ranges);
         self.monitors.push(row);
     }
 
@@ -127,8 +127,8 @@ impl<'a> ReportBuilder<'a> {
         let name = &monitor.member.latest_identity().name;
         let monitor_outages = list_outages(&monitor.history, &monitor.incidents, times);
         self.outage_count += monitor_outages.len();
-        let listed = monitor_outages.iter().take(MAX_REPORT_OUTAGES - self.outages.len());
-        self.outages.extend(listed.map(|outage| ReportOutage::new(monitor_index, name, outage)));
+        let listed_outages = monitor_outages.iter().take(MAX_REPORT_OUTAGES - self.outages.len());
+        self.outages.extend(listed_outages.map(|outage| ReportOutage::new(monitor_index, name, outage)));
 
         for correction in &monitor.history.corrections {
             if times.iter().any(|time| !intersection(time, &correction.time).is_empty()) {
@@ -151,14 +151,14 @@ impl<'a> ReportBuilder<'a> {
     pub(super) fn finish(mut self, organisation: String, now: Timestamp) -> Report {
         let ReportRequest { period, calendar, title, .. } = self.request;
         self.outages.sort_by_key(|outage| outage.started_at);
-        let day = |(day, time): (Range<Timestamp>, TimeSpent)| ReportDay {
-            day: calendar.to_local(day.start).date().to_string(),
+        let day_row = |(day_row, time): (Range<Timestamp>, TimeSpent)| ReportDay {
+            day: calendar.to_local(day_row.start).date().to_string(),
             time: time.into(),
         };
-        let group_row = |((label, value), tally): ((&str, &str), ReportTotals)| ReportGroup {
+        let group_row = |((label, value), totals): ((&str, &str), ReportTotals)| ReportGroup {
             label: label.into(),
             value: value.into(),
-            figures: (&tally).into(),
+            figures: (&totals).into(),
         };
 
         Report {
@@ -171,7 +171,7 @@ impl<'a> ReportBuilder<'a> {
             checks_until: None,
             created_at: ApiTimestamp::from(now),
             total: (&self.total).into(),
-            days: self.days.into_iter().map(day).collect(),
+            days: self.days.into_iter().map(day_row).collect(),
             objectives: Vec::new(),
             monitors: self.monitors,
             labels: self.groups.into_iter().map(group_row).collect(),
@@ -183,11 +183,11 @@ impl<'a> ReportBuilder<'a> {
     }
 }
 
-fn add_to_tally(sum: &mut ReportTotals, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
-    sum.add_monitor(&monitor.history, &monitor.incidents, times);
+fn add_to_totals(totals: &mut ReportTotals, monitor: &LoadedMonitor<'_>, time_ranges: &[Range<Timestamp>]) {
+    totals.add_monitor(&monitor.history, &monitor.incidents, time_ranges);
     let checks_in_range = monitor
         .checks
         .iter()
-        .filter(|checks| times.iter().any(|time| time.contains(&checks.starts_at)));
-    checks_in_range.for_each(|checks| sum.checks.merge(&checks.histogram));
+        .filter(|checks| time_ranges.iter().any(|time| time.contains(&checks.starts_at)));
+    checks_in_range.for_each(|checks| totals.checks.merge(&checks.histogram));
 }

@@ -165,6 +165,6 @@ fn stats_cells(stats: &ReportStats) -> String {
 }
 
 fn check_cells(ReportChecks { counts, p50_ms, p95_ms, p99_ms }: &ReportChecks) -> String {
-    let rest = number_cells([counts.good_share, *p50_ms, *p95_ms, *p99_ms]);
-    format!("{},{},{rest}", counts.total, counts.failed)
+    let ratio_and_percentiles = number_cells([counts.good_share, *p50_ms, *p95_ms, *p99_ms]);
+    format!("{},{},{ratio_and_percentiles}", counts.total, counts.failed)
 }

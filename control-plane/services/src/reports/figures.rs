@@ -121,20 +121,20 @@ impl ReportStats {
 }
 
 impl From<&ReportTotals> for ReportStats {
-    fn from(tally: &ReportTotals) -> Self {
+    fn from(totals: &ReportTotals) -> Self {
         Self {
-            monitors: tally.monitor_count,
-            time: tally.time_spent.into(),
-            measured: tally.measured.into(),
-            unchecked_seconds: to_seconds(tally.unchecked),
-            checks: (&tally.checks).into(),
-            outages: tally.outage_count,
-            mean_seconds_to_acknowledge: tally.time_to_acknowledge.mean().map(to_seconds),
-            mean_seconds_to_recover: tally.time_to_recover.mean().map(to_seconds),
+            monitors: totals.monitor_count,
+            time: totals.time_spent.into(),
+            measured: totals.measured_time.into(),
+            unchecked_seconds: to_seconds(totals.unchecked_time),
+            checks: (&totals.checks).into(),
+            outages: totals.outage_count,
+            mean_seconds_to_acknowledge: totals.time_to_acknowledge.mean().map(to_seconds),
+            mean_seconds_to_recover: totals.time_to_recover.mean().map(to_seconds),
         }
     }
 }
 
-pub(super) fn to_seconds(ms: TimeDelta) -> f64 {
-    ms.as_secs_f64()
+pub(super) fn to_seconds(duration: TimeDelta) -> f64 {
+    duration.as_secs_f64()
 }

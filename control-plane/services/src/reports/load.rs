@@ -40,26 +40,26 @@ pub(super) async fn load_monitors<'a>(
     let tx = &mut store.read().await?;
     let ids = Vec::from_iter(members.iter().map(|member| member.monitor.id));
     // Read up to the current time, because an outage may end after the reporting period.
-    let until_now = period.start..tx.now().await? + TimeDelta::MILLISECOND;
-    let mut histories = uptime_history::load(tx, organisation, &ids, &until_now).await?;
+    let history_range = period.start..tx.now().await? + TimeDelta::MILLISECOND;
+    let mut histories = uptime_history::load(tx, organisation, &ids, &history_range).await?;
     let mut incidents = uptime_history::outage_incidents(tx, organisation, &ids, period).await?;
     let mut specs_at_end = uptime_history::specs_before(tx, organisation, &ids, period.end).await?;
     let mut current_specs = monitors::latest_specs(tx, organisation, ids.clone()).await?;
     let all_series = series::list_for_monitors(tx, organisation, ids).await?;
 
-    let mut loaded = Vec::new();
+    let mut loaded_monitors = Vec::new();
     let mut queries = Vec::new();
     let mut query_owners = Vec::new();
     for member in members {
         let id = &member.monitor.id;
         for series in all_series.iter().filter(|series| series.monitor_id == *id) {
-            let until = checks_until.unwrap_or(period.end);
-            for (time, _) in member.periods.iter().filter(|(time, _)| time.start < until) {
-                queries.push((series.id, time.start..time.end.min(until)));
-                query_owners.push((loaded.len(), series, time.start));
+            let cutoff = checks_until.unwrap_or(period.end);
+            for (time, _) in member.periods.iter().filter(|(time, _)| time.start < cutoff) {
+                queries.push((series.id, time.start..time.end.min(cutoff)));
+                query_owners.push((loaded_monitors.len(), series, time.start));
             }
         }
-        loaded.push(LoadedMonitor {
+        loaded_monitors.push(LoadedMonitor {
             member,
             title: current_specs.remove(id).and_then(|spec| spec.title),
             target: specs_at_end.remove(id).map(|spec| spec.target),
@@ -72,12 +72,12 @@ pub(super) async fn load_monitors<'a>(
     let histograms = durations::load_histograms(tx, &queries).await?;
     for ((index, series, starts_at), histogram) in query_owners.into_iter().zip(histograms) {
         if histogram != Histogram::default() {
-            loaded[index].checks.push(RegionChecks {
+            loaded_monitors[index].checks.push(RegionChecks {
                 region: series.region.clone(),
                 starts_at,
                 histogram,
             });
         }
     }
-    Ok(loaded)
+    Ok(loaded_monitors)
 }

@@ -3,7 +3,7 @@
 use super::model::{Report, ReportObjective};
 use super::text::{format_coverage, format_percent, format_target, format_time_spent};
 use crate::theme::inline_css_vars;
-use crate::theme::mail::{HtmlEmail, Tone, list};
+use crate::theme::mail::{HtmlEmail, Tone, render_list};
 use hyperverge_control_core::objective::ObjectiveStatus;
 use maud::{Markup, html};
 
@@ -49,13 +49,13 @@ pub fn render_email_html(report: &Report) -> String {
                 }
             }
         }
-        (list("SLOs", &objectives))
+        (render_list("SLOs", &objectives))
         p style=(muted_style) { (ATTACHMENT_NOTE) }
     };
 
     let label = &format!("{} ({})", report.period, report.time_zone);
     HtmlEmail { tone: Tone::Neutral, label, title: &report.title, body, footer: &footer(report) }
-        .html()
+        .render()
 }
 
 fn key_stats(Report { total, corrections, .. }: &Report) -> Vec<(&'static str, String)> {

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 /// Removes internal details, and replaces names with titles. Items without a title are numbered
 /// instead.
 pub(super) fn redact(report: &mut Report) {
-    let numbered = report
+    let numbered_regions = report
         .regions
         .iter()
         .zip(1..)
         .map(|(row, number)| (row.region.clone(), format!("Region {number}")));
-    let region_aliases = BTreeMap::from_iter(numbered);
+    let region_aliases = BTreeMap::from_iter(numbered_regions);
     let monitor_regions = report.monitors.iter_mut().flat_map(|monitor| &mut monitor.regions);
     for row in monitor_regions.chain(&mut report.regions) {
         row.region = region_aliases.get(&row.region).cloned().unwrap_or_default();

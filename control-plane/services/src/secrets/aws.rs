@@ -54,17 +54,17 @@ pub(super) async fn read(managers: &SecretManagers, id: &str) -> Result<String, 
     }
 
     let response = managers.send(request.body(body)).await?;
-    let parsed: GetSecretValueResponse =
+    let response_body: GetSecretValueResponse =
         serde_json::from_slice(response.body()).unwrap_or_default();
     if !response.status().is_success() {
-        let error = excerpt(&parsed.error, MAX_ERROR_CHARS);
+        let error = excerpt(&response_body.error, MAX_ERROR_CHARS);
         return Err(SecretReadError::AwsStatus {
             service: "AWS",
             status: response.status(),
             code: error,
         });
     }
-    parsed.text.ok_or(SecretReadError::MissingSecretString)
+    response_body.text.ok_or(SecretReadError::MissingSecretString)
 }
 
 pub(super) fn static_credentials(settings: &SecretsSettings) -> AwsSigv4 {

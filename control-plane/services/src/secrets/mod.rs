@@ -57,9 +57,9 @@ impl SecretManagers {
         organisation: OrganisationId,
         sources: Vec<SecretSource>,
     ) -> SourceValues {
-        let timed_out = std::sync::Mutex::new(Vec::new());
+        let timed_out_managers = std::sync::Mutex::new(Vec::new());
         let has_timed_out =
-            |manager| timed_out.lock().is_ok_and(|managers| managers.contains(&manager));
+            |manager| timed_out_managers.lock().is_ok_and(|managers| managers.contains(&manager));
         let fetch = |source: SecretSource| async {
             let response = if has_timed_out(source.manager) {
                 None
@@ -71,7 +71,7 @@ impl SecretManagers {
                 .await
                 .ok()
             };
-            if let (None, Ok(mut managers)) = (&response, timed_out.lock()) {
+            if let (None, Ok(mut managers)) = (&response, timed_out_managers.lock()) {
                 managers.push(source.manager);
             }
             (source, response.unwrap_or(Err(SecretReadError::Timeout)))

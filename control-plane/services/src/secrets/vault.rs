@@ -24,7 +24,7 @@ pub(super) async fn read(managers: &SecretManagers, path: &str) -> Result<String
     let path: Vec<String> = path.split('/').map(url_encode).collect();
     let url = format!("{}/v1/{}", settings.vault_url.trim_end_matches('/'), path.join("/"));
 
-    let get = |url: &str| {
+    let send_get = |url: &str| {
         let request = http::Request::get(url).header("x-vault-token", token.trim());
         // Vault proxies may require this header.
         let mut request = request.header("x-vault-request", "true");
@@ -34,9 +34,9 @@ pub(super) async fn read(managers: &SecretManagers, path: &str) -> Result<String
         managers.send(request.body(Vec::new()))
     };
 
-    let mut response = get(&url).await?;
+    let mut response = send_get(&url).await?;
     if let Some(active_url) = redirect_target(&url, &response) {
-        response = get(active_url.as_str()).await?;
+        response = send_get(active_url.as_str()).await?;
     }
 
     let hint = match response.status() {

@@ -124,27 +124,27 @@ impl TracedCheck {
     /// Exports one span per phase. Results only store durations, so the phases are laid out back to
     /// back.
     fn export_phases(&self, exporter: &Exporter) {
-        let mut phase_start_us = self.row.started;
-        for (name, duration_us) in PHASES.into_iter().zip(self.row.phases_us()) {
-            let Some(duration_us) = duration_us else { continue };
+        let mut phase_start = self.row.started;
+        for (name, duration) in PHASES.into_iter().zip(self.row.phase_durations()) {
+            let Some(duration) = duration else { continue };
             Span::new(
                 name,
                 self.context.child(name.as_bytes()),
                 Some(self.context),
-                system_time_from_micros(phase_start_us),
+                system_time_from_micros(phase_start),
             )
-            .end(exporter, system_time_from_micros(phase_start_us + duration_us));
-            phase_start_us += duration_us;
+            .end(exporter, system_time_from_micros(phase_start + duration));
+            phase_start += duration;
         }
     }
 
     fn export_ingest(&self, exporter: &Exporter) {
-        let ingest = self.context.child(b"ingest");
+        let ingest_context = self.context.child(b"ingest");
         let Range { start, end } = self.ingest_time.clone();
-        Span::new("ingest", ingest, Some(self.context), start).end(exporter, end);
+        Span::new("ingest", ingest_context, Some(self.context), start).end(exporter, end);
         for event in &self.events {
             let name = format!("incident {}", event.kind);
-            Span::new(name, event.context(self.context), Some(ingest), start)
+            Span::new(name, event.context(self.context), Some(ingest_context), start)
                 .with_attribute("hyperverge.incident.id", event.key.incident_id.to_string())
                 .with_attribute("hyperverge.incident.verdict", event.verdict.as_str())
                 .with_attribute("hyperverge.incident.scope", event.scope.as_str())
@@ -153,6 +153,6 @@ impl TracedCheck {
     }
 }
 
-fn system_time_from_micros(unix: TimestampMicros) -> SystemTime {
-    UNIX_EPOCH + Duration::from_micros(unix.as_micros().max(0).unsigned_abs())
+fn system_time_from_micros(timestamp: TimestampMicros) -> SystemTime {
+    UNIX_EPOCH + Duration::from_micros(timestamp.as_micros().max(0).unsigned_abs())
 }

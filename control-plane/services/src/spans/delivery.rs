@@ -35,8 +35,8 @@ impl DeliveryTrace {
 
         let notice = &delivery.notice;
         let event = EventKey { incident_id: notice.incident_id, number: notice.event_number };
-        let stored = spans::find_traceparent(tx, delivery.organisation_id, event).await?;
-        let parent = stored.as_deref().and_then(parse_context).map(|(parent, _)| parent);
+        let traceparent = spans::find_traceparent(tx, delivery.organisation_id, event).await?;
+        let parent = traceparent.as_deref().and_then(parse_context).map(|(parent, _)| parent);
         Ok(Some(Self { context: random_context(parent), parent }))
     }
 

@@ -62,13 +62,13 @@ impl Exporter {
         }
 
         let sampler = sampler_from_env()?;
-        let otlp = SpanExporter::builder().with_http().with_http_client(client).build();
+        let otlp_exporter = SpanExporter::builder().with_http().with_http_client(client).build();
         let mut batch_config = BatchConfigBuilder::default();
         if normalised_env_var(OTEL_BSP_MAX_QUEUE_SIZE).is_none() {
             batch_config = batch_config.with_max_queue_size(SPAN_QUEUE_CAPACITY);
         }
         let mut processor = BatchSpanProcessor::new(
-            otlp.map_err(|_| ExporterConfigError::Transport)?,
+            otlp_exporter.map_err(|_| ExporterConfigError::Transport)?,
             batch_config.build(),
         );
         processor.set_resource(&build_resource(instance_id));

@@ -82,30 +82,30 @@ impl StoredChecks {
             return Ok(());
         }
 
-        let mut by_monitor: BTreeMap<MonitorId, Vec<_>> = BTreeMap::new();
+        let mut checks_by_monitor: BTreeMap<MonitorId, Vec<_>> = BTreeMap::new();
         for (origin, rows) in &self.batches {
             for row in rows {
-                by_monitor.entry(row.monitor_id).or_default().push((origin, row));
+                checks_by_monitor.entry(row.monitor_id).or_default().push((origin, row));
             }
         }
 
-        let mut by_organisation: BTreeMap<OrganisationId, Vec<_>> = BTreeMap::new();
+        let mut traceparents_by_organisation: BTreeMap<OrganisationId, Vec<_>> = BTreeMap::new();
         for event in events {
             let is_recovery = matches!(event.kind, EventKind::Resolved | EventKind::Narrowed);
-            let checks = by_monitor.get(&event.monitor_id).into_iter().flatten();
+            let checks = checks_by_monitor.get(&event.monitor_id).into_iter().flatten();
             let cause =
                 checks.max_by_key(|(_, row)| (row.reason.is_none() == is_recovery, row.started));
             let Some((origin, row)) = cause else { continue };
-            let check = derive_check_context(origin, row);
-            self.events.entry(check.trace_id).or_default().push(*event);
-            let traceparent = event.context(check).traceparent();
-            by_organisation
+            let check_context = derive_check_context(origin, row);
+            self.events.entry(check_context.trace_id).or_default().push(*event);
+            let traceparent = event.context(check_context).traceparent();
+            traceparents_by_organisation
                 .entry(origin.organisation_id)
                 .or_default()
                 .push((event.key, traceparent));
         }
 
-        for (organisation_id, events) in by_organisation {
+        for (organisation_id, events) in traceparents_by_organisation {
             spans::set_traceparents(tx, organisation_id, &events).await?;
         }
         Ok(())

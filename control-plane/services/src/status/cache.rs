@@ -92,7 +92,7 @@ impl CacheEntry {
 #[derive(Debug, Default)]
 pub struct PageCache {
     pages: Mutex<HashMap<String, Arc<CacheEntry>>>,
-    hosts: RwLock<CustomDomains>,
+    custom_domains: RwLock<CustomDomains>,
 }
 
 impl PageCache {
@@ -132,9 +132,9 @@ impl PageCache {
             {
                 Ok(page) => page,
                 Err(error) => match entry.cached() {
-                    Some((stale, _)) => {
+                    Some((stale_page, _)) => {
                         warn!(%error, page = name, "a status page shows older data");
-                        stale
+                        stale_page
                     }
                     None => return Err(error),
                 },
@@ -156,7 +156,7 @@ impl PageCache {
         let names = status_pages::list_published_names(&mut tx).await?;
         drop(tx);
 
-        *self.hosts.write().unwrap_or_else(PoisonError::into_inner) = hosts;
+        *self.custom_domains.write().unwrap_or_else(PoisonError::into_inner) = hosts;
         for name in names.into_iter().take(MAX_CACHED_STATUS_PAGES) {
             self.get(store, server, &name).await?;
         }
@@ -176,8 +176,8 @@ impl PageCache {
         }
     }
 
-    pub(super) fn hosts(&self) -> RwLockReadGuard<'_, CustomDomains> {
-        self.hosts.read().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn custom_domains(&self) -> RwLockReadGuard<'_, CustomDomains> {
+        self.custom_domains.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn entry(&self, name: &str) -> Arc<CacheEntry> {
@@ -194,18 +194,18 @@ async fn load_and_render(
     store: &Store,
     server: &ServerSettings,
     name: &str,
-    previous: Option<Arc<RenderedPage>>,
+    previous_page: Option<Arc<RenderedPage>>,
 ) -> Result<Option<Arc<RenderedPage>>, StoreError> {
     let result =
         tokio::time::timeout(STATUS_PAGE_BUILD_TIMEOUT, load::published_page(store, name)).await;
     let loaded =
         result.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
-    let Some((organisation, stored, status)) = loaded else { return Ok(None) };
+    let Some((organisation, stored_page, status)) = loaded else { return Ok(None) };
 
-    let times = match previous.filter(|previous| previous.response_times.is_fresh_for(&stored)) {
+    let times = match previous_page.filter(|previous| previous.response_times.is_fresh_for(&stored_page)) {
         Some(previous) => previous.response_times.clone(),
-        None => CachedResponseTimes::load(store, organisation, &stored).await,
+        None => CachedResponseTimes::load(store, organisation, &stored_page).await,
     };
-    let page = server.effective_page(&stored.page);
-    Ok(Some(Arc::new(RenderedPage::new(stored.id, page, &status, times, &server.public_url))))
+    let page = server.effective_page(&stored_page.page);
+    Ok(Some(Arc::new(RenderedPage::new(stored_page.id, page, &status, times, &server.public_url))))
 }

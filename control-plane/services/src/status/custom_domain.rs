@@ -65,7 +65,7 @@ pub fn rewrite_for_custom_domain(
     settings: &ServerSettings,
     mut request: Request,
 ) -> Request {
-    let hosts = cache.hosts();
+    let hosts = cache.custom_domains();
     if hosts.pages.is_empty() {
         return request;
     }
@@ -94,9 +94,9 @@ pub fn rewrite_for_custom_domain(
 
 /// Returns the page name that `path` refers to, defaulting to the page's current name.
 fn page_name_for_path<'a>(path: &str, names: &'a [String]) -> Option<&'a str> {
-    let matched =
+    let matching_name =
         names.iter().find(|name| !HEALTH_PATHS.contains(&path) && is_page_path(path, name));
-    matched.or(names.first()).map(String::as_str)
+    matching_name.or(names.first()).map(String::as_str)
 }
 
 /// Maps a path on a custom domain to an internal path. Returns `None` if no rewrite is needed.
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn exclusive_domain_hides_control_plane_except_pings_and_health() {
+    fn dedicated_status_domain_blocks_other_routes_except_ping_and_health() {
         for path in ["/api/v1/monitors", "/metrics", "/ui/", "/status/other", "/stores"] {
             assert_eq!(
                 rewrite_path(path, "store", DomainMode::Exclusive).as_deref(),
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn page_name_cannot_shadow_paths_on_shared_domain() {
+    fn status_page_name_cannot_shadow_built_in_routes() {
         let paths = "/ping/key /ping/key/0 /ready /live /health /metrics /api/v1/monitors /monitors \
             /monitors/id /auth/login /ui /ui/monitors /assets/a.js /status/other /status/a/subscribe";
         for path in paths.split_whitespace() {

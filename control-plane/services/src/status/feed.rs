@@ -1,6 +1,6 @@
 //! Renders status pages as JSON, Atom feeds and badges.
 
-use super::html::rfc3339;
+use super::html::format_rfc3339;
 use hyperverge_api_types::CorrectedSpan;
 use hyperverge_control_core::status_page::{
     ComponentState, ComponentStatus, PageSnapshot, Post, RegionResponseTimes, ResponseTimes,
@@ -24,7 +24,7 @@ pub(super) fn json(status: &PageSnapshot, times: &ResponseTimes) -> String {
         "title": status.title,
         "state": status.state,
         "headline": status.headline,
-        "at": rfc3339(status.generated_at),
+        "at": format_rfc3339(status.generated_at),
         "groups": groups.map(|(name, components)| json!({ "name": name, "parts": parts(components) })).collect::<Value>(),
         "posts": posts.map(|entry| post_json(entry, status.generated_at)).collect::<Value>(),
     });
@@ -68,7 +68,7 @@ pub(crate) fn update_json(update: &Update) -> Value {
 pub(crate) fn post_json(post: &Post, now: Timestamp) -> Value {
     let updates = post.updates.iter().map(|update| {
         let mut value = update_json(update);
-        value["at"] = rfc3339(update.at).into();
+        value["at"] = format_rfc3339(update.at).into();
         value
     });
     json!({
@@ -76,8 +76,8 @@ pub(crate) fn post_json(post: &Post, now: Timestamp) -> Value {
         "kind": post.kind,
         "title": post.title,
         "parts": post.components,
-        "starts_at": rfc3339(post.starts_at),
-        "ends_at": post.ended_at(now).or(post.ends_at).map(rfc3339),
+        "starts_at": format_rfc3339(post.starts_at),
+        "ends_at": post.ended_at(now).or(post.ends_at).map(format_rfc3339),
         "updates": updates.collect::<Value>(),
     })
 }
@@ -95,7 +95,7 @@ pub(super) fn atom(url: &str, status: &PageSnapshot) -> String {
         feed xmlns="http://www.w3.org/2005/Atom" {
             id { (url) }
             title { (status.title) }
-            updated { (rfc3339(updated)) }
+            updated { (format_rfc3339(updated)) }
             author { name { (status.title) } }
             link rel="self" href=(format!("{url}.atom")) {}
             link href=(url) {}
@@ -103,8 +103,8 @@ pub(super) fn atom(url: &str, status: &PageSnapshot) -> String {
                 entry {
                     id { "urn:uuid:" (post.id) }
                     title { @if post.is_cancelled() { "Cancelled: " } (post.title) }
-                    published { (rfc3339(post.starts_at)) }
-                    updated { (rfc3339(post.updated_at())) }
+                    published { (format_rfc3339(post.starts_at)) }
+                    updated { (format_rfc3339(post.updated_at())) }
                     link href={ (url) "#post-" (post.id) } {}
                     content type="html" { (updates_html(post)) }
                 }
@@ -121,7 +121,7 @@ pub(super) fn atom(url: &str, status: &PageSnapshot) -> String {
 fn updates_html(post: &Post) -> String {
     let content = html! {
         @for update in post.updates.iter().rev() {
-            p { (rfc3339(update.at)) " " b { (update.label()) "." } }
+            p { (format_rfc3339(update.at)) " " b { (update.label()) "." } }
             (PreEscaped(markdown::to_html(&update.text)))
         }
     };

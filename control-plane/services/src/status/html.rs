@@ -8,13 +8,13 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::date::utc;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-pub(super) fn rfc3339(ms: Timestamp) -> String {
-    format!("{:.0}Z", utc(ms.as_millis()))
+pub(super) fn format_rfc3339(timestamp: Timestamp) -> String {
+    format!("{:.0}Z", utc(timestamp.as_millis()))
 }
 
 /// Renders a `<time>` element in UTC. The page's script converts it to the visitor's time zone.
 pub(super) fn render_timestamp(time: Timestamp, format: &str) -> Markup {
-    html! { time datetime=(rfc3339(time)) { (utc(time.as_millis()).strftime(format)) } }
+    html! { time datetime=(format_rfc3339(time)) { (utc(time.as_millis()).strftime(format)) } }
 }
 
 pub(super) fn render_page(

@@ -3,7 +3,7 @@
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::status_page::{
-    HISTORY_DAYS, MAX_CHARTED_COMPONENTS, MonitorFacts, PageSnapshot, RegionResponseTimes,
+    HISTORY_DAYS, MAX_CHARTED_COMPONENTS, StatusMonitorData, PageSnapshot, RegionResponseTimes,
     ResponseTimes, StatusPage, build_snapshot,
 };
 use hyperverge_control_core::time::TimeDelta;
@@ -23,11 +23,11 @@ pub(super) async fn published_page(
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage, PageSnapshot)>, StoreError> {
     let mut tx = store.read().await?;
-    let Some((organisation, stored)) = status_pages::find_published(&mut tx, name).await? else {
+    let Some((organisation, stored_page)) = status_pages::find_published(&mut tx, name).await? else {
         return Ok(None);
     };
-    let status = current_status(&mut tx, organisation, &stored.page, Some(stored.id)).await?;
-    Ok(Some((organisation, stored, status)))
+    let status = current_status(&mut tx, organisation, &stored_page.page, Some(stored_page.id)).await?;
+    Ok(Some((organisation, stored_page, status)))
 }
 
 /// Loads response times for the first monitor of each component. Internal region names are replaced
@@ -45,7 +45,7 @@ pub(super) async fn response_times(
     let ids = monitors::ids_by_name(tx, organisation, names).await?;
     let all_series =
         series::list_for_monitors(tx, organisation, ids.values().copied().collect()).await?;
-    let from = tx.now().await?.floor(HALF_HOUR) + HALF_HOUR - DAY;
+    let chart_start = tx.now().await?.floor(HALF_HOUR) + HALF_HOUR - DAY;
 
     let mut times_by_component = ResponseTimes::new();
     for (component, monitor) in first_monitors {
@@ -56,7 +56,7 @@ pub(super) async fn response_times(
             };
             let Some(series) = all_series.iter().find(is_match) else { continue };
             let chart =
-                charts::load_chart(tx, series, from.to_micros(), HALF_HOUR.to_micros(), 48).await?;
+                charts::load_chart(tx, series, chart_start.to_micros(), HALF_HOUR.to_micros(), 48).await?;
             let half_hour_medians =
                 Vec::from_iter(chart.into_points().into_iter().map(|point| point.p50));
             if half_hour_medians.iter().any(Option::is_some) {
@@ -92,18 +92,18 @@ pub(super) async fn current_status(
     )
     .await?;
     let open_incidents = incidents::list_open_for_monitors(tx, organisation, &monitor_ids).await?;
-    let failing = verdicts.values().filter(|state| state.verdict.severity_rank() > 0);
-    let failing = failing
+    let failing_states = verdicts.values().filter(|state| state.verdict.severity_rank() > 0);
+    let failing_ids = failing_states
         .map(|state| state.monitor_id)
         .chain(open_incidents.iter().filter_map(Incident::monitor_id));
-    let failing = Vec::from_iter(failing.collect::<BTreeSet<MonitorId>>());
-    let failing_monitors = states::load_monitors(tx, organisation, &failing).await?;
+    let failing_ids = Vec::from_iter(failing_ids.collect::<BTreeSet<MonitorId>>());
+    let failing_monitors = states::load_monitors(tx, organisation, &failing_ids).await?;
     let specs = monitors::latest_specs(tx, organisation, monitor_ids).await?;
 
     let facts = ids.into_iter().map(|(name, id)| {
         let state = verdicts.get(&id);
         let verdict = state.map_or(Verdict::Unknown, |state| state.verdict);
-        let facts = MonitorFacts {
+        let facts = StatusMonitorData {
             verdict,
             since: state.map_or(now, |state| state.since),
             is_deleted: names.contains(&name),

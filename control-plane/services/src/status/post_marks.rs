@@ -15,11 +15,11 @@ pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus)
         return Markup::default();
     }
 
-    let posts_on_day = |day: i64| -> (i64, Vec<&Post>) {
-        let overlapping = posts.iter().filter(|(_, days)| days.contains(&day));
-        (day, overlapping.map(|(post, _)| *post).take(MAX_TOOLTIP_POSTS).collect())
+    let posts_for_day = |day: i64| -> (i64, Vec<&Post>) {
+        let overlapping_posts = posts.iter().filter(|(_, days)| days.contains(&day));
+        (day, overlapping_posts.map(|(post, _)| *post).take(MAX_TOOLTIP_POSTS).collect())
     };
-    let days: Vec<_> = (0..HISTORY_DAYS).map(posts_on_day).collect();
+    let days: Vec<_> = (0..HISTORY_DAYS).map(posts_for_day).collect();
     let runs = days.chunk_by(|(_, previous), (_, next)| {
         previous.iter().map(|post| post.id).eq(next.iter().map(|post| post.id))
     });

@@ -67,8 +67,8 @@ fn render_update(update: &Update) -> Markup {
     }
 }
 
-fn format_duration(ms: TimeDelta) -> String {
-    let minutes = ms.as_millis().max(0) / 60_000;
+fn format_duration(duration: TimeDelta) -> String {
+    let minutes = duration.as_millis().max(0) / 60_000;
     match (minutes / 1_440, minutes / 60 % 24, minutes % 60) {
         (0, 0, minutes) => format!("{minutes} min"),
         (0, hours, 0) => format!("{hours} h"),

@@ -32,27 +32,27 @@ impl CachedResponseTimes {
     pub(super) async fn load(
         store: &Store,
         organisation: OrganisationId,
-        stored: &StoredPage,
+        stored_page: &StoredPage,
     ) -> Self {
         let mut by_component = ResponseTimes::new();
-        if !stored.page.response_times.is_empty() {
+        if !stored_page.page.response_times.is_empty() {
             let query = async {
-                load::response_times(&mut store.read().await?, organisation, &stored.page).await
+                load::response_times(&mut store.read().await?, organisation, &stored_page.page).await
             };
             match tokio::time::timeout(RESPONSE_TIMES_LOAD_TIMEOUT, query).await {
                 Ok(Ok(times)) => by_component = times,
-                _ => warn!(page = stored.page.name, "a status page lacks its response times"),
+                _ => warn!(page = stored_page.page.name, "a status page lacks its response times"),
             }
         }
         Self {
             by_component,
-            page_version: (stored.id, stored.revision),
+            page_version: (stored_page.id, stored_page.revision),
             loaded_at: clock::monotonic(),
         }
     }
 
-    pub(super) fn is_fresh_for(&self, stored: &StoredPage) -> bool {
-        self.page_version == (stored.id, stored.revision)
+    pub(super) fn is_fresh_for(&self, stored_page: &StoredPage) -> bool {
+        self.page_version == (stored_page.id, stored_page.revision)
             && clock::monotonic() - self.loaded_at < RESPONSE_TIMES_CACHE_TTL
     }
 }
@@ -72,13 +72,13 @@ pub(super) fn render_section(page: &StatusPage, times: &ResponseTimes) -> Markup
 /// Renders one chart per region, all on the same zero-based scale.
 fn render_charts(regions: &[RegionResponseTimes]) -> Markup {
     let samples = regions.iter().flat_map(|region| region.half_hour_medians.iter().flatten());
-    let max_us = samples.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
+    let max_latency = samples.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
     html! {
         dl {
             @for region in regions {
                 div {
                     dt { (region.label) }
-                    dd { (region.median().map(format_latency).unwrap_or_default()) (render_chart(&region.half_hour_medians, max_us)) }
+                    dd { (region.median().map(format_latency).unwrap_or_default()) (render_chart(&region.half_hour_medians, max_latency)) }
                 }
             }
         }

@@ -54,7 +54,7 @@ pub struct HtmlEmail<'a> {
 }
 
 impl HtmlEmail<'_> {
-    pub fn html(&self) -> String {
+    pub fn render(&self) -> String {
         let page = html! {
             (DOCTYPE)
             html lang="en" {
@@ -129,7 +129,7 @@ pub fn details_table<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> 
 }
 
 /// Renders a list with a heading, or nothing if `items` is empty.
-pub fn list(title: &str, items: &[impl maud::Render]) -> Markup {
+pub fn render_list(title: &str, items: &[impl maud::Render]) -> Markup {
     let style = inline_css_vars(CELL_STYLE);
     html! {
         @if !items.is_empty() {

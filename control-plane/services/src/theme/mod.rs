@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn known_variables_are_inlined_and_unknown_are_kept() {
+    fn inlining_css_variables_leaves_unknown_names_unchanged() {
         let css = inline_css_vars(
             "background:var(--surface);margin:var(--s1) var(--s);color:var(--gone)",
         );
@@ -40,7 +40,7 @@ mod tests {
     }
 
     #[test]
-    fn all_email_and_report_variables_are_defined() {
+    fn css_variables_in_emails_and_reports_are_defined() {
         let sources = [
             include_str!("mail.rs"),
             include_str!("../reports/mail.rs"),

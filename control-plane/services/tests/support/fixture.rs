@@ -206,7 +206,7 @@ impl Fixture {
             ids.push(id);
         }
         tx.commit().await.unwrap();
-        self.shared.wake.delivery.notify_one();
+        self.shared.wake_signals.delivery.notify_one();
         ids
     }
 
@@ -235,7 +235,7 @@ impl Fixture {
         const SQL: &str = "UPDATE deliveries SET next_at = 0 WHERE state = 'pending'";
         tx.execute(SQL, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        self.shared.wake.delivery.notify_one();
+        self.shared.wake_signals.delivery.notify_one();
     }
 
     /// Skips the one-minute window during which notifications are collected into a summary.
@@ -245,7 +245,7 @@ impl Fixture {
             next_at = next_at - 61000 WHERE next_at > created_at";
         tx.execute(SQL, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        self.shared.wake.delivery.notify_one();
+        self.shared.wake_signals.delivery.notify_one();
     }
 
     /// Returns when the delivery's lease expires, or `None` if it isn't leased.

@@ -121,7 +121,7 @@ async fn incident_has_one_active_alert_until_resolved() {
     tx.execute("UPDATE incidents SET state = 'resolved', resolved_at = 2", params![])
         .await
         .unwrap();
-    let to_resend = deliveries::list_provider_references(
+    let alerts_to_resend = deliveries::list_provider_references(
         &mut tx,
         fixture.organisation,
         channel,
@@ -129,7 +129,7 @@ async fn incident_has_one_active_alert_until_resolved() {
     )
     .await
     .unwrap();
-    assert!(to_resend.is_empty(), "a repetition could overtake the end");
+    assert!(alerts_to_resend.is_empty(), "a repetition could overtake the end");
     tx.commit().await.unwrap();
 
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);

@@ -18,14 +18,14 @@ async fn setup(server: &SmtpServer) -> Fixture {
 }
 
 #[tokio::test]
-async fn each_recipient_receives_threaded_opening_and_resolution() {
+async fn recovery_email_is_threaded_under_each_recipients_alert() {
     let mut server = SmtpServer::start().await;
     let fixture = setup(&server).await;
     let channel = fixture.add_email_channel(&["ann@example.com", "ben@example.com"]).await;
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
 
-    let opening_ids = fixture.enqueue(channel, &opened_notice(incident)).await;
+    let alert_ids = fixture.enqueue(channel, &opened_notice(incident)).await;
     let mut recipients = BTreeSet::new();
     for _ in 0..2 {
         let email = server.next_email().await;
@@ -35,7 +35,7 @@ async fn each_recipient_receives_threaded_opening_and_resolution() {
         assert_eq!(header("subject"), "[DOWN] checkout-api: connection refused, 3 of 3 regions");
         assert_eq!(header("auto-submitted"), "auto-generated");
         let index = usize::from(email.to.starts_with("ben"));
-        assert_eq!(header("message-id"), format!("<{}@example.org>", opening_ids[index]));
+        assert_eq!(header("message-id"), format!("<{}@example.org>", alert_ids[index]));
         for expected in [
             "checkout-api, https://api.example.com/health",
             "2026-01-02 03:04:05 UTC",
@@ -49,7 +49,7 @@ async fn each_recipient_receives_threaded_opening_and_resolution() {
         recipients.insert(email.to);
     }
     assert_eq!(recipients.len(), 2);
-    for id in &opening_ids {
+    for id in &alert_ids {
         fixture.wait_until(*id, |delivery| delivery.state == DeliveryState::Delivered).await;
     }
 
@@ -63,7 +63,7 @@ async fn each_recipient_receives_threaded_opening_and_resolution() {
         );
         let index = usize::from(email.to.starts_with("ben"));
         assert_eq!(header("message-id"), format!("<{}@example.org>", resolution_ids[index]));
-        assert_eq!(header("in-reply-to"), format!("<{}@example.org>", opening_ids[index]));
+        assert_eq!(header("in-reply-to"), format!("<{}@example.org>", alert_ids[index]));
         assert!(email.text.contains("Lasted:   12m 5s"), "{}", email.text);
     }
     for id in &resolution_ids {
@@ -129,10 +129,10 @@ async fn rejected_recipient_does_not_affect_others() {
     let ids = fixture.enqueue(channel, &opened_notice(clock::new_id())).await;
     assert_eq!(server.next_email().await.to, "ann@example.com");
     for (id, code) in [(ids[0], "550"), (ids[1], "451")] {
-        let failed = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-        assert!(failed.last_error.as_ref().unwrap().contains(code), "{failed:?}");
-        assert!(!failed.outcome_unknown, "it was never handed over");
-        assert_eq!(failed.state, DeliveryState::Pending);
+        let failed_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+        assert!(failed_delivery.last_error.as_ref().unwrap().contains(code), "{failed_delivery:?}");
+        assert!(!failed_delivery.outcome_unknown, "it was never handed over");
+        assert_eq!(failed_delivery.state, DeliveryState::Pending);
     }
 }
 
@@ -143,19 +143,19 @@ async fn daily_quota_error_is_retried() {
     let channel = fixture.add_email_channel(&["quota@example.com"]).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let retries = wait_for(async || {
+    let retry_loop = wait_for(async || {
         fixture.skip_retry_delays().await;
         let delivery = fixture.delivery(id).await;
         let is_dead = delivery.state == DeliveryState::Dead;
         (is_dead || delivery.attempts > MAX_REJECTED_ATTEMPTS + 1).then_some(delivery)
     });
-    let delivery = retries.await;
+    let delivery = retry_loop.await;
     assert_eq!(delivery.state, DeliveryState::Pending);
     assert!(delivery.last_error.unwrap().contains("5.4.5"));
 }
 
 #[tokio::test]
-async fn disconnect_after_data_has_unknown_outcome() {
+async fn smtp_disconnect_after_message_body_leaves_outcome_unknown() {
     let mut server = SmtpServer::start().await;
     let fixture = setup(&server).await;
     let channel = fixture.add_email_channel(&["hangup@example.com"]).await;
@@ -170,7 +170,7 @@ async fn disconnect_after_data_has_unknown_outcome() {
 }
 
 #[tokio::test]
-async fn slow_server_receives_no_duplicate() {
+async fn slow_smtp_server_does_not_cause_duplicate_email() {
     let mut server = SmtpServer::start().await;
     let fixture = setup(&server).await;
     let channel = fixture.add_email_channel(&["slow@example.com"]).await;
@@ -199,7 +199,7 @@ async fn slow_server_receives_no_duplicate() {
 }
 
 #[tokio::test]
-async fn missing_greeting_times_out_as_unsent() {
+async fn smtp_greeting_timeout_records_email_as_not_sent() {
     let (port, peer) = spawn_silent_server().await;
     let fixture = Fixture::with_smtp(&format!("smtp://127.0.0.1:{port}")).await;
     let channel = fixture.add_email_channel(&["ann@example.com"]).await;
@@ -208,8 +208,8 @@ async fn missing_greeting_times_out_as_unsent() {
         ..TEST_TIMINGS
     });
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let timed_out = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-    assert!(!timed_out.outcome_unknown, "{timed_out:?}");
+    let timed_out_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert!(!timed_out_delivery.outcome_unknown, "{timed_out_delivery:?}");
     wait_for(async || (peer.connections() == 1).then_some(())).await;
 }
 
@@ -219,11 +219,11 @@ async fn untrusted_text_cannot_inject_headers_html_or_commands() {
     let fixture = setup(&server).await;
     let channel = fixture.add_email_channel(&["ann@example.com"]).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    let mut hostile = opened_notice(clock::new_id());
-    hostile.subject.name = "x\r\nBcc: everybody@example.com".into();
-    hostile.summary = "<img src=x onerror=alert(1)>\r\n.\r\nMAIL FROM:<a@b>".into();
-    hostile.regions[0].message = Some("\r\n.\r\nQUIT\r\n".into());
-    fixture.enqueue_one(channel, &hostile).await;
+    let mut malicious_notice = opened_notice(clock::new_id());
+    malicious_notice.subject.name = "x\r\nBcc: everybody@example.com".into();
+    malicious_notice.summary = "<img src=x onerror=alert(1)>\r\n.\r\nMAIL FROM:<a@b>".into();
+    malicious_notice.regions[0].message = Some("\r\n.\r\nQUIT\r\n".into());
+    fixture.enqueue_one(channel, &malicious_notice).await;
 
     let email = server.next_email().await;
     assert_eq!(email.to, "ann@example.com");
@@ -251,11 +251,11 @@ async fn removed_recipient_does_not_receive_queued_email() {
     let fixture = setup(&server).await;
     let channel = fixture.add_email_channel(&["ann@example.com", "ben@example.com"]).await;
     let ids = fixture.enqueue(channel, &opened_notice(clock::new_id())).await;
-    let mut updated = fixture.channel(channel).await;
+    let mut updated_channel = fixture.channel(channel).await;
     let to = vec!["ben@example.com".to_owned()];
-    updated.config = ChannelConfig::Email(EmailConfig { to });
+    updated_channel.config = ChannelConfig::Email(EmailConfig { to });
     let mut tx = fixture.shared.store.begin().await.unwrap();
-    assert!(channels::update(&mut tx, &updated, 1).await.unwrap());
+    assert!(channels::update(&mut tx, &updated_channel, 1).await.unwrap());
     tx.commit().await.unwrap();
 
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
@@ -269,12 +269,12 @@ async fn removed_recipient_does_not_receive_queued_email() {
 
 #[tokio::test]
 async fn password_login_requires_trusted_certificate() {
-    let certified = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).unwrap();
+    let certified_key = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let certificate = dir.path().join("cert.pem");
     let key = dir.path().join("key.pem");
-    std::fs::write(&certificate, certified.cert.pem()).unwrap();
-    std::fs::write(&key, certified.signing_key.serialize_pem()).unwrap();
+    std::fs::write(&certificate, certified_key.cert.pem()).unwrap();
+    std::fs::write(&key, certified_key.signing_key.serialize_pem()).unwrap();
     for (tls_mode, scheme, query) in
         [("at once", "smtps", ""), ("STARTTLS", "smtp", "?tls=required")]
     {
@@ -300,7 +300,7 @@ async fn password_login_requires_trusted_certificate() {
         assert!(error.contains("add the authority to [tls] ca_file"), "{tls_mode}: {error}");
         notifier_without_ca.stop().await;
 
-        fixture.trust_ca(&certified.cert.pem());
+        fixture.trust_ca(&certified_key.cert.pem());
         let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
         fixture.skip_retry_delays().await;
         assert_eq!(server.next_email().await.to, "ben@example.com");

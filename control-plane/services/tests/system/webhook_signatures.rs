@@ -19,23 +19,23 @@ async fn signature_verifies_with_standard_webhooks_library() {
     let (channel, secret) = fixture.add_webhook(&receiver.url()).await;
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
-    let first = fixture.enqueue_one(channel, &opened_notice(incident)).await;
-    fixture.wait_until(first, |delivery| delivery.state == DeliveryState::Delivered).await;
-    let second = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
-    fixture.wait_until(second, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let alert_id = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    fixture.wait_until(alert_id, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let recovery_id = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
+    fixture.wait_until(recovery_id, |delivery| delivery.state == DeliveryState::Delivered).await;
     notifier.stop().await;
 
     let received = receiver.received();
     assert_eq!(received.len(), 2);
-    for (request, id) in received.iter().zip([first, second]) {
+    for (request, id) in received.iter().zip([alert_id, recovery_id]) {
         assert_eq!(request.request_line, "POST /hook?team=a HTTP/1.1");
         assert_eq!(request.header("host"), format!("127.0.0.1:{}", receiver.port));
         assert_eq!(request.header("content-type"), "application/json");
         assert_eq!(request.header("webhook-id"), id.to_string());
-        let verified = python::verify(&secret, &request.headers, &request.body).await.unwrap();
-        assert_eq!(verified, request.json());
-        let forged = request.body.replace("checkout-api", "checkout-apl");
-        assert!(python::verify(&secret, &request.headers, &forged).await.is_err());
+        let verified_payload = python::verify(&secret, &request.headers, &request.body).await.unwrap();
+        assert_eq!(verified_payload, request.json());
+        let forged_body = request.body.replace("checkout-api", "checkout-apl");
+        assert!(python::verify(&secret, &request.headers, &forged_body).await.is_err());
     }
     let body = received[0].json();
     assert_eq!(body["type"], "incident.opened");
@@ -52,14 +52,14 @@ async fn signature_verifies_with_standard_webhooks_library() {
 
 #[tokio::test]
 async fn https_receiver_requires_trusted_ca() {
-    let certified = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).unwrap();
-    let key = PrivatePkcs8KeyDer::from(certified.signing_key.serialize_der());
+    let certified_key = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).unwrap();
+    let key = PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der());
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()
-        .with_single_cert(vec![certified.cert.der().clone()], PrivateKeyDer::from(key))
+        .with_single_cert(vec![certified_key.cert.der().clone()], PrivateKeyDer::from(key))
         .unwrap();
     let tls = TlsAcceptor::from(Arc::new(config));
     let receiver = MockReceiver::listen([], Some(tls)).await;
@@ -74,7 +74,7 @@ async fn https_receiver_requires_trusted_ca() {
     notifier_without_ca.stop().await;
     assert_eq!(receiver.received().len(), 0);
 
-    fixture.trust_ca(&certified.cert.pem());
+    fixture.trust_ca(&certified_key.cert.pem());
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     fixture.skip_retry_delays().await;
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
@@ -83,7 +83,7 @@ async fn https_receiver_requires_trusted_ca() {
 }
 
 #[tokio::test]
-async fn test_message_is_signed_and_reports_result() {
+async fn webhook_test_notification_is_signed() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([MockResponse::status(500)]).await;
     let (channel, secret) = fixture.add_webhook(&receiver.url()).await;
@@ -121,8 +121,8 @@ async fn rotated_secret_stays_valid_during_grace_period() {
         python::verify(secret, &request.headers, &request.body).await.unwrap();
     }
     python::verify_asymmetric(&public_key, &request.headers, &request.body).await.unwrap();
-    let forged = request.body.replace("checkout-api", "checkout-apl");
-    assert!(python::verify_asymmetric(&public_key, &request.headers, &forged).await.is_err());
+    let forged_body = request.body.replace("checkout-api", "checkout-apl");
+    assert!(python::verify_asymmetric(&public_key, &request.headers, &forged_body).await.is_err());
 
     let (third_secret, request, _) = rotate(TimeDelta::from_millis(-1)).await;
     python::verify(&third_secret, &request.headers, &request.body).await.unwrap();

@@ -65,11 +65,11 @@ pub async fn insert_batches(
     batches: &[(OrganisationId, &str, Batch)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let advance = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint, number bigint],
+    let advance_sql = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint, number bigint],
         "UPDATE agent_lanes SET next_number = next_number + 1
         WHERE (organisation_id, agent_id, lane, next_number)
             IN (SELECT organisation_id, agent_id, lane, number FROM listed)");
-    let insert = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint,
+    let insert_sql = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint,
             number bigint, payload_hash bytea, stored bigint, duplicates bigint, refused bigint,
             complete_through bigint],
         "INSERT INTO agent_batches (organisation_id, agent_id, lane, number, payload_hash, stored,
@@ -85,10 +85,10 @@ pub async fn insert_batches(
         })
     }));
 
-    if tx.execute(advance, params![&rows]).await? != batches.len() as u64 {
+    if tx.execute(advance_sql, params![&rows]).await? != batches.len() as u64 {
         return Err(StoreError::Conflict);
     }
-    tx.execute(insert, params![rows, now]).await.map(drop)
+    tx.execute(insert_sql, params![rows, now]).await.map(drop)
 }
 
 /// Records the time up to which each agent has reported all results, and returns the number of
@@ -96,18 +96,18 @@ pub async fn insert_batches(
 ///
 /// A stored time only decreases if it is later than `max_valid_time`, which means that the clock
 /// has been set back.
-pub async fn advance_complete_through(
+pub async fn advance_watermarks(
     tx: &mut Tx,
-    reported: &[(&str, Timestamp)],
+    watermarks: &[(&str, Timestamp)],
     max_valid_time: Timestamp,
 ) -> Result<u64, StoreError> {
-    if reported.is_empty() {
+    if watermarks.is_empty() {
         return Ok(0);
     }
 
     let sql = crate::listed!(tx, "$1", [id text, through bigint],
         "UPDATE agents SET complete_through = l.through FROM listed l WHERE agents.id = l.id
             AND (complete_through IS NULL OR complete_through < l.through OR complete_through > $2)");
-    let rows = reported.iter().map(|(id, through)| json!({ "id": id, "through": through }));
+    let rows = watermarks.iter().map(|(id, watermark)| json!({ "id": id, "through": watermark }));
     tx.execute(sql, params![encode_json_rows(rows), max_valid_time]).await
 }

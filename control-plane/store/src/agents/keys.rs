@@ -47,10 +47,10 @@ pub async fn rotated_keys(
 pub async fn set_trusted_keys(
     tx: &mut Tx,
     id: &str,
-    trusted: &Fingerprints,
+    fingerprints: &Fingerprints,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE agents SET trusted_keys = $2 WHERE id = $1";
-    tx.execute(SQL, params![id, trusted.to_string()]).await.map(drop)
+    tx.execute(SQL, params![id, fingerprints.to_string()]).await.map(drop)
 }
 
 /// Returns the control plane keys that each of the given agents trusts.

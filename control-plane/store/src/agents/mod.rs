@@ -16,7 +16,7 @@ use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::{AgentSessionId, EnrollmentTokenId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-pub use batches::{LockedLane, advance_complete_through, insert_batches, lock_lanes};
+pub use batches::{LockedLane, advance_watermarks, insert_batches, lock_lanes};
 pub use keys::{
     activate_next_key, announce_key, find_by_key, list_all_enrolled, rotated_keys,
     set_trusted_keys, trusted_keys,
@@ -162,7 +162,7 @@ pub async fn list(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     filter: &AgentFilter,
-    after: Option<&str>,
+    after_id: Option<&str>,
     limit: i64,
 ) -> Result<Vec<Agent>, StoreError> {
     let sql = crate::among!(tx, "SELECT a.*, r.name AS region FROM agents a
@@ -173,7 +173,7 @@ pub async fn list(
     let states: Vec<String> = filter.states.iter().map(|state| state.as_str().to_owned()).collect();
     let any_region = filter.region.is_none();
     let region = filter.region.as_deref().unwrap_or("");
-    let values = params![organisation_id, after.unwrap_or(""), limit, any_region, region, states];
+    let values = params![organisation_id, after_id.unwrap_or(""), limit, any_region, region, states];
     tx.fetch_all(sql, values).await?.iter().map(agent_from_row).collect()
 }
 
@@ -201,7 +201,7 @@ pub async fn set_state(
 
 /// Returns the agents in `ids` that are quarantined or revoked, with their state. Each gateway
 /// polls this every second for its sessions.
-pub async fn find_barred(
+pub async fn find_quarantined_or_revoked(
     tx: &mut Tx,
     ids: Vec<String>,
 ) -> Result<Vec<(String, AgentState)>, StoreError> {

@@ -56,6 +56,6 @@ pub async fn store_reports(
         })
     });
 
-    let updated = tx.fetch_all(sql, params![encode_json_rows(rows), now]).await?;
-    updated.iter().map(|row| row.get("session_id")).collect()
+    let updated_rows = tx.fetch_all(sql, params![encode_json_rows(rows), now]).await?;
+    updated_rows.iter().map(|row| row.get("session_id")).collect()
 }

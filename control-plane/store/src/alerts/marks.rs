@@ -14,21 +14,21 @@ use serde_json::json;
 use uuid::Uuid;
 
 /// A [`ReconcileRequest`] paired with its row ID.
-pub type StoredMark = (Uuid, ReconcileRequest);
+pub type StoredReconcileRequest = (Uuid, ReconcileRequest);
 
 pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    marks: &[ReconcileRequest],
+    requests: &[ReconcileRequest],
 ) -> Result<(), StoreError> {
-    if marks.is_empty() {
+    if requests.is_empty() {
         return Ok(());
     }
 
     let sql = crate::listed!(tx, "$3", [incident_id uuid, due_at bigint, announced_since bigint],
         "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at, announced_since)
         SELECT $1, incident_id, $2, due_at, announced_since FROM listed");
-    let rows = marks.iter().map(|ReconcileRequest { incident_id, due_at, announced_since }| {
+    let rows = requests.iter().map(|ReconcileRequest { incident_id, due_at, announced_since }| {
         json!({ "incident_id": encode_json_uuid(*incident_id), "due_at": due_at, "announced_since": announced_since })
     });
     tx.execute(sql, params![organisation_id, clock::new_id::<Uuid>(), encode_json_rows(rows)])
@@ -39,7 +39,7 @@ pub async fn insert(
 /// Requests alert reconciliation for all open incidents, by inserting a single wildcard row.
 ///
 /// Call this after changing a channel, route, suppression or SLO.
-pub async fn mark_all_open(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
+pub async fn enqueue_open_incidents(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT organisation_id, $2, $3, 0 FROM incidents
         WHERE organisation_id = $1 AND resolved_at IS NULL LIMIT 1";
@@ -49,7 +49,7 @@ pub async fn mark_all_open(tx: &mut Tx, organisation_id: OrganisationId) -> Resu
 }
 
 /// Marks a monitor's open incidents for reconciliation after the monitor is edited.
-pub async fn mark_monitor(
+pub async fn enqueue_monitor_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
@@ -70,13 +70,13 @@ pub async fn expand_wildcards(
 ) -> Result<(), StoreError> {
     const DELETE_WILDCARDS: &str =
         "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
-    const INSERT_PER_LEAD: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
+    const INSERT_PER_PRIMARY_INCIDENT: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT $1, lead_id, $2, 0 FROM (SELECT DISTINCT COALESCE(g.lead_incident_id, i.id) AS lead_id
             FROM incidents i
             LEFT JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
             WHERE i.organisation_id = $1 AND i.resolved_at IS NULL AND i.announced_at IS NOT NULL) AS leads";
     tx.execute(DELETE_WILDCARDS, params![organisation_id, IncidentId::nil()]).await?;
-    tx.execute(INSERT_PER_LEAD, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
+    tx.execute(INSERT_PER_PRIMARY_INCIDENT, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
 }
 
 /// Returns the `(organisation ID, incident ID)` pairs whose alerts need reconciling at `now`.
@@ -92,7 +92,7 @@ pub async fn list_due(
     now: Timestamp,
     limit: i64,
 ) -> Result<Vec<(OrganisationId, IncidentId)>, StoreError> {
-    const SELECT_MARKED: &str = "SELECT organisation_id, incident_id FROM alert_marks m
+    const SELECT_DUE_REQUESTS: &str = "SELECT organisation_id, incident_id FROM alert_marks m
         WHERE due_at <= $1 AND CASE WHEN announced_since BETWEEN $3 AND $1
             THEN (SELECT 1 FROM incidents i CROSS JOIN incident_groups g
                 WHERE i.organisation_id = m.organisation_id AND i.id = m.incident_id
@@ -107,7 +107,7 @@ pub async fn list_due(
     } else {
         Timestamp::MAX
     };
-    let mut rows = tx.fetch_all(SELECT_MARKED, params![now, limit, defer_from]).await?;
+    let mut rows = tx.fetch_all(SELECT_DUE_REQUESTS, params![now, limit, defer_from]).await?;
     rows.extend(tx.fetch_all(SELECT_LEGACY, params![limit]).await?);
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
 }
@@ -117,9 +117,9 @@ pub async fn list_for_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_ids: &[IncidentId],
-) -> Result<Vec<StoredMark>, StoreError> {
+) -> Result<Vec<StoredReconcileRequest>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM alert_marks WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, incident_ids.to_vec()], mark_from_row).await
+    tx.fetch_as(sql, params![organisation_id, incident_ids.to_vec()], request_from_row).await
 }
 
 /// Returns the reconciliation requests created by changes to incidents in the given groups.
@@ -127,14 +127,14 @@ pub async fn list_for_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     group_ids: Vec<GroupId>,
-) -> Result<Vec<StoredMark>, StoreError> {
+) -> Result<Vec<StoredReconcileRequest>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.* FROM alert_marks m CROSS JOIN incidents i
         WHERE m.due_at = 0 AND m.organisation_id = $1 AND i.organisation_id = $1 AND i.id = m.incident_id
             AND i.group_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, group_ids], mark_from_row).await
+    tx.fetch_as(sql, params![organisation_id, group_ids], request_from_row).await
 }
 
-fn mark_from_row(row: &Row) -> Result<StoredMark, StoreError> {
+fn request_from_row(row: &Row) -> Result<StoredReconcileRequest, StoreError> {
     Ok((
         row.get("id")?,
         from_row!(row => ReconcileRequest { get: incident_id, due_at, announced_since; }),
@@ -144,17 +144,17 @@ fn mark_from_row(row: &Row) -> Result<StoredMark, StoreError> {
 pub async fn delete(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    marks: &[StoredMark],
+    requests: &[StoredReconcileRequest],
 ) -> Result<(), StoreError> {
-    if marks.is_empty() {
+    if requests.is_empty() {
         return Ok(());
     }
 
     let sql = crate::listed!(tx, "$2", [incident uuid, mark uuid],
         "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id IN (SELECT incident FROM listed)
             AND (incident_id, id) IN (SELECT incident, mark FROM listed)");
-    let rows = marks.iter().map(
-        |(id, mark)| json!({ "incident": encode_json_uuid(mark.incident_id), "mark": encode_json_uuid(*id) }),
+    let rows = requests.iter().map(
+        |(id, request)| json!({ "incident": encode_json_uuid(request.incident_id), "mark": encode_json_uuid(*id) }),
     );
     tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }

@@ -28,7 +28,7 @@ pub async fn load_members(
 ) -> Result<Vec<AlertMembership>, StoreError> {
     let select_by_incident = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
-    let select_by_lead = crate::among!(tx, "SELECT * FROM alert_members
+    let select_by_primary_incident = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND NOT is_ended AND incident_id <> lead_id AND lead_id ", uuids "$2", "");
 
     let mut members = tx
@@ -40,7 +40,7 @@ pub async fn load_members(
         .await?;
     members.extend(
         tx.fetch_as(
-            select_by_lead,
+            select_by_primary_incident,
             params![organisation_id, incident_ids.to_vec()],
             member_from_row,
         )
@@ -87,7 +87,7 @@ pub async fn upsert_members(
 pub async fn load_outboxes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lead_ids: Vec<IncidentId>,
+    primary_incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<AlertKey, Outbox>, StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, channel_id,
             COALESCE(MAX(CASE WHEN kind <> 'reminder' OR state <> 'superseded' OR outcome_unknown
@@ -100,7 +100,7 @@ pub async fn load_outboxes(
         " GROUP BY incident_id, channel_id");
 
     let mut outboxes = BTreeMap::new();
-    for row in &tx.fetch_all(sql, params![organisation_id, lead_ids]).await? {
+    for row in &tx.fetch_all(sql, params![organisation_id, primary_incident_ids]).await? {
         let is_resolved = row.get::<Option<Timestamp>>("ended_at")? == Some(row.get("at")?);
         let outbox = from_row!(row => Outbox {
             get: at, first_event;

@@ -49,13 +49,13 @@ pub async fn load_delivery_statuses(
 pub async fn find_undelivered(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lead_ids: Vec<IncidentId>,
+    incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
     let sql = crate::among!(tx, "SELECT d.incident_id FROM deliveries d
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE d.organisation_id = $1 AND d.incident_id ", uuids "$2", " GROUP BY d.incident_id
         HAVING COUNT(CASE WHEN d.state = 'delivered' OR (d.state = 'superseded' AND d.outcome_unknown
             AND COALESCE(s.state, 'delivered') = 'delivered') THEN 1 END) = 0");
-    let rows = tx.fetch_all(sql, params![organisation_id, lead_ids]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
     rows.iter().map(|row| row.get("incident_id")).collect()
 }

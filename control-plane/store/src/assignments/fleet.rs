@@ -135,18 +135,18 @@ pub async fn list_for_failing_monitors(
     const SQL: &str = "SELECT monitor_id, region_id FROM region_states
         WHERE organisation_id = $1 AND failures > 0 ORDER BY monitor_id LIMIT $2";
 
-    let mut failing: BTreeSet<(MonitorId, RegionId)> = BTreeSet::new();
+    let mut failing_regions: BTreeSet<(MonitorId, RegionId)> = BTreeSet::new();
     for row in tx.fetch_all(SQL, params![organisation_id, limit]).await? {
-        failing.insert((row.get("monitor_id")?, row.get("region_id")?));
+        failing_regions.insert((row.get("monitor_id")?, row.get("region_id")?));
     }
 
-    let monitor_ids = failing.iter().map(|(monitor_id, _)| *monitor_id).collect();
-    let current = super::list_current(tx, organisation_id, monitor_ids).await?.into_iter();
-    let with_results = current
+    let monitor_ids = failing_regions.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let current_assignments = super::list_current(tx, organisation_id, monitor_ids).await?.into_iter();
+    let assignments_with_results = current_assignments
         .filter(|assignment| assignment.able_at.is_some() && assignment.refusal.is_none())
         .map(|assignment| {
-            let is_failing = failing.contains(&(assignment.monitor_id, assignment.region_id));
+            let is_failing = failing_regions.contains(&(assignment.monitor_id, assignment.region_id));
             (assignment.into(), is_failing)
         });
-    Ok(with_results.collect())
+    Ok(assignments_with_results.collect())
 }

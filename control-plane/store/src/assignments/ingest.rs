@@ -13,7 +13,7 @@ use std::collections::HashMap;
 /// An agent's current or ended assignment.
 #[derive(Debug, Clone)]
 pub struct AgentAssignment {
-    pub assigned: AssignedSlots,
+    pub assigned_slots: AssignedSlots,
     /// Whether the agent has rejected a check. `None` once any check has succeeded or failed.
     pub has_rejected: Option<bool>,
     /// Whether the latest check was rejected since the agent last started, or `None` if it was not
@@ -28,9 +28,9 @@ pub async fn load_by_agent(
     region_id: RegionId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<HashMap<String, Vec<AgentAssignment>>, StoreError> {
-    let mut by_agent: HashMap<String, Vec<AgentAssignment>> = HashMap::new();
+    let mut assignments_by_agent: HashMap<String, Vec<AgentAssignment>> = HashMap::new();
     if monitor_ids.is_empty() {
-        return Ok(by_agent);
+        return Ok(assignments_by_agent);
     }
 
     let sql = gathered!(tx, "agent_id, revision, first_slot, last_slot, anchor_ms, interval_ms, first_due_ms, refusal,
@@ -52,13 +52,13 @@ pub async fn load_by_agent(
             ..
         } = row;
         let slots = Slots { anchor_ms: anchor, interval_ms: interval, first_due_ms: first_due };
-        by_agent.entry(row.agent_id).or_default().push(AgentAssignment {
-            assigned: AssignedSlots { monitor_id, revision, first_slot, last_slot, slots },
+        assignments_by_agent.entry(row.agent_id).or_default().push(AgentAssignment {
+            assigned_slots: AssignedSlots { monitor_id, revision, first_slot, last_slot, slots },
             has_rejected: row.has_refused.map(|flag| flag == 1),
             is_rejection_current: row.refusal.map(|rejection| rejection == "current"),
         });
     }
-    Ok(by_agent)
+    Ok(assignments_by_agent)
 }
 
 /// A row read by [`load_by_agent`]. The field order must match the query's column order.

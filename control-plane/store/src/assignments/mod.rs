@@ -26,12 +26,12 @@ pub use monitors::{
 pub use refusals::{list_rejections, mark_rejections_stale, record_rejections};
 pub use sets::part_encryption_context;
 pub use sets::{
-    SetHeader, StoredSet, due_for_renewal, invalidate_set, latest_set_versions, load_set_header,
+    AssignmentSetHeader, StoredAssignmentSet, due_for_renewal, invalidate_set, latest_assignment_versions, load_assignment_header,
     load_set_if_newer, replace_set, update_set,
 };
 pub use signatures::{find_stale_signatures, record_signing_keys};
 pub use unplanned::{
-    UnplannedMonitor, add_unplanned, is_change_propagating, list_unplanned, remove_unplanned,
+    UnplannedMonitor, enqueue_for_planning, is_change_propagating, list_unplanned, remove_unplanned,
 };
 
 /// The assignment of a monitor to one agent in a region.

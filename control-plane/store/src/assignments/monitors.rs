@@ -37,7 +37,7 @@ pub struct AssignedMonitor {
     pub first_slot: i64,
     pub anchor: Timestamp,
     pub interval: TimeDelta,
-    pub first_due: Option<Timestamp>,
+    pub first_due_at: Option<Timestamp>,
     /// The specification as JSON including secrets, or an error if decryption failed.
     pub spec: Result<String, StoreError>,
 }
@@ -67,7 +67,7 @@ pub async fn load_monitors(
 pub async fn list_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    after: MonitorId,
+    after_id: MonitorId,
     limit: i64,
 ) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT * FROM (SELECT id FROM monitors
@@ -76,7 +76,7 @@ pub async fn list_monitor_ids(
             WHERE organisation_id = $1 AND monitor_id > $2 AND ended_at IS NULL
             ORDER BY monitor_id LIMIT $3) AS assigned
         ORDER BY 1 LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, after_id, limit]).await?;
     rows.iter().map(|row| row.get("id")).collect()
 }
 
@@ -103,21 +103,21 @@ pub async fn load_assigned_monitors(
     rows.iter()
         .map(|row| {
             let monitor_id: MonitorId = row.get("monitor_id")?;
-            let redacted: String = row.get("open_spec")?;
-            let encrypted: Option<Vec<u8>> = row.get("sealed_spec")?;
+            let redacted_spec: String = row.get("open_spec")?;
+            let encrypted_spec: Option<Vec<u8>> = row.get("sealed_spec")?;
             Ok(AssignedMonitor {
                 monitor_id,
                 revision: row.get("revision")?,
                 first_slot: row.get("first_slot")?,
                 anchor: row.get("anchor_ms")?,
                 interval: row.get("interval_ms")?,
-                first_due: row.get("first_due_ms")?,
+                first_due_at: row.get("first_due_ms")?,
                 spec: specs::decrypt(
                     keys,
                     organisation_id,
                     monitor_id,
-                    &redacted,
-                    encrypted.as_deref(),
+                    &redacted_spec,
+                    encrypted_spec.as_deref(),
                 ),
             })
         })

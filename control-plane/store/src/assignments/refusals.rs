@@ -13,9 +13,9 @@ pub async fn record_rejections(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     (region_id, agent_id): (RegionId, &str),
-    changed: &BTreeMap<(MonitorId, i64), bool>,
+    rejection_changes: &BTreeMap<(MonitorId, i64), bool>,
 ) -> Result<(), StoreError> {
-    if changed.is_empty() {
+    if rejection_changes.is_empty() {
         return Ok(());
     }
 
@@ -33,7 +33,7 @@ pub async fn record_rejections(
         WHERE organisation_id = $1 AND id IN (SELECT monitor_id FROM listed WHERE refuses)
         ON CONFLICT DO NOTHING");
 
-    let rows = encode_json_rows(changed.iter().map(|((monitor_id, revision), is_rejected)| {
+    let rows = encode_json_rows(rejection_changes.iter().map(|((monitor_id, revision), is_rejected)| {
         json!({ "monitor_id": encode_json_uuid(*monitor_id), "revision": revision, "refuses": is_rejected })
     }));
     tx.execute(update_assignments, params![organisation_id, region_id, agent_id, rows.clone()])

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 /// An agent's signed list of assignments, including the chunks that contain the monitors.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoredSet {
+pub struct StoredAssignmentSet {
     pub version: i64,
     /// Hash of all the assignments. A new version with the same hash is only a renewal.
     pub content_hash: Vec<u8>,
@@ -26,7 +26,7 @@ pub struct StoredSet {
 
 /// The signed header of an agent's list of assignments, without the monitors themselves.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SetHeader {
+pub struct AssignmentSetHeader {
     pub version: i64,
     /// See [`StoredAssignmentSet::content_hash`].
     pub content_hash: Vec<u8>,
@@ -47,7 +47,7 @@ pub async fn load_set_if_newer(
     organisation_id: OrganisationId,
     agent_id: &str,
     agent_version: i64,
-) -> Result<Option<StoredSet>, StoreError> {
+) -> Result<Option<StoredAssignmentSet>, StoreError> {
     const SELECT_SET: &str = "SELECT * FROM assignment_sets
         WHERE organisation_id = $1 AND agent_id = $2 AND version > $3";
     const SELECT_PARTS: &str = "SELECT sealed_payload FROM assignment_set_parts
@@ -62,15 +62,15 @@ pub async fn load_set_if_newer(
     let mut parts = Vec::new();
     let rows = tx.fetch_all(SELECT_PARTS, params![organisation_id, agent_id]).await?;
     for (index, row) in (0i64..).zip(&rows) {
-        let encrypted: Vec<u8> = row.get("sealed_payload")?;
+        let ciphertext: Vec<u8> = row.get("sealed_payload")?;
         let context = part_encryption_context(organisation_id, agent_id, index);
-        let part = keys.decrypt(context.as_bytes(), &encrypted).map_err(|error| {
+        let part = keys.decrypt(context.as_bytes(), &ciphertext).map_err(|error| {
             StoreError::Column { column: "sealed_payload", source: Box::new(error) }
         })?;
         parts.push(part);
     }
 
-    Ok(Some(StoredSet {
+    Ok(Some(StoredAssignmentSet {
         version: row.get("version")?,
         content_hash: row.get("content_hash")?,
         envelope: row.get("envelope")?,
@@ -82,7 +82,7 @@ pub async fn load_set_if_newer(
 /// Returns the latest assignment set version for each of the given agents.
 ///
 /// Gateways poll this every second for their connected agents.
-pub async fn latest_set_versions(
+pub async fn latest_assignment_versions(
     tx: &mut Tx,
     agent_ids: Vec<String>,
 ) -> Result<Vec<(String, i64)>, StoreError> {
@@ -100,9 +100,9 @@ pub async fn replace_set(
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
-    set: &StoredSet,
+    set: &StoredAssignmentSet,
 ) -> Result<bool, StoreError> {
-    let header = SetHeader {
+    let header = AssignmentSetHeader {
         version: set.version,
         content_hash: set.content_hash.clone(),
         envelope: set.envelope.clone(),
@@ -121,7 +121,7 @@ pub async fn update_set(
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
-    header: &SetHeader,
+    header: &AssignmentSetHeader,
     changed_parts: &BTreeMap<usize, Vec<u8>>,
 ) -> Result<bool, StoreError> {
     let part_count = header.first_monitor_ids.as_ref().map_or(0, Vec::len);
@@ -133,7 +133,7 @@ async fn write_set(
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
-    header: &SetHeader,
+    header: &AssignmentSetHeader,
     part_count: usize,
     changed_parts: &BTreeMap<usize, Vec<u8>>,
 ) -> Result<bool, StoreError> {
@@ -172,8 +172,8 @@ async fn write_set(
     for (part, payload) in changed_parts {
         let part = saturating_i64(*part);
         let context = part_encryption_context(organisation_id, agent_id, part);
-        let encrypted = keys.encrypt(context.as_bytes(), payload);
-        tx.execute(UPSERT_PART, params![organisation_id, agent_id, part, encrypted]).await?;
+        let ciphertext = keys.encrypt(context.as_bytes(), payload);
+        tx.execute(UPSERT_PART, params![organisation_id, agent_id, part, ciphertext]).await?;
     }
     Ok(true)
 }
@@ -196,11 +196,11 @@ pub fn part_encryption_context(
 }
 
 /// Returns the header of the agent's latest assignment set.
-pub async fn load_set_header(
+pub async fn load_assignment_header(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
-) -> Result<Option<SetHeader>, StoreError> {
+) -> Result<Option<AssignmentSetHeader>, StoreError> {
     const SQL: &str = "SELECT version, content_hash, envelope, issued_at, first_monitors
         FROM assignment_sets WHERE organisation_id = $1 AND agent_id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, agent_id]).await?;
@@ -216,7 +216,7 @@ pub async fn load_set_header(
                 .map(MonitorId::from_uuid)
                 .collect()
         };
-        Ok(from_row!(row => SetHeader {
+        Ok(from_row!(row => AssignmentSetHeader {
             get: version, content_hash, envelope, issued_at;
             .. first_monitor_ids: encoded_ids.map(decode_ids),
         }))

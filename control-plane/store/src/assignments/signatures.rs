@@ -12,12 +12,12 @@ use hyperverge_control_core::ids::OrganisationId;
 pub async fn record_signing_keys(
     tx: &mut Tx,
     organisation_id: OrganisationId, agent_id: &str,
-    active: &Fingerprints,
-    trusted: &Fingerprints,
+    active_keys: &Fingerprints,
+    trusted_keys: &Fingerprints,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE assignment_sets SET signed_for = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND signed_for <> $3";
-    let values = params![organisation_id, agent_id, format!("{active}/{trusted}")];
+    let values = params![organisation_id, agent_id, format!("{active_keys}/{trusted_keys}")];
     tx.execute(SQL, values).await.map(drop)
 }
 
@@ -26,11 +26,11 @@ pub async fn record_signing_keys(
 pub async fn find_stale_signatures(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    active: &Fingerprints,
+    active_keys: &Fingerprints,
 ) -> Result<Vec<String>, StoreError> {
     const SQL: &str = "SELECT a.id FROM agents a JOIN assignment_sets s
             ON s.organisation_id = a.organisation_id AND s.agent_id = a.id
         WHERE a.organisation_id = $1 AND a.state = 'enrolled' AND s.signed_for <> $2 || a.trusted_keys";
-    let rows = tx.fetch_all(SQL, params![organisation_id, format!("{active}/")]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, format!("{active_keys}/")]).await?;
     rows.iter().map(|row| row.get("id")).collect()
 }

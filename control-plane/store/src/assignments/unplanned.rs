@@ -18,7 +18,7 @@ pub struct UnplannedMonitor {
 }
 
 /// Adds `(monitor ID, latest revision)` pairs to the planning queue.
-pub async fn add_unplanned(
+pub async fn enqueue_for_planning(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &[(MonitorId, i64)],
@@ -54,7 +54,7 @@ pub async fn list_unplanned(
 pub async fn remove_unplanned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    planned: &[UnplannedMonitor],
+    planned_monitors: &[UnplannedMonitor],
 ) -> Result<(), StoreError> {
     let dequeue = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
         "DELETE FROM unplanned_monitors WHERE organisation_id = $1
@@ -69,11 +69,11 @@ pub async fn remove_unplanned(
                 AND a.monitor_id = monitor_revisions.monitor_id
                 AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)");
 
-    if planned.is_empty() {
+    if planned_monitors.is_empty() {
         return Ok(());
     }
 
-    let rows = planned
+    let rows = planned_monitors
         .iter()
         .map(|monitor| json!({ "monitor_id": encode_json_uuid(monitor.monitor_id), "revision": monitor.revision }));
     let values = params![organisation_id, encode_json_rows(rows)];

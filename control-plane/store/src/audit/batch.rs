@@ -22,8 +22,8 @@ pub async fn record_all(
         FROM listed l JOIN audit_log a ON a.organisation_id = $1 AND a.id = $2");
 
     let mut events = events.into_iter();
-    let Some(first) = events.next() else { return Ok(()) };
-    let first_id = super::insert(tx, &Author::from(caller), first).await?;
+    let Some(first_event) = events.next() else { return Ok(()) };
+    let first_id = super::insert(tx, &Author::from(caller), first_event).await?;
 
     let rows = events.map(|event| {
         json!({

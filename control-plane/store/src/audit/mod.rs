@@ -119,7 +119,7 @@ pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
     filter: &Filter,
-    before: AuditEntryId,
+    before_id: AuditEntryId,
     limit: i64,
 ) -> Result<Vec<Entry>, StoreError> {
     const SQL: &str = "SELECT id, at, actor, origin, action, kind, subject_id, subject, changes
@@ -128,7 +128,7 @@ pub async fn list_page(
             AND ($7 IS NULL OR subject = $7 OR subject_id = $7)
         ORDER BY id DESC LIMIT $8";
     let Filter { actor, kind, subject, from, to } = filter.clone();
-    let values = params![organisation, before, from, to, actor, kind, subject, limit];
+    let values = params![organisation, before_id, from, to, actor, kind, subject, limit];
     tx.fetch_all(SQL, values).await?.iter().map(entry_from_row).collect()
 }
 

@@ -22,12 +22,12 @@ pub struct ConfirmationRound {
     /// Why the confirmation finished: `answered`, `expired` or `ended`.
     pub outcome: Option<String>,
     /// The check request sent to each region, sorted by region name.
-    pub orders: Vec<RegionOrder>,
+    pub orders: Vec<RegionConfirmation>,
 }
 
 /// A confirmation request to one region, and its results.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct RegionOrder {
+pub struct RegionConfirmation {
     pub region: String,
     pub agent_id: String,
     pub sent_at: Option<Timestamp>,
@@ -48,7 +48,7 @@ pub struct SkippedRound {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConfirmationHistory {
     pub rounds: Vec<ConfirmationRound>,
-    pub skipped: Vec<SkippedRound>,
+    pub skipped_rounds: Vec<SkippedRound>,
     /// Whether older entries in the time range were omitted.
     pub has_more: bool,
 }
@@ -63,16 +63,16 @@ pub async fn load_history(
     limit: i64,
 ) -> Result<ConfirmationHistory, StoreError> {
     let mut rounds = load_rounds(tx, organisation_id, monitor_id, time_range, limit + 1).await?;
-    let mut skipped =
+    let mut skipped_rounds =
         load_skipped_rounds(tx, organisation_id, monitor_id, time_range, limit + 1).await?;
 
     let max_len = usize::try_from(limit).unwrap_or(usize::MAX);
-    let has_more = rounds.len().max(skipped.len()) > max_len;
+    let has_more = rounds.len().max(skipped_rounds.len()) > max_len;
     rounds.truncate(max_len);
-    skipped.truncate(max_len);
+    skipped_rounds.truncate(max_len);
     rounds.reverse();
-    skipped.reverse();
-    Ok(ConfirmationHistory { rounds, skipped, has_more })
+    skipped_rounds.reverse();
+    Ok(ConfirmationHistory { rounds, skipped_rounds, has_more })
 }
 
 async fn load_skipped_rounds(
@@ -123,7 +123,7 @@ async fn load_rounds(
     for row in tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: ConfirmationId = row.get("burst_id")?;
         if let Some(round) = rounds.iter_mut().find(|round| round.id == id) {
-            round.orders.push(order_from_row(&row)?);
+            round.orders.push(region_confirmation_from_row(&row)?);
         }
     }
     Ok(rounds)
@@ -141,8 +141,8 @@ fn round_from_row(row: &Row) -> Result<ConfirmationRound, StoreError> {
     }))
 }
 
-fn order_from_row(row: &Row) -> Result<RegionOrder, StoreError> {
-    Ok(from_row!(row => RegionOrder {
+fn region_confirmation_from_row(row: &Row) -> Result<RegionConfirmation, StoreError> {
+    Ok(from_row!(row => RegionConfirmation {
         get: region, agent_id, sent_at, answered_at;
         .. failures: read_count(row, "failures")?,
         successes: read_count(row, "successes")?,

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
 /// Returns the number of checks that the organisation's users requested after `since`.
-pub async fn count_manual_rounds(
+pub async fn count_manual_checks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
@@ -26,7 +26,7 @@ pub async fn count_manual_rounds(
 /// confirmation is already in progress, its ID is returned instead.
 ///
 /// The caller must have locked the monitor.
-pub async fn start_manual_round(
+pub async fn request_manual_check(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     round: &NewConfirmation,

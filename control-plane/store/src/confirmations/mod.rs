@@ -27,12 +27,12 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 pub use history::{
-    ConfirmationHistory, ConfirmationRound, RegionOrder, SkippedRound, load_history,
+    ConfirmationHistory, ConfirmationRound, RegionConfirmation, SkippedRound, load_history,
 };
 pub use hyperverge_control_core::evaluation::{
     ConfirmationTarget, NewConfirmation, SkippedConfirmation,
 };
-pub use manual::{count_manual_rounds, load_round_progress, start_manual_round};
+pub use manual::{count_manual_checks, load_round_progress, request_manual_check};
 pub use orders::{
     OpenOrder, OrderKind, UnsignedOrder, list_open_orders, list_unsigned, mark_sent, store_envelope,
 };
@@ -174,12 +174,12 @@ pub async fn start_round(
 pub async fn record_skipped(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    skipped: &[SkippedConfirmation],
+    skipped_confirmations: &[SkippedConfirmation],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let to_record: Vec<&SkippedConfirmation> =
-        skipped.iter().filter(|entry| entry.reason.needs_explanation()).collect();
-    if to_record.is_empty() {
+    let entries: Vec<&SkippedConfirmation> =
+        skipped_confirmations.iter().filter(|entry| entry.reason.needs_explanation()).collect();
+    if entries.is_empty() {
         return Ok(());
     }
 
@@ -187,7 +187,7 @@ pub async fn record_skipped(
         "INSERT INTO bursts_kept_back (organisation_id, monitor_id, kept_at, region_id, reason)
         SELECT $1, l.monitor_id, $2, l.region_id, l.reason FROM listed l
         WHERE TRUE ON CONFLICT DO NOTHING");
-    let rows = to_record.into_iter().map(|entry| {
+    let rows = entries.into_iter().map(|entry| {
         json!({
             "monitor_id": encode_json_uuid(entry.monitor_id),
             "region_id": encode_json_uuid(entry.region_id),

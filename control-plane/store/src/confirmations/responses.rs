@@ -35,13 +35,13 @@ pub async fn load_agent_orders(
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter()
         .map(|row| {
-            let order = ConfirmationOrder {
+            let request = ConfirmationOrder {
                 monitor_id: row.get("monitor_id")?,
                 revision: row.get("revision")?,
                 max_failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),
                 requested_at: row.get("asked_at")?,
             };
-            Ok((row.get("id")?, order))
+            Ok((row.get("id")?, request))
         })
         .collect()
 }
@@ -86,13 +86,13 @@ pub async fn record_results(
         }
     }
 
-    let close_completed = crate::among!(tx, "UPDATE bursts SET settled_at = $2, outcome = $3
+    let close_completed_sql = crate::among!(tx, "UPDATE bursts SET settled_at = $2, outcome = $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND NOT EXISTS (
             SELECT 1 FROM burst_orders o WHERE o.organisation_id = bursts.organisation_id
                 AND o.burst_id = bursts.id AND o.answered_at IS NULL)
             AND id ", uuids "$4", "");
     let values = params![organisation_id, now, RoundOutcome::Completed.as_str(), ids];
-    tx.execute(close_completed, values).await
+    tx.execute(close_completed_sql, values).await
 }
 
 /// Returns `true` if any unfinished confirmation has passed its deadline.
@@ -115,12 +115,12 @@ pub async fn close_expired(tx: &mut Tx, now: Timestamp, limit: i64) -> Result<u6
         WHERE organisation_id = $1 AND id = $2 AND settled_at IS NULL";
 
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
-    let mut closed = 0;
+    let mut closed_count = 0;
     for row in tx.fetch_all(sql, params![now, limit]).await? {
         let organisation_id: OrganisationId = row.get("organisation_id")?;
         let id: ConfirmationId = row.get("id")?;
         let values = params![organisation_id, id, now, RoundOutcome::Expired.as_str()];
-        closed += tx.execute(CLOSE_ROUND, values).await?;
+        closed_count += tx.execute(CLOSE_ROUND, values).await?;
     }
-    Ok(closed)
+    Ok(closed_count)
 }

@@ -11,8 +11,8 @@ use super::{Delivery, collect, delivery_from_row, read_attempts};
 use crate::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
-use hyperverge_control_core::notification::limits::MAX_LANE_ROWS;
-use hyperverge_control_core::notification::{LanePlan, LaneRow, plan_lane};
+use hyperverge_control_core::notification::limits::MAX_DELIVERY_QUEUE_ROWS;
+use hyperverge_control_core::notification::{DeliveryQueuePlan, DeliveryQueueEntry, plan_next_delivery};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// Parameters for claiming a channel's due deliveries.
@@ -22,7 +22,7 @@ pub struct ClaimRequest {
     pub channel_id: ChannelId,
     pub lease_holder: ProcessId,
     pub now: Timestamp,
-    pub lease: TimeDelta,
+    pub lease_duration: TimeDelta,
     pub limit: i64,
     /// Whether the channel is read by humans. Only such channels receive summaries.
     pub is_human_facing: bool,
@@ -78,31 +78,31 @@ async fn fetch_channel_keys(
 
 /// Claims the next deliveries to send on a channel.
 pub async fn claim(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<ClaimedDelivery>, StoreError> {
-    let mut claimed = Vec::new();
+    let mut claimed_deliveries = Vec::new();
     if claim.is_human_facing {
         for summary in collect::build_summaries(tx, claim).await? {
-            claimed.push(lease_delivery(tx, claim, summary).await?);
+            claimed_deliveries.push(lease_delivery(tx, claim, summary).await?);
         }
     }
 
-    let summary_count = claimed.len();
-    let (sole_deliveries, other_heads): (Vec<_>, Vec<_>) = lock_queue_heads(tx, claim)
+    let summary_count = claimed_deliveries.len();
+    let (sole_deliveries, other_queue_heads): (Vec<_>, Vec<_>) = lock_queue_heads(tx, claim)
         .await?
         .into_iter()
         .partition(|(_, is_sole_delivery)| *is_sole_delivery);
-    claimed.extend(lease_deliveries(tx, claim, sole_deliveries).await?);
+    claimed_deliveries.extend(lease_deliveries(tx, claim, sole_deliveries).await?);
 
-    for (head, _) in other_heads {
+    for (head, _) in other_queue_heads {
         let plan = if head.replayed_at.is_some() {
-            LanePlan { send: Some(head.id), ..LanePlan::default() }
+            DeliveryQueuePlan { next_delivery: Some(head.id), ..DeliveryQueuePlan::default() }
         } else {
-            plan_lane(&load_queue(tx, &head, claim.now).await?, claim.now)
+            plan_next_delivery(&load_queue(tx, &head, claim.now).await?, claim.now)
         };
-        for id in &plan.supersede {
+        for id in &plan.superseded_ids {
             supersede(tx, claim, *id).await?;
         }
 
-        let Some(id) = plan.send else { continue };
+        let Some(id) = plan.next_delivery else { continue };
         let next_delivery = if id == head.id {
             Some(head)
         } else {
@@ -110,13 +110,13 @@ pub async fn claim(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<ClaimedDeliv
         };
         let Some(mut delivery) = next_delivery else { continue };
         delivery.notice.opening_included |= plan.opening_included;
-        claimed.push(lease_delivery(tx, claim, delivery).await?);
+        claimed_deliveries.push(lease_delivery(tx, claim, delivery).await?);
     }
 
-    claimed[summary_count..].sort_by_key(|ClaimedDelivery { delivery, .. }| {
+    claimed_deliveries[summary_count..].sort_by_key(|ClaimedDelivery { delivery, .. }| {
         (delivery.next_at, delivery.notice.event_number, delivery.id)
     });
-    Ok(claimed)
+    Ok(claimed_deliveries)
 }
 
 macro_rules! heads_sql {
@@ -193,7 +193,7 @@ async fn load_queue(
     tx: &mut Tx,
     head: &Delivery,
     now: Timestamp,
-) -> Result<Vec<LaneRow>, StoreError> {
+) -> Result<Vec<DeliveryQueueEntry>, StoreError> {
     const SQL: &str = "SELECT id, event_number, kind, state, attempts, next_at, lease_until,
             outcome_unknown, replayed_at
         FROM deliveries
@@ -204,14 +204,14 @@ async fn load_queue(
         head.notice.incident_id,
         head.channel_id,
         &head.recipient,
-        i64::try_from(MAX_LANE_ROWS).unwrap_or(i64::MAX)
+        i64::try_from(MAX_DELIVERY_QUEUE_ROWS).unwrap_or(i64::MAX)
     ];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| queue_entry_from_row(row, now)).collect()
 }
 
-fn queue_entry_from_row(row: &Row, now: Timestamp) -> Result<LaneRow, StoreError> {
-    Ok(from_row!(row => LaneRow {
+fn queue_entry_from_row(row: &Row, now: Timestamp) -> Result<DeliveryQueueEntry, StoreError> {
+    Ok(from_row!(row => DeliveryQueueEntry {
         get: id, event_number, next_at, outcome_unknown;
         parse: kind, state;
         .. attempts: read_attempts(row)?,
@@ -248,7 +248,7 @@ async fn lease_delivery(
         delivery.attempts,
         delivery.fence,
         claim.lease_holder,
-        claim.now.saturating_add(claim.lease),
+        claim.now.saturating_add(claim.lease_duration),
         crate::to_json_column("notice", &delivery.notice)?
     ];
     tx.execute(SQL, values).await?;
@@ -274,7 +274,7 @@ async fn lease_deliveries(
         ""
     );
     let ids: Vec<DeliveryId> = deliveries.iter().map(|(delivery, _)| delivery.id).collect();
-    let lease_until = claim.now.saturating_add(claim.lease);
+    let lease_until = claim.now.saturating_add(claim.lease_duration);
     tx.execute(sql, params![claim.organisation_id, ids, claim.lease_holder, lease_until]).await?;
 
     let claimed = deliveries.into_iter().map(|(mut delivery, is_sole_delivery)| {

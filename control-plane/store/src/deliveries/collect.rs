@@ -43,11 +43,11 @@ pub async fn throttle(
         .extend(params![delivery.notice.kind == NoticeKind::Reminder, delivery.notice.incident_id]);
     let Some(row) = tx.fetch_optional(SELECT_RECENT, values).await? else { return Ok(()) };
 
-    let recent = RecentMessages {
+    let recent_messages = RecentMessages {
         messages: usize::try_from(row.get::<i64>("messages")?).unwrap_or(usize::MAX),
         digest_due_at: row.get("collects_until")?,
     };
-    let due_at = pace::send_time(recent, non_critical_count, delivery.now);
+    let due_at = pace::send_time(recent_messages, non_critical_count, delivery.now);
     if due_at > delivery.now {
         tx.execute(POSTPONE, params![delivery.organisation_id, delivery.id, due_at]).await?;
     }
@@ -83,14 +83,14 @@ pub(super) async fn build_summaries(
 ) -> Result<Vec<Delivery>, StoreError> {
     let sql = tx.for_update(collected!(""), collected!(" FOR UPDATE OF d SKIP LOCKED"));
     let values = params![claim.organisation_id, claim.channel_id, claim.now, MAX_SUMMARY_SIZE];
-    let mut by_recipient: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
+    let mut deliveries_by_recipient: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, values).await? {
         let delivery = delivery_from_row(row)?;
-        by_recipient.entry(delivery.recipient.clone()).or_default().push(delivery);
+        deliveries_by_recipient.entry(delivery.recipient.clone()).or_default().push(delivery);
     }
 
     let mut summaries = Vec::new();
-    for mut deliveries in by_recipient.into_values().filter(|group| group.len() > 1) {
+    for mut deliveries in deliveries_by_recipient.into_values().filter(|group| group.len() > 1) {
         let notices: Vec<Notice> =
             deliveries.iter().map(|delivery| delivery.notice.clone()).collect();
         let Some(mut summary) = deliveries.pop() else { continue };

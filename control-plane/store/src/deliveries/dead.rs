@@ -11,13 +11,13 @@ use hyperverge_control_core::time::Timestamp;
 pub async fn list_dead_letters(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    after: Option<DeliveryId>,
+    after_id: Option<DeliveryId>,
     limit: i64,
 ) -> Result<Vec<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries
         WHERE organisation_id = $1 AND state = 'dead' AND id > $2 ORDER BY id LIMIT $3";
-    let after = after.unwrap_or(DeliveryId::nil());
-    let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
+    let after_id = after_id.unwrap_or(DeliveryId::nil());
+    let rows = tx.fetch_all(SQL, params![organisation_id, after_id, limit]).await?;
     rows.iter().map(delivery_from_row).collect()
 }
 

@@ -14,10 +14,10 @@ use std::collections::BTreeSet;
 /// Marks deliveries as delivered, and returns the IDs of those whose lease had not been lost.
 pub async fn mark_delivered(
     tx: &mut Tx,
-    claimed: &[&ClaimedDelivery],
+    claimed_deliveries: &[&ClaimedDelivery],
     now: Timestamp,
 ) -> Result<BTreeSet<DeliveryId>, StoreError> {
-    if claimed.is_empty() {
+    if claimed_deliveries.is_empty() {
         return Ok(BTreeSet::new());
     }
 
@@ -26,7 +26,7 @@ pub async fn mark_delivered(
             last_error = NULL, lease_holder = NULL, lease_until = NULL
         FROM listed WHERE organisation_id = place AND id = delivery AND fence = held
             AND state = 'pending' RETURNING id");
-    let rows = claimed.iter().map(|ClaimedDelivery { delivery, .. }| {
+    let rows = claimed_deliveries.iter().map(|ClaimedDelivery { delivery, .. }| {
         json!({
             "place": encode_json_uuid(delivery.organisation_id),
             "delivery": encode_json_uuid(delivery.id),
@@ -34,8 +34,8 @@ pub async fn mark_delivered(
         })
     });
 
-    let updated = tx.fetch_all(sql, params![encode_json_rows(rows), now]).await?;
-    updated.iter().map(|row| row.get("id")).collect()
+    let updated_rows = tx.fetch_all(sql, params![encode_json_rows(rows), now]).await?;
+    updated_rows.iter().map(|row| row.get("id")).collect()
 }
 
 /// Records the outcome of a delivery attempt. Returns `false`, without writing, if the lease was
@@ -51,7 +51,7 @@ pub async fn finish_attempt(
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
 
     let delivery = &claimed.delivery;
-    let (state, next_at, settled_at) = match outcome.next {
+    let (state, next_at, settled_at) = match outcome.next_step {
         NextStep::Delivered => ("delivered", delivery.next_at, Some(now)),
         NextStep::RetryAt(retry_at) => ("pending", retry_at, None),
         NextStep::DeadLetter => ("dead", delivery.next_at, Some(now)),
@@ -74,12 +74,12 @@ pub async fn finish_attempt(
 pub async fn renew_lease(
     tx: &mut Tx,
     claimed: &ClaimedDelivery,
-    until: Timestamp,
+    expires_at: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $4
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
     let delivery = &claimed.delivery;
-    let values = params![delivery.organisation_id, delivery.id, delivery.fence, until];
+    let values = params![delivery.organisation_id, delivery.id, delivery.fence, expires_at];
     Ok(tx.execute(SQL, values).await? == 1)
 }
 

@@ -108,14 +108,14 @@ pub async fn insert_all(tx: &mut Tx, deliveries: &[NewDelivery<'_>]) -> Result<u
         }))
     };
 
-    let mut added = 0;
+    let mut inserted_count = 0;
     for batch in deliveries.chunks(INSERT_BATCH_SIZE) {
         let rows: Vec<serde_json::Value> =
             batch.iter().map(to_json).collect::<Result<_, StoreError>>()?;
-        added +=
+        inserted_count +=
             tx.execute(sql, params![encode_json_rows(rows.into_iter()), MAX_AUTO_REPLAYS]).await?;
     }
-    Ok(added)
+    Ok(inserted_count)
 }
 
 /// Looks up a delivery by ID.
@@ -143,7 +143,7 @@ pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     filter: &DeliveryFilter,
-    before: Option<DeliveryId>,
+    before_id: Option<DeliveryId>,
     limit: i64,
 ) -> Result<Vec<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries
@@ -152,7 +152,7 @@ pub async fn list_page(
         ORDER BY id DESC LIMIT $7";
     let values = params![
         organisation_id,
-        before.unwrap_or(DeliveryId::max()),
+        before_id.unwrap_or(DeliveryId::max()),
         filter.channel.unwrap_or(ChannelId::nil()),
         ChannelId::nil(),
         filter.state.map_or(String::new(), |state| state.to_string()),
@@ -210,17 +210,17 @@ pub async fn load_alert_status(
         WHERE d.organisation_id = $1 AND d.incident_id = $2 AND d.event_number >= 0 AND d.channel_id = $3
             AND d.kind = 'resolved' AND i.organisation_id = $1 AND i.id = $2
         ORDER BY d.event_number DESC LIMIT 1";
-    const SELECT_LEAD: &str = "SELECT state, verdict, resolved_at FROM incidents
+    const SELECT_PRIMARY_INCIDENT: &str = "SELECT state, verdict, resolved_at FROM incidents
         WHERE organisation_id = $1 AND id = $2";
 
     let organisation_id = delivery.organisation_id;
-    let lead_id = delivery.notice.incident_id;
-    let alert_params = || params![organisation_id, lead_id, delivery.channel_id];
+    let primary_incident_id = delivery.notice.incident_id;
+    let alert_params = || params![organisation_id, primary_incident_id, delivery.channel_id];
     let mut row = None;
     for (sql, values) in [
         (SELECT_MEMBER, alert_params()),
         (SELECT_RESOLUTION, alert_params()),
-        (SELECT_LEAD, params![organisation_id, lead_id]),
+        (SELECT_PRIMARY_INCIDENT, params![organisation_id, primary_incident_id]),
     ] {
         if row.is_none() {
             row = tx.fetch_optional(sql, values).await?;
@@ -271,12 +271,12 @@ pub async fn find_opening_notification(
     ];
     let rows = tx.fetch_all(SQL, values).await?;
 
-    let (Some(first), Some(latest)) = (rows.first(), rows.last()) else { return Ok(None) };
-    let is_legacy = first.get::<Option<i64>>("revivals")?.is_none();
+    let (Some(first_row), Some(latest_row)) = (rows.first(), rows.last()) else { return Ok(None) };
+    let is_legacy = first_row.get::<Option<i64>>("revivals")?.is_none();
     Ok(Some(OpeningNotification {
-        id: first.get("id")?,
+        id: first_row.get("id")?,
         is_legacy,
-        notice: latest.json("notice")?,
+        notice: latest_row.json("notice")?,
     }))
 }
 

@@ -33,7 +33,7 @@ pub async fn count_results(tx: &mut Tx, span: MonitorSpan) -> Result<i64, StoreE
 }
 
 /// Returns the number of results that arrived during `span` without an absolute timestamp.
-pub async fn count_undated(tx: &mut Tx, span: MonitorSpan) -> Result<i64, StoreError> {
+pub async fn count_undated_results(tx: &mut Tx, span: MonitorSpan) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT (SELECT COUNT(*) FROM series s
                 JOIN checks c ON c.series = s.id AND c.due_us < $3 AND c.burst_index < 0
             WHERE s.organisation_id = $1 AND s.monitor_id = $2
@@ -61,16 +61,16 @@ pub async fn load_arrivals(
         let checks =
             results::load_range(tx, &series, span_to_micros(span), Direction::OldestFirst, limit)
                 .await?;
-        let arrived = checks
+        let received_checks = checks
             .into_iter()
             .filter(|check| !check.is_undated() && check.received_at <= span.until);
         by_due_time
-            .extend(arrived.map(|check| {
+            .extend(received_checks.map(|check| {
                 (check.row.due, arrival_from_check(&series, check, include_messages))
             }));
     }
 
-    by_due_time.sort_by_key(|(due_us, arrival)| (*due_us, arrival.region_id));
+    by_due_time.sort_by_key(|(due_at, arrival)| (*due_at, arrival.region_id));
     by_due_time.truncate(limit);
     let mut arrivals: Vec<ReceivedReport> =
         by_due_time.into_iter().map(|(_, arrival)| arrival).collect();
@@ -132,9 +132,9 @@ pub(crate) fn arrival_from_check(
 ///
 /// Unknown values written by a newer release map to `Unsupported`, which implies nothing about the
 /// target's health.
-pub fn decode_outcome(stored: i64) -> Outcome {
+pub fn decode_outcome(outcome_code: i64) -> Outcome {
     let wire_outcome =
-        i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok());
+        i32::try_from(outcome_code).ok().and_then(|number| wire::Outcome::try_from(number).ok());
     match wire_outcome {
         Some(wire::Outcome::Ok) => Outcome::Ok,
         Some(wire::Outcome::Degraded) => Outcome::Degraded,

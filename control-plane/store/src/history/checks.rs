@@ -20,9 +20,9 @@ pub struct Check {
     pub slot: i64,
     /// Position in a sequence of confirmation checks, or 0 for a scheduled check.
     pub confirmation_index: i64,
-    pub due: TimestampMicros,
-    pub started: TimestampMicros,
-    pub ended: TimestampMicros,
+    pub due_at: TimestampMicros,
+    pub started_at: TimestampMicros,
+    pub ended_at: TimestampMicros,
     /// The numeric value of the wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
@@ -37,9 +37,9 @@ pub async fn load_checks(
     region: &str,
     limit: usize,
 ) -> Result<Vec<Check>, StoreError> {
-    let span_us = span_to_micros(span);
-    let range = (*span_us.start()).max(MIN_UNIX_TIME)..=*span_us.end();
-    let mut matching = Vec::new();
+    let span_range = span_to_micros(span);
+    let range = (*span_range.start()).max(MIN_UNIX_TIME)..=*span_range.end();
+    let mut matching_checks = Vec::new();
     let organisation_id = span.organisation_id;
     let monitor_id = span.monitor_id;
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, Some(region)).await? {
@@ -49,11 +49,11 @@ pub async fn load_checks(
         let checks =
             results::load_range(tx, &series, range.clone(), Direction::NewestFirst, fetch_limit)
                 .await?;
-        matching.extend(checks.into_iter().filter(|check| check.received_at <= span.until));
+        matching_checks.extend(checks.into_iter().filter(|check| check.received_at <= span.until));
     }
 
-    matching.truncate(limit);
-    Ok(matching.into_iter().map(|check| check_from_stored(region, check)).collect())
+    matching_checks.truncate(limit);
+    Ok(matching_checks.into_iter().map(|check| check_from_stored(region, check)).collect())
 }
 
 fn check_from_stored(region: &str, check: StoredCheck) -> Check {
@@ -64,9 +64,9 @@ fn check_from_stored(region: &str, check: StoredCheck) -> Check {
         revision: row.revision,
         slot: row.slot,
         confirmation_index: row.confirmation_index,
-        due: row.due,
-        started: row.started,
-        ended: row.ended,
+        due_at: row.due,
+        started_at: row.started,
+        ended_at: row.ended,
         outcome: row.outcome,
         reason: row.reason,
         message: row.message,

@@ -26,17 +26,17 @@ pub(crate) async fn load_context(
 
     let mut assignments = load_assignments(tx, organisation_id, spans).await?;
     let agents = distinct_agent_ids(assignments.values().flatten());
-    let distrust = distrust_periods(tx, organisation_id, agents, from, until).await?;
+    let all_faulty_periods = distrust_periods(tx, organisation_id, agents, from, until).await?;
     let regions = load_regions(tx, organisation_id).await?;
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
-    let mut abilities = votes::load_eligibility_history(tx, organisation_id, monitor_ids).await?;
+    let mut eligibility_by_monitor = votes::load_eligibility_history(tx, organisation_id, monitor_ids).await?;
     let revocations = votes::list_revocations(tx, organisation_id, from).await?;
 
     let build_history = |span: &MonitorSpan| {
         let assignments = assignments.remove(&span.monitor_id).unwrap_or_default();
         let agents = distinct_agent_ids(&assignments);
         let reaches_span = |until: Timestamp| until >= span.from;
-        let distrust = distrust.iter().filter(|period| {
+        let faulty_periods = all_faulty_periods.iter().filter(|period| {
             agents.contains(&period.agent_id)
                 && period.from <= span.until
                 && period.until.is_none_or(reaches_span)
@@ -44,8 +44,8 @@ pub(crate) async fn load_context(
         History {
             regions: regions.clone(),
             assignments,
-            distrust_periods: distrust.cloned().collect(),
-            abilities: abilities.remove(&span.monitor_id).unwrap_or_default(),
+            distrust_periods: faulty_periods.cloned().collect(),
+            abilities: eligibility_by_monitor.remove(&span.monitor_id).unwrap_or_default(),
             revocations: revocations
                 .iter()
                 .filter(|revocation| revocation.until.is_none_or(reaches_span))
@@ -104,9 +104,9 @@ pub(crate) fn group_by_monitor<T>(
     rows: &[Row],
     parse_row: impl Fn(&Row) -> Result<T, StoreError>,
 ) -> Result<BTreeMap<MonitorId, Vec<T>>, StoreError> {
-    let mut grouped: BTreeMap<MonitorId, Vec<T>> = BTreeMap::new();
+    let mut items_by_monitor: BTreeMap<MonitorId, Vec<T>> = BTreeMap::new();
     for row in rows {
-        grouped.entry(row.get("monitor_id")?).or_default().push(parse_row(row)?);
+        items_by_monitor.entry(row.get("monitor_id")?).or_default().push(parse_row(row)?);
     }
-    Ok(grouped)
+    Ok(items_by_monitor)
 }

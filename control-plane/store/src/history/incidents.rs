@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 /// Maximum number of decision events to load per incident. The most recent are kept.
 const MAX_EVENTS: i64 = 200;
 /// Maximum number of pending or completed notification requests to load per incident.
-const MAX_INTENTS: i64 = 500;
+const MAX_NOTIFICATION_REQUESTS: i64 = 500;
 
 /// Returns up to `limit` of the monitor's incidents that overlap `span`, oldest first.
 pub async fn load_outages(
@@ -42,7 +42,7 @@ pub async fn load_outages(
 
 /// A notification requested by a change to an incident, and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoredIntent {
+pub struct StoredNotificationRequest {
     pub event_number: i64,
     pub kind: String,
     /// Whether the notification is low priority, because fewer than a quorum of regions are down.
@@ -60,17 +60,17 @@ pub struct StoredIntent {
 }
 
 /// Returns an incident's pending and completed notification requests, in event order.
-pub async fn load_intents(
+pub async fn load_notification_requests(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
-) -> Result<Vec<StoredIntent>, StoreError> {
+) -> Result<Vec<StoredNotificationRequest>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_INTENTS]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_NOTIFICATION_REQUESTS]).await?;
     rows.iter()
         .map(|row| {
-            Ok(from_row!(row => StoredIntent {
+            Ok(from_row!(row => StoredNotificationRequest {
                 get: event_number, kind, quiet, due_at, created_at, settled_at, outcome;
                 .. suppression_reason: row.get("hold_reason")?,
             }))
@@ -119,7 +119,7 @@ async fn load_outage(
         acknowledged: incident.acknowledged_at.is_some(),
     };
 
-    let mut failing = BTreeSet::new();
+    let mut failing_region_names = BTreeSet::new();
     for event in &events {
         if (severity_rank(event.verdict), event.scope)
             > (severity_rank(outage.verdict), outage.scope)
@@ -130,9 +130,9 @@ async fn load_outage(
         let first_failure_at = input.evaluation.first_down_at();
         outage.first_failed_at =
             first_failure_at.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
-        failing.extend(failing_regions(&input));
+        failing_region_names.extend(failing_regions(&input));
     }
-    outage.regions = failing.into_iter().collect();
+    outage.regions = failing_region_names.into_iter().collect();
     Ok(Some(outage))
 }
 
@@ -145,40 +145,40 @@ fn distinct_notifications(
     deliveries: &[IncidentDelivery],
     span: MonitorSpan,
 ) -> Vec<NotificationRecord> {
-    let mut pages: Vec<(NotificationKey, NotificationRecord)> = Vec::new();
-    let is_in_span = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.created_at);
-    let is_relevant = |sent: &&IncidentDelivery| {
-        let notice = &sent.delivery.notice;
+    let mut notifications: Vec<(NotificationKey, NotificationRecord)> = Vec::new();
+    let is_in_span = |entry: &&IncidentDelivery| (span.from..=span.until).contains(&entry.created_at);
+    let is_relevant = |entry: &&IncidentDelivery| {
+        let notice = &entry.delivery.notice;
         notice.kind != NoticeKind::Reminder
-            && (!sent.is_low_priority || notice.cause.as_deref() == Some(FAILURE_RATE))
+            && (!entry.is_low_priority || notice.cause.as_deref() == Some(FAILURE_RATE))
     };
 
-    for sent in deliveries.iter().filter(is_in_span).filter(is_relevant) {
-        let notice = &sent.delivery.notice;
+    for entry in deliveries.iter().filter(is_in_span).filter(is_relevant) {
+        let notice = &entry.delivery.notice;
         // A notification is a separate timeline event, so find the last decision that preceded it.
-        let is_before = |event: &Event| match sent.group_lead_id {
+        let is_before = |event: &Event| match entry.primary_incident_id {
             None => event.number <= notice.event_number,
-            Some(_) => event.at <= sent.created_at,
+            Some(_) => event.at <= entry.created_at,
         };
         let event_index = events.iter().rposition(is_before).unwrap_or(0);
         let Some(event) = events.get(event_index) else { continue };
 
-        let key = match sent.group_lead_id {
+        let key = match entry.primary_incident_id {
             _ if !announces_opening(notice) => NotificationKey::Resolved,
             None if notice.kind == NoticeKind::Widened => {
                 NotificationKey::ScopeEscalated(event.number)
             }
             // Notifications to additional channels, or about a group growing in scope, are
             // duplicates of the opening notification.
-            _ => NotificationKey::Opened { is_low_priority: sent.is_low_priority },
+            _ => NotificationKey::Opened { is_low_priority: entry.is_low_priority },
         };
-        if pages.iter().any(|(existing_key, _)| *existing_key == key) {
+        if notifications.iter().any(|(existing_key, _)| *existing_key == key) {
             continue;
         }
 
         let latest_input = events[..=event_index].iter().rev().find_map(planner_input);
-        let page = NotificationRecord {
-            at: sent.created_at,
+        let notification = NotificationRecord {
+            at: entry.created_at,
             kind: notice.kind,
             opening_included: notice.opening_included,
             scope: event.scope,
@@ -186,9 +186,9 @@ fn distinct_notifications(
                 .map(|input| failing_regions(&input).collect())
                 .unwrap_or_default(),
         };
-        pages.push((key, page));
+        notifications.push((key, notification));
     }
-    pages.into_iter().map(|(_, page)| page).collect()
+    notifications.into_iter().map(|(_, notification)| notification).collect()
 }
 
 /// Deduplication key for a notification that is sent to several recipients.
@@ -211,10 +211,10 @@ fn planner_input(event: &Event) -> Option<Input> {
 
 fn failing_regions(input: &Input) -> impl Iterator<Item = String> + '_ {
     let evaluation = &input.evaluation;
-    let failing = evaluation
+    let unhealthy_regions = evaluation
         .regions_in(RegionState::Down)
         .chain(evaluation.regions_in(RegionState::Degraded));
-    failing.map(|region| region.region.clone())
+    unhealthy_regions.map(|region| region.region.clone())
 }
 
 fn severity_rank(verdict: Verdict) -> u8 {

@@ -2,7 +2,7 @@
 
 use super::context::{distinct_agent_ids, load_context};
 use super::{
-    MonitorSpan, count_undated, load_arrivals, load_missed_ranges, load_revisions, load_watermarks,
+    MonitorSpan, count_undated_results, load_arrivals, load_missed_ranges, load_revisions, load_watermarks,
 };
 use crate::{StoreError, Tx};
 use hyperverge_control_core::backtest::InputStats;
@@ -58,13 +58,13 @@ pub async fn load_span(
         results: arrivals.len() as u64,
         confirmations: confirmations as u64,
         missed_ranges: 0,
-        undated: count_undated(tx, span).await?.unsigned_abs(),
+        undated: count_undated_results(tx, span).await?.unsigned_abs(),
         first_result_at: arrivals.first().map(|arrival| arrival.received_at),
     };
 
-    let missed = load_missed_ranges(tx, span, options.max_missed_ranges).await?;
-    stats.missed_ranges = missed.len() as u64;
-    arrivals.extend(missed);
+    let missed_ranges = load_missed_ranges(tx, span, options.max_missed_ranges).await?;
+    stats.missed_ranges = missed_ranges.len() as u64;
+    arrivals.extend(missed_ranges);
     arrivals.sort_by_key(|arrival| arrival.received_at);
 
     let revisions = load_revisions(tx, span.organisation_id, span.monitor_id, span.until).await?;

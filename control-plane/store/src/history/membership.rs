@@ -25,10 +25,10 @@ const MAX_LOW_PRIORITY_EVENTS: i64 = 500;
 pub struct GroupMembership {
     pub group_id: GroupId,
     /// The group's primary incident, under which its notifications are stored.
-    pub lead_id: IncidentId,
+    pub primary_incident_id: IncidentId,
     pub joined_at: Timestamp,
     /// Whether the incident is only listed in the group, with its own notification suppressed.
-    pub suppressed: bool,
+    pub is_suppressed: bool,
     /// Whether a separate notification decision was made for the incident after it joined.
     pub has_later_decision: bool,
 }
@@ -90,16 +90,16 @@ impl GroupMembership {
         let has_later_decision = last_decision_at.is_some_and(|decided_at| decided_at > joined_at);
         Ok(Some(Self {
             group_id: group.id,
-            lead_id: group.lead,
+            primary_incident_id: group.lead,
             joined_at,
-            suppressed: join.suppressed,
+            is_suppressed: join.suppressed,
             has_later_decision,
         }))
     }
 
     /// Returns the most recent membership whose group notification included the incident.
     pub fn latest_notified(memberships: &[Self]) -> Option<&Self> {
-        memberships.iter().rfind(|membership| !membership.suppressed)
+        memberships.iter().rfind(|membership| !membership.is_suppressed)
     }
 
     /// Returns when a group `delivery` notified users about this member, or `None` if it did not
@@ -131,7 +131,7 @@ pub struct IncidentDelivery {
 
     pub created_at: Timestamp,
     /// The group's primary incident, if this was a group notification.
-    pub group_lead_id: Option<IncidentId>,
+    pub primary_incident_id: Option<IncidentId>,
     /// Whether the notification was low priority, because fewer than a quorum of regions were down.
     pub is_low_priority: bool,
 }
@@ -146,34 +146,34 @@ pub async fn incident_deliveries(
     until: Timestamp,
 ) -> Result<Vec<IncidentDelivery>, StoreError> {
     let low_priority_events = load_low_priority_events(tx, organisation_id, incident_id).await?;
-    let direct = deliveries::list_for_incident(tx, organisation_id, incident_id).await?;
-    let direct = direct.into_iter().map(|delivery| IncidentDelivery {
+    let direct_deliveries = deliveries::list_for_incident(tx, organisation_id, incident_id).await?;
+    let direct_deliveries = direct_deliveries.into_iter().map(|delivery| IncidentDelivery {
         created_at: delivery.created_at,
         is_low_priority: is_low_priority_delivery(&delivery, &low_priority_events),
         delivery,
-        group_lead_id: None,
+        primary_incident_id: None,
     });
-    let mut all_deliveries: Vec<IncidentDelivery> = direct.collect();
+    let mut all_deliveries: Vec<IncidentDelivery> = direct_deliveries.collect();
 
     let memberships = load_memberships(tx, organisation_id, incident_id, until).await?;
     let Some(membership) = GroupMembership::latest_notified(&memberships) else {
         return Ok(all_deliveries);
     };
-    let lead_low_priority_events =
-        load_low_priority_events(tx, organisation_id, membership.lead_id).await?;
-    for delivery in deliveries::list_for_incident(tx, organisation_id, membership.lead_id).await? {
+    let group_low_priority_events =
+        load_low_priority_events(tx, organisation_id, membership.primary_incident_id).await?;
+    for delivery in deliveries::list_for_incident(tx, organisation_id, membership.primary_incident_id).await? {
         if let Some(created_at) = membership.notified_at(&delivery, resolved_at) {
-            let is_low_priority = is_low_priority_delivery(&delivery, &lead_low_priority_events);
+            let is_low_priority = is_low_priority_delivery(&delivery, &group_low_priority_events);
             all_deliveries.push(IncidentDelivery {
                 delivery,
                 created_at,
-                group_lead_id: Some(membership.lead_id),
+                primary_incident_id: Some(membership.primary_incident_id),
                 is_low_priority,
             });
         }
     }
 
-    all_deliveries.sort_by_key(|sent| (sent.created_at, sent.delivery.id));
+    all_deliveries.sort_by_key(|entry| (entry.created_at, entry.delivery.id));
     Ok(all_deliveries)
 }
 

@@ -21,9 +21,9 @@ pub async fn load_revisions(
     monitor_id: MonitorId,
     until: Timestamp,
 ) -> Result<Vec<Revision>, StoreError> {
-    let mut by_monitor =
+    let mut revisions_by_monitor =
         load_revisions_by_monitor(tx, organisation_id, vec![monitor_id], until).await?;
-    Ok(by_monitor.remove(&monitor_id).unwrap_or_default())
+    Ok(revisions_by_monitor.remove(&monitor_id).unwrap_or_default())
 }
 
 /// Like [`load_revisions`], but for several monitors.
@@ -40,12 +40,12 @@ pub async fn load_revisions_by_monitor(
     let rows =
         tx.fetch_all(sql, params![organisation_id, monitor_ids, until, MAX_REVISIONS]).await?;
 
-    let mut by_monitor: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
+    let mut revisions_by_monitor: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
     for row in &rows {
         let monitor_id: MonitorId = row.get("monitor_id")?;
         let number: i64 = row.get("revision")?;
         match specs::redacted_from_row(row) {
-            Ok(spec) => by_monitor.entry(monitor_id).or_default().push(Revision {
+            Ok(spec) => revisions_by_monitor.entry(monitor_id).or_default().push(Revision {
                 number,
                 spec,
                 created_at: row.get("created_at")?,
@@ -58,13 +58,13 @@ pub async fn load_revisions_by_monitor(
     }
 
     let former_names = regions::former_names(tx, organisation_id).await?;
-    for Revision { spec, created_at, .. } in by_monitor.values_mut().flatten() {
+    for Revision { spec, created_at, .. } in revisions_by_monitor.values_mut().flatten() {
         for name in &mut spec.regions {
-            let renamed = former_names
+            let matching_rename = former_names
                 .iter()
-                .find(|former| former.name == *name && *created_at < former.until_at);
-            renamed.inspect(|renamed| name.clone_from(&renamed.present));
+                .find(|former_name| former_name.name == *name && *created_at < former_name.until_at);
+            matching_rename.inspect(|rename| name.clone_from(&rename.present));
         }
     }
-    Ok(by_monitor)
+    Ok(revisions_by_monitor)
 }

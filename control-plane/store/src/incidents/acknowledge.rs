@@ -132,12 +132,12 @@ pub async fn unacknowledge(
         insert_user_event(tx, organisation_id, *id, user_id, event, now).await?;
     }
 
-    let to_mark = |id: &IncidentId| ReconcileRequest {
+    let to_reconcile_request = |id: &IncidentId| ReconcileRequest {
         incident_id: *id,
         due_at: Timestamp::UNIX_EPOCH,
         announced_since: None,
     };
-    marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(to_mark))).await?;
+    marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(to_reconcile_request))).await?;
     Ok(!ids.is_empty())
 }
 
@@ -146,14 +146,14 @@ pub async fn unacknowledge(
 pub async fn find_open_member(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lead_id: IncidentId,
+    primary_incident_id: IncidentId,
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = concat!(
         "SELECT * FROM incidents WHERE organisation_id = $1 AND ",
         members!(),
         " ORDER BY state DESC, id LIMIT 1"
     );
-    tx.fetch_optional(SQL, params![organisation_id, lead_id])
+    tx.fetch_optional(SQL, params![organisation_id, primary_incident_id])
         .await?
         .as_ref()
         .map(incident_from_row)

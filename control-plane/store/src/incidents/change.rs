@@ -61,11 +61,11 @@ pub async fn apply_condition(
     evidence: Value,
     now: Timestamp,
 ) -> Result<(Option<Change>, Option<IncidentId>), StoreError> {
-    let (incident, open) = lock_open(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
-    let condition = evaluate(open.as_ref());
+    let (incident, open_incident) = lock_open(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
+    let condition = evaluate(open_incident.as_ref());
     let summary = condition.failure_summary().map(str::to_owned);
 
-    let Some(change) = incident::reconcile(open.as_ref(), condition, now) else {
+    let Some(change) = incident::reconcile(open_incident.as_ref(), condition, now) else {
         if let Some((existing, summary)) = incident
             .as_ref()
             .zip(summary)
@@ -81,21 +81,21 @@ pub async fn apply_condition(
     let subject = subject.clone();
     let track = Track::Verdict;
     let new_change = NewChange { subject, track, incident, change, evidence, recovered_at: None };
-    let id = record_one(tx, organisation_id, &new_change, now).await?;
-    let open_id = (new_change.change.kind() != EventKind::Resolved).then_some(id);
-    Ok((Some(new_change.change), open_id))
+    let id = record_change(tx, organisation_id, &new_change, now).await?;
+    let open_incident_id = (new_change.change.kind() != EventKind::Resolved).then_some(id);
+    Ok((Some(new_change.change), open_incident_id))
 }
 
 /// Like [`record_all`], but for a single change. Returns the incident ID.
-pub async fn record_one(
+pub async fn record_change(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     change: &NewChange,
     now: Timestamp,
 ) -> Result<IncidentId, StoreError> {
-    let numbered = NumberedChange::new(change);
-    write_batch(tx, organisation_id, std::slice::from_ref(&numbered), now).await?;
-    Ok(numbered.incident_id)
+    let numbered_change = NumberedChange::new(change);
+    write_batch(tx, organisation_id, std::slice::from_ref(&numbered_change), now).await?;
+    Ok(numbered_change.incident_id)
 }
 
 /// Stores changes to the incidents of distinct subjects, each with its timeline event, evidence and
@@ -109,11 +109,11 @@ pub async fn record_all(
     changes: &[NewChange],
     now: Timestamp,
 ) -> Result<Vec<EventKey>, StoreError> {
-    let numbered: Vec<NumberedChange<'_>> = changes.iter().map(NumberedChange::new).collect();
-    for batch in numbered.chunks(WRITE_BATCH_SIZE) {
+    let numbered_changes: Vec<NumberedChange<'_>> = changes.iter().map(NumberedChange::new).collect();
+    for batch in numbered_changes.chunks(WRITE_BATCH_SIZE) {
         write_batch(tx, organisation_id, batch, now).await?;
     }
-    Ok(numbered
+    Ok(numbered_changes
         .iter()
         .map(|entry| EventKey { incident_id: entry.incident_id, number: entry.event_number })
         .collect())
@@ -128,9 +128,9 @@ async fn write_batch(
     insert_incidents(tx, organisation_id, changes, now).await?;
     update_incidents(tx, organisation_id, changes, now).await?;
     insert_events(tx, organisation_id, changes, now).await?;
-    let intents: Vec<Intent> =
-        changes.iter().filter_map(|entry| entry.intent(organisation_id, now)).collect();
-    intents::insert_all(tx, organisation_id, &intents).await.map(drop)
+    let notification_requests: Vec<Intent> =
+        changes.iter().filter_map(|entry| entry.notification_request(organisation_id, now)).collect();
+    intents::insert_all(tx, organisation_id, &notification_requests).await.map(drop)
 }
 
 /// A change with its assigned incident ID and event number.
@@ -143,21 +143,21 @@ struct NumberedChange<'a> {
 impl<'a> NumberedChange<'a> {
     fn new(inner: &'a NewChange) -> Self {
         match &inner.incident {
-            Some(existing) => {
-                Self { incident_id: existing.id, event_number: existing.last_event + 1, inner }
+            Some(incident) => {
+                Self { incident_id: incident.id, event_number: incident.last_event + 1, inner }
             }
             None => Self { incident_id: clock::new_id(), event_number: 1, inner },
         }
     }
 
-    fn intent(&self, organisation_id: OrganisationId, now: Timestamp) -> Option<Intent> {
-        self.inner.change.intent.map(|requested| Intent {
+    fn notification_request(&self, organisation_id: OrganisationId, now: Timestamp) -> Option<Intent> {
+        self.inner.change.intent.map(|notification| Intent {
             organisation_id,
             incident_id: self.incident_id,
             event_number: self.event_number,
-            kind: requested.kind,
-            quiet: requested.is_low_priority,
-            due_at: requested.due_at,
+            kind: notification.kind,
+            quiet: notification.is_low_priority,
+            due_at: notification.due_at,
             created_at: now,
         })
     }
@@ -240,7 +240,7 @@ async fn update_incidents(
         let is_resolved = entry.inner.change.kind() == EventKind::Resolved;
         row["resolved_at"] = is_resolved.then_some(now.as_millis()).into();
         row["started_at"] = entry.inner.change.started_at.as_millis().into();
-        let was_flapping = entry.inner.incident.as_ref().is_some_and(|existing| existing.flaps);
+        let was_flapping = entry.inner.incident.as_ref().is_some_and(|incident| incident.flaps);
         row["flaps"] = entry.inner.change.is_flapping_after(was_flapping).into();
         rows.push(row);
     }

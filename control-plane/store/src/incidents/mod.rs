@@ -28,12 +28,12 @@ pub use acknowledge::{
 pub use announce::{
     IncidentVersion, load_versions, lock, pin_as_warnings, record_announcements, update_severities,
 };
-pub use change::{EventKey, NewChange, Subject, apply_condition, record_all, record_one};
+pub use change::{EventKey, NewChange, Subject, apply_condition, record_all, record_change};
 pub use failing::{
     list_failing, list_grouping_candidates, list_open_for_monitors, list_open_outages,
 };
 pub use hyperverge_control_core::incident::Incident;
-pub use open::{load_open_by_track, lock_open, lock_open_many};
+pub use open::{load_open_by_category, lock_open, lock_open_many};
 pub use scopes::newly_reached_scopes;
 
 /// An event in an incident's timeline.
@@ -97,7 +97,7 @@ pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     filter: &Filter,
-    before: Option<IncidentId>,
+    before_id: Option<IncidentId>,
     limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
     let state_is_resolved = filter.state.map(|state| state == IncidentState::Resolved);
@@ -108,7 +108,7 @@ pub async fn list_page(
         _ => page!("TRUE"),
     };
 
-    let resolved: i64 = match filter.resolved {
+    let resolved_filter: i64 = match filter.resolved {
         None => 0,
         Some(false) => 1,
         Some(true) => 2,
@@ -117,9 +117,9 @@ pub async fn list_page(
         Some((kind, id)) => (kind.as_str(), id.as_str()),
         None => ("", ""),
     };
-    let before = before.unwrap_or(IncidentId::max());
+    let before_id = before_id.unwrap_or(IncidentId::max());
 
-    let mut values = params![organisation_id, before, resolved, kind, subject, limit];
+    let mut values = params![organisation_id, before_id, resolved_filter, kind, subject, limit];
     values.extend(params![
         filter.state.map_or("", IncidentState::as_str),
         filter.subject_kind.map_or("", SubjectKind::as_str),
@@ -177,12 +177,12 @@ pub async fn timeline(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
-    after: i64,
+    after_number: i64,
     limit: i64,
 ) -> Result<Vec<Event>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_events
         WHERE organisation_id = $1 AND incident_id = $2 AND number > $3 ORDER BY number LIMIT $4";
-    tx.fetch_as(SQL, params![organisation_id, id, after, limit], event_from_row).await
+    tx.fetch_as(SQL, params![organisation_id, id, after_number, limit], event_from_row).await
 }
 
 /// Returns the last `limit` timeline events up to `until`, oldest first.
@@ -301,7 +301,7 @@ pub async fn affected_monitor_ids(
 }
 
 /// Returns the open incidents whose subject is not a monitor.
-pub async fn open_platform_incidents(
+pub async fn list_open_platform_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<Incident>, StoreError> {
@@ -311,7 +311,7 @@ pub async fn open_platform_incidents(
 }
 
 pub(super) fn incident_from_row(row: &Row) -> Result<Incident, StoreError> {
-    let announced =
+    let announcement_columns =
         row.get::<Option<Timestamp>>("announced_at")?.zip(row.parse_optional("announced_as")?);
     let incident = from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
@@ -319,7 +319,7 @@ pub(super) fn incident_from_row(row: &Row) -> Result<Incident, StoreError> {
         parse: subject_kind, track, state, verdict, scope, severity;
         json: regions;
         .. stays_warning: row.get("told_quietly")?, details: details_from_row(row)?,
-        announcement: announced.map(|(at, finding)| Announcement { at, finding }),
+        announcement: announcement_columns.map(|(at, finding)| Announcement { at, finding }),
     });
     Ok(incident.with_legacy_details())
 }

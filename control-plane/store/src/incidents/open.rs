@@ -29,14 +29,14 @@ pub async fn lock_open_many(
     kind: SubjectKind,
     subject_ids: Vec<String>,
 ) -> Result<BTreeMap<String, (Incident, OpenIncident)>, StoreError> {
-    load_open_by_track(tx, organisation_id, kind, subject_ids, false).await
+    load_open_by_category(tx, organisation_id, kind, subject_ids, false).await
 }
 
 /// Like [`lock_open_many`], but returns certificate incidents instead if `certificates_only` is
 /// set.
 ///
 /// Certificate incidents are not locked, because the lock on their monitor is sufficient.
-pub async fn load_open_by_track(
+pub async fn load_open_by_category(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     kind: SubjectKind,
@@ -52,27 +52,27 @@ pub async fn load_open_by_track(
     let sql = if certificates_only { select } else { tx.for_update(select, select_for_update) };
     let rows = tx.fetch_all(sql, params![organisation_id, kind.as_str(), subject_ids]).await?;
 
-    let mut by_id: BTreeMap<IncidentId, (Incident, OpenIncident)> = BTreeMap::new();
+    let mut incidents_by_id: BTreeMap<IncidentId, (Incident, OpenIncident)> = BTreeMap::new();
     let incidents: Vec<Incident> = rows.iter().map(incident_from_row).collect::<Result<_, _>>()?;
     for subject_incidents in incidents.chunk_by(|a, b| a.subject_id == b.subject_id) {
         let candidates = subject_incidents
             .iter()
             .filter(|incident| (incident.track == Track::Certificate) == certificates_only);
         let Some(incident) = candidates.max_by_key(|incident| incident.track) else { continue };
-        let mut open = initial_open_state(incident)?;
+        let mut open_incident = initial_open_state(incident)?;
         // Don't escalate an older incident: an outage must be its monitor's most recent incident,
         // so that it is listed first.
-        open.stays_warning |= subject_incidents.iter().any(|other| other.id > incident.id);
-        by_id.insert(incident.id, (incident.clone(), open));
+        open_incident.stays_warning |= subject_incidents.iter().any(|other| other.id > incident.id);
+        incidents_by_id.insert(incident.id, (incident.clone(), open_incident));
     }
 
-    if !by_id.is_empty() {
-        add_timeline_state(tx, organisation_id, &mut by_id).await?;
-        add_pending_announcements(tx, organisation_id, &mut by_id).await?;
+    if !incidents_by_id.is_empty() {
+        add_timeline_state(tx, organisation_id, &mut incidents_by_id).await?;
+        add_pending_announcements(tx, organisation_id, &mut incidents_by_id).await?;
     }
-    Ok(by_id
+    Ok(incidents_by_id
         .into_values()
-        .map(|(incident, open)| (incident.subject_id.clone(), (incident, open)))
+        .map(|(incident, open_incident)| (incident.subject_id.clone(), (incident, open_incident)))
         .collect())
 }
 
@@ -80,7 +80,7 @@ pub async fn load_open_by_track(
 fn initial_open_state(incident: &Incident) -> Result<OpenIncident, StoreError> {
     Ok(OpenIncident {
         cause: incident.cause.clone(),
-        regions: incident.regions.iter().map(to_view).collect::<Result<_, _>>()?,
+        regions: incident.regions.iter().map(to_region_view).collect::<Result<_, _>>()?,
         phase: OutagePhase::new(incident.paged, None),
         is_flapping: incident.flaps,
         details: incident.details.clone(),
@@ -108,10 +108,10 @@ async fn add_timeline_state(
     let ids: Vec<IncidentId> = incidents.keys().copied().collect();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: IncidentId = row.get("incident_id")?;
-        let Some((_, open)) = incidents.get_mut(&id) else { continue };
-        open.changed_at = open.changed_at.max(row.get("at")?);
+        let Some((_, open_incident)) = incidents.get_mut(&id) else { continue };
+        open_incident.changed_at = open_incident.changed_at.max(row.get("at")?);
         if row.get::<String>("verdict")? == "down" {
-            open.max_down_scope = open.max_down_scope.max(Some(row.parse::<Scope>("scope")?));
+            open_incident.max_down_scope = open_incident.max_down_scope.max(Some(row.parse::<Scope>("scope")?));
         }
     }
     Ok(())
@@ -137,14 +137,14 @@ async fn add_pending_announcements(
 
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: IncidentId = row.get("incident_id")?;
-        let Some((_, open)) = incidents.get_mut(&id) else { continue };
+        let Some((_, open_incident)) = incidents.get_mut(&id) else { continue };
         let is_suppressed = row.get::<Option<String>>("hold_reason")?.is_some();
-        open.phase = OutagePhase::new(false, Some(is_suppressed));
+        open_incident.phase = OutagePhase::new(false, Some(is_suppressed));
     }
     Ok(())
 }
 
-fn to_view(region: &NoticeRegion) -> Result<RegionView, StoreError> {
+fn to_region_view(region: &NoticeRegion) -> Result<RegionView, StoreError> {
     let state = region.state.parse().map_err(
         |error: <hyperverge_control_core::correlation::RegionState as std::str::FromStr>::Err| {
             StoreError::Column { column: "regions", source: Box::new(error) }

@@ -34,8 +34,8 @@ pub async fn newly_reached_scopes(
     let mut widest_scopes: BTreeMap<IncidentId, Scope> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let scope: Scope = row.parse("scope")?;
-        let widest = widest_scopes.entry(row.get("incident_id")?).or_insert(scope);
-        *widest = scope.max(*widest);
+        let widest_scope = widest_scopes.entry(row.get("incident_id")?).or_insert(scope);
+        *widest_scope = scope.max(*widest_scope);
     }
 
     let is_new = |(id, scope): &(IncidentId, Scope)| {

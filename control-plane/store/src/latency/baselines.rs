@@ -24,7 +24,7 @@ pub const DUE_WHEN_LEARNING_ENABLED: Timestamp = Timestamp::from_millis(-1);
 pub struct DueSeries {
     pub series: Series,
     pub baseline: Baseline,
-    pub rule: DetectorConfig,
+    pub detector_config: DetectorConfig,
     /// The revision in which the monitor's target last changed, or `None` if the monitor is paused,
     /// deleted or no longer runs in this region.
     pub target_revision: Option<i64>,
@@ -105,7 +105,7 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
                 get: read_until_us, target_revision;
                 .. detector: detector_from_row(row)?, certificate: certificate_from_row(row)?,
             }),
-            rule: DetectorConfig::new(kind, TimeDelta::from_millis(interval.cast_signed())),
+            detector_config: DetectorConfig::new(kind, TimeDelta::from_millis(interval.cast_signed())),
             target_revision: schedule.and(row.get::<Option<i64>>("present_target")?),
         })
     };
@@ -119,7 +119,7 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
 
 /// Stores `(series ID, baseline, next update time)` entries, skipping series that no longer exist.
 pub async fn save(tx: &mut Tx, updates: &[(i64, &Baseline, Timestamp)]) -> Result<(), StoreError> {
-    let update_bands = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
+    let update_baselines = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
             target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
         "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
             target_revision = l.target_revision, limit_us = l.limit_us,
@@ -139,7 +139,7 @@ pub async fn save(tx: &mut Tx, updates: &[(i64, &Baseline, Timestamp)]) -> Resul
             "limit_us": baseline.detector.band().map(|band| band.limit),
         })
     }));
-    tx.execute(update_bands, params![rows]).await?;
+    tx.execute(update_baselines, params![rows]).await?;
 
     let rows = encode_json_rows(updates.iter().map(|(series, baseline, _)| {
         json!({ "series": series, "body": encode_json_bytes(baseline.detector.encode_to_vec()) })
@@ -165,12 +165,12 @@ pub async fn load_for_monitors(
             JOIN detectors d ON d.series = s.id
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", "");
 
-    let mut by_series = BTreeMap::new();
+    let mut baselines_by_series = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         let id: i64 = row.get("id")?;
-        by_series.extend(detector_from_row(row)?.band().map(|band| (id, band.clone())));
+        baselines_by_series.extend(detector_from_row(row)?.band().map(|band| (id, band.clone())));
     }
-    Ok(by_series)
+    Ok(baselines_by_series)
 }
 
 /// Decodes the stored detector. If that fails, returns an empty detector so that the baseline is

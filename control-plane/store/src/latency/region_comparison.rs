@@ -55,9 +55,9 @@ pub async fn rank_affected_monitors(
 
     let values = params![organisation_id, range.start, range.end, as_of];
     let mut ranks: BTreeMap<MonitorId, u8> = BTreeMap::new();
-    let mut update_rank = |id: MonitorId, until: Timestamp| {
+    let mut update_rank = |id: MonitorId, ended_at: Timestamp| {
         let rank = ranks.entry(id).or_insert(1);
-        *rank = (*rank).min(u8::from(until < as_of));
+        *rank = (*rank).min(u8::from(ended_at < as_of));
     };
 
     for row in &tx.fetch_all(SELECT_SLOWDOWNS, values.clone()).await? {
@@ -87,8 +87,8 @@ pub async fn load_monitors(
         slowdowns::list_overlapping(tx, organisation_id, ids.to_vec(), &ongoing_range, 1).await?;
     let baselines = load_baseline_summaries(tx, organisation_id, ids).await?;
 
-    let enabled = monitors.into_iter().filter(|monitor| monitor.spec.enabled);
-    let compared = enabled.map(|monitor| {
+    let enabled_monitors = monitors.into_iter().filter(|monitor| monitor.spec.enabled);
+    let compared_monitors = enabled_monitors.map(|monitor| {
         let id = monitor.monitor_id;
         let spec = &monitor.spec;
         let to_compared_region = |monitor_region: &MonitorRegion| {
@@ -126,7 +126,7 @@ pub async fn load_monitors(
             regions: monitor.regions.iter().filter_map(to_compared_region).collect(),
         }
     });
-    Ok(compared.collect())
+    Ok(compared_monitors.collect())
 }
 
 /// A series' upper bound for normal response times, and its last observed certificate.

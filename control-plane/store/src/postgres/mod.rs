@@ -81,8 +81,8 @@ impl Database {
         const SELECT_UNFINISHED_COPY: &str =
             "SELECT 1 WHERE to_regclass('unfinished_copy') IS NOT NULL";
         let options = postgres_urls::parse_servers(urls).map_err(StoreError::Open)?;
-        let (servers, writable) = Servers::connect(options).await?;
-        migrations::run(&writable).await?;
+        let (servers, writable_server) = Servers::connect(options).await?;
+        migrations::run(&writable_server).await?;
 
         let database = Self { servers: Arc::new(servers) };
         let mut tx = database.begin_read_only().await?;

@@ -46,7 +46,7 @@ fn bind_columns(checks: &[NewCheck<'_>]) -> Result<PgArguments, sqlx::error::Box
     args.add(column(checks, |check| check.series))?;
     args.add(column(checks, |check| check.row.due.as_micros()))?;
     args.add(column(checks, |check| check.row.revision))?;
-    args.add(column(checks, |check| check.burst_index))?;
+    args.add(column(checks, |check| check.confirmation_index))?;
     args.add(column(checks, |check| check.row.slot))?;
     args.add(column(checks, |check| check.agent))?;
     args.add(column(checks, |check| check.row.outcome))?;
@@ -61,9 +61,9 @@ fn bind_columns(checks: &[NewCheck<'_>]) -> Result<PgArguments, sqlx::error::Box
     args.add(column(checks, |check| check.row.status))?;
     args.add(column(checks, |check| check.row.body_bytes))?;
     args.add(column(checks, |check| check.row.details.clone()))?;
-    args.add(column(checks, |check| check.arrival.as_millis()))?;
-    args.add(column(checks, |check| check.behind.map(TimeDelta::as_millis)))?;
-    args.add(column(checks, |check| check.burst_id.map(ConfirmationId::as_uuid)))?;
+    args.add(column(checks, |check| check.arrival_delay.as_millis()))?;
+    args.add(column(checks, |check| check.reporting_lag.map(TimeDelta::as_millis)))?;
+    args.add(column(checks, |check| check.confirmation_id.map(ConfirmationId::as_uuid)))?;
     args.add(column(checks, |check| check.row.reason.clone()))?;
     args.add(column(checks, |check| check.row.message.clone()))?;
     args.add(column(checks, |check| check.row.sample.clone()))?;

@@ -39,7 +39,7 @@ pub(super) struct Servers {
     pub(super) url_source: OnceLock<UrlSource>,
     /// When `url_source` was last called.
     last_reload_at: Mutex<Option<Instant>>,
-    current: RwLock<ActivePool>,
+    current_pool: RwLock<ActivePool>,
     /// Generation of the latest pool that had a broken connection or a rejected write, and so must
     /// be replaced.
     suspect_generation: AtomicU64,
@@ -74,13 +74,13 @@ impl Servers {
         };
         let server = find_writable(&options).await.map_err(to_store_error)?;
 
-        let current =
+        let initial_pool =
             ActivePool { pool: create_pool(&server), generation: 1, server: server.clone() };
         let servers = Self {
             options: RwLock::new(options),
             url_source: OnceLock::new(),
             last_reload_at: Mutex::default(),
-            current: RwLock::new(current),
+            current_pool: RwLock::new(initial_pool),
             suspect_generation: AtomicU64::new(0),
             last_failure: Mutex::default(),
             last_confirmed_at: Mutex::default(),
@@ -117,13 +117,13 @@ impl Servers {
     /// write.
     pub(super) async fn active_pool(&self) -> Result<ActivePool, StoreError> {
         let requested_at = clock::monotonic();
-        if let Some(current) = self.healthy_pool() {
-            return Ok(current);
+        if let Some(pool) = self.healthy_pool() {
+            return Ok(pool);
         }
 
         let mut last_failure = self.last_failure.lock().await;
-        if let Some(current) = self.healthy_pool() {
-            return Ok(current);
+        if let Some(pool) = self.healthy_pool() {
+            return Ok(pool);
         }
         if let Some((failed_at, message)) = &*last_failure
             && (*failed_at >= requested_at || failed_at.elapsed() < POSTGRES_DISCOVERY_TTL)
@@ -142,9 +142,9 @@ impl Servers {
                 *last_failure = None;
                 Ok(self.replace_pool(&server))
             }
-            Err(DiscoveryError { message: why, .. }) => {
-                *last_failure = Some((clock::monotonic(), why.clone()));
-                Err(StoreError::NoWritableServer(why))
+            Err(DiscoveryError { message: reason, .. }) => {
+                *last_failure = Some((clock::monotonic(), reason.clone()));
+                Err(StoreError::NoWritableServer(reason))
             }
         }
     }
@@ -184,23 +184,23 @@ impl Servers {
     }
 
     fn clone_pool(&self) -> ActivePool {
-        self.current.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.current_pool.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn healthy_pool(&self) -> Option<ActivePool> {
-        let current = self.clone_pool();
-        (self.suspect_generation.load(Ordering::Relaxed) < current.generation).then_some(current)
+        let pool = self.clone_pool();
+        (self.suspect_generation.load(Ordering::Relaxed) < pool.generation).then_some(pool)
     }
 
     fn replace_pool(&self, server: &PgConnectOptions) -> ActivePool {
-        let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
-        let generation = current.generation + 1;
-        let next = ActivePool { pool: create_pool(server), generation, server: server.clone() };
-        let old = std::mem::replace(&mut *current, next.clone());
+        let mut pool_guard = self.current_pool.write().unwrap_or_else(PoisonError::into_inner);
+        let generation = pool_guard.generation + 1;
+        let new_pool = ActivePool { pool: create_pool(server), generation, server: server.clone() };
+        let old_pool = std::mem::replace(&mut *pool_guard, new_pool.clone());
         warn!(server = display_address(server), "reconnecting to the database");
         // Open transactions finish on the old connections.
-        tokio::spawn(close_pool(old.pool));
-        next
+        tokio::spawn(close_pool(old_pool.pool));
+        new_pool
     }
 }
 
@@ -229,7 +229,7 @@ fn create_pool(server: &PgConnectOptions) -> PgPool {
 }
 
 /// Creates the error for a statement or connection attempt that timed out.
-pub(super) fn timeout_error(waited: std::time::Duration) -> sqlx::Error {
-    let text = format!("no answer within {waited:?}");
+pub(super) fn timeout_error(timeout: std::time::Duration) -> sqlx::Error {
+    let text = format!("no answer within {timeout:?}");
     sqlx::Error::Io(std::io::Error::new(std::io::ErrorKind::TimedOut, text))
 }

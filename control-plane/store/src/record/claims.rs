@@ -37,7 +37,7 @@ pub async fn finish_claims(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     is_upgrade: bool,
-    remainders: &[(MonitorId, Option<(RecomputeRequest, Timestamp)>)],
+    remaining_work: &[(MonitorId, Option<(RecomputeRequest, Timestamp)>)],
 ) -> Result<(), StoreError> {
     let delete = crate::among!(tx, "DELETE FROM outdated_records
         WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id ", uuids "$3", "");
@@ -49,12 +49,12 @@ pub async fn finish_claims(
 
     let mut completed_ids = Vec::new();
     let mut rows = Vec::new();
-    for (id, remainder) in remainders {
+    for (id, remainder) in remaining_work {
         match remainder {
             None => completed_ids.push(*id),
-            Some((mark, due_at)) => rows.push(json!({
-                "id": encode_json_uuid(*id), "cause": mark.cause.as_str(), "from_at": mark.from,
-                "marked_at": mark.marked_at, "due_at": due_at,
+            Some((request, due_at)) => rows.push(json!({
+                "id": encode_json_uuid(*id), "cause": request.cause.as_str(), "from_at": request.from,
+                "marked_at": request.marked_at, "due_at": due_at,
             })),
         }
     }

@@ -33,8 +33,8 @@ pub async fn load_completeness(
         WHERE reported_through < $2 OR late_from IS NOT NULL OR overdue_at IS NOT NULL");
 
     let now = tx.now().await?;
-    let mut marks = BTreeMap::new();
-    let mut late_from = BTreeMap::new();
+    let mut coverage_by_monitor = BTreeMap::new();
+    let mut late_results_start = BTreeMap::new();
     for row in tx
         .fetch_all(sql, params![organisation_id, now - LAG_TOLERANCE, monitor_ids.to_vec()])
         .await?
@@ -44,34 +44,34 @@ pub async fn load_completeness(
         let watermark: Option<Timestamp> = row.get("reported_through")?;
         let reported_through = watermark.filter(|at| *at < now - LAG_TOLERANCE);
         // Skip monitors without agents, because heartbeat verdicts are never recalculated.
-        late_from.extend(
+        late_results_start.extend(
             watermark.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)),
         );
-        marks.insert(
+        coverage_by_monitor.insert(
             id,
             HistoryCoverage { reported_through, overdue_at, ..HistoryCoverage::default() },
         );
     }
-    if marks.is_empty() {
-        return Ok(marks);
+    if coverage_by_monitor.is_empty() {
+        return Ok(coverage_by_monitor);
     }
 
-    let absences = match late_from.values().min() {
+    let gateway_downtimes = match late_results_start.values().min() {
         Some(since) => presence::downtime_periods(tx, Role::Gateway, *since, now).await?,
         None => Vec::new(),
     };
-    let ids = Vec::from_iter(marks.keys().copied());
+    let ids = Vec::from_iter(coverage_by_monitor.keys().copied());
     for (id, _, spec) in states::load_specs(tx, organisation_id, &ids).await? {
-        let Some(mark) = marks.get_mut(&id) else { continue };
-        mark.stale_after = Thresholds::from_spec(&spec).stale_after;
-        if let Some(from) = late_from.get(&id) {
+        let Some(coverage) = coverage_by_monitor.get_mut(&id) else { continue };
+        coverage.stale_after = Thresholds::from_spec(&spec).stale_after;
+        if let Some(from) = late_results_start.get(&id) {
             // Clamp to `from`, because earlier history is already calculated. The last result may
             // be older than `from`, but that isn't known here.
-            mark.gateway_outages =
-                absences.iter().map(|absence| absence.start.max(*from)..absence.end).collect();
+            coverage.gateway_outages =
+                gateway_downtimes.iter().map(|downtime| downtime.start.max(*from)..downtime.end).collect();
         }
     }
-    Ok(marks)
+    Ok(coverage_by_monitor)
 }
 
 /// Returns `true` if any results from before `until` have yet to arrive or to be applied to verdict

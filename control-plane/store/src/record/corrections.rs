@@ -17,12 +17,12 @@ pub async fn write_history(
     rewrites: &[(MonitorSpan, &HistoryRewrite)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let changed: Vec<_> = rewrites
+    let changed_spans: Vec<_> = rewrites
         .iter()
         .filter_map(|(span, rewrite)| Some((*span, rewrite.changes.as_deref()?)))
         .collect();
-    if !changed.is_empty() {
-        uptime::replace(tx, organisation_id, &changed).await?;
+    if !changed_spans.is_empty() {
+        uptime::replace(tx, organisation_id, &changed_spans).await?;
     }
     if rewrites.iter().all(|(_, rewrite)| rewrite.corrections.is_empty()) {
         return Ok(());
@@ -42,8 +42,8 @@ pub async fn write_history(
             "id": encode_json_uuid(monitor_id),
             "from_at": correction.range.start,
             "until_at": correction.range.end,
-            "before_verdict": correction.before.map(Verdict::as_str),
-            "after_verdict": correction.after.map(Verdict::as_str),
+            "before_verdict": correction.old_verdict.map(Verdict::as_str),
+            "after_verdict": correction.new_verdict.map(Verdict::as_str),
         })
     }));
     tx.execute(sql, params![organisation_id, now, rows]).await.map(drop)
@@ -66,8 +66,8 @@ pub async fn correction_at(
 
     let correction = Correction {
         range: row.get("from_at")?..row.get("until_at")?,
-        before: row.parse_optional("before_verdict")?,
-        after: row.parse_optional("after_verdict")?,
+        old_verdict: row.parse_optional("before_verdict")?,
+        new_verdict: row.parse_optional("after_verdict")?,
     };
     Ok(Some((correction, row.get("corrected_at")?)))
 }

@@ -1,6 +1,6 @@
 //! Loads incidents and corrects them to match recalculated verdict history.
 
-use super::ClaimedMark;
+use super::ClaimedRecalculation;
 use crate::history::{MonitorSpan, group_by_monitor, spans_to_json};
 use crate::{Row, StoreError, Tx, to_json_column};
 use crate::{from_row, params};
@@ -82,7 +82,7 @@ pub async fn correct_incident(
 /// Records the recovery time for a monitor's open incident, unless the monitor is down again.
 pub async fn set_recovered_at(
     tx: &mut Tx,
-    claim: &ClaimedMark,
+    claim: &ClaimedRecalculation,
     recovered_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE monitor_states SET recovered_at = $3

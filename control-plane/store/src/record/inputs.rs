@@ -1,6 +1,6 @@
 //! Loads checks and the other inputs needed to recalculate verdict history.
 
-use super::ClaimedMark;
+use super::ClaimedRecalculation;
 use crate::history::{self, MIN_UNIX_TIME, MonitorSpan, group_by_monitor, spans_to_json};
 use crate::results::{self, Direction};
 use crate::{StoreError, Tx, series};
@@ -37,17 +37,17 @@ pub async fn load_watermarks(
     let rows =
         tx.fetch_all(sql, params![organisation_id, spans_to_json(spans), offline_cutoff]).await?;
     let mut watermarks = group_by_monitor(&rows, |row| row.get("through"))?;
-    let earliest = |span: &MonitorSpan| {
+    let earliest_watermark = |span: &MonitorSpan| {
         watermarks.remove(&span.monitor_id).into_iter().flatten().fold(span.until, Timestamp::min)
     };
-    Ok(spans.iter().map(earliest).collect())
+    Ok(spans.iter().map(earliest_watermark).collect())
 }
 
 /// Returns the start of the day containing the monitor's oldest stored check, or of today if it has
 /// no checks. Retention deletes whole days.
 pub async fn retention_start(
     tx: &mut Tx,
-    claim: &ClaimedMark,
+    claim: &ClaimedRecalculation,
     now: Timestamp,
 ) -> Result<Timestamp, StoreError> {
     const SQL: &str = "SELECT MIN(day) AS day FROM (
@@ -100,24 +100,24 @@ pub async fn load_inputs(
         results::load_ranges(tx, &ranges, Direction::OldestFirst, MAX_CHECKS_PER_REGION).await?;
 
     let mut histories = history::load_context(tx, &spans).await?;
-    let mut successes = load_counted_successes(tx, organisation_id, &spans).await?;
+    let mut successes = load_aggregated_successes(tx, organisation_id, &spans).await?;
     let mut checks = ranges.iter().map(|(series, _)| series).zip(checks).peekable();
     for ((monitor_id, window), history) in windows.iter_mut().zip(&mut histories) {
         while let Some((series, checks)) =
             checks.next_if(|(series, _)| series.monitor_id == *monitor_id)
         {
-            if let Some(last) = checks.get(MAX_CHECKS_PER_REGION - 1) {
-                window.read_range.end = window.read_range.end.min(last.row.due.to_millis());
+            if let Some(last_check) = checks.get(MAX_CHECKS_PER_REGION - 1) {
+                window.read_range.end = window.read_range.end.min(last_check.row.due.to_millis());
                 window.range.end = window
                     .range
                     .end
                     .min(window.read_range.end)
                     .max(window.range.start + TimeDelta::MILLISECOND);
             }
-            let dated = checks.into_iter().filter(|check| !check.is_undated());
+            let timestamped_checks = checks.into_iter().filter(|check| !check.is_undated());
             history
                 .arrivals
-                .extend(dated.map(|check| history::arrival_from_check(series, check, true)));
+                .extend(timestamped_checks.map(|check| history::arrival_from_check(series, check, true)));
         }
         history.successes = successes.remove(monitor_id).unwrap_or_default();
     }
@@ -126,7 +126,7 @@ pub async fn load_inputs(
 
 /// Loads the successful checks that agents reported only as counts because their spool was full.
 /// These always arrive after their due time.
-async fn load_counted_successes(
+async fn load_aggregated_successes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     spans: &[MonitorSpan],

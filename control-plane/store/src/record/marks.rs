@@ -27,13 +27,13 @@ const MAX_DELAY: TimeDelta = TimeDelta::from_mins(10);
 
 /// A history recalculation request that a task has claimed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ClaimedMark {
+pub struct ClaimedRecalculation {
     pub organisation_id: OrganisationId,
     pub monitor_id: MonitorId,
     pub mark: RecomputeRequest,
 }
 
-impl ClaimedMark {
+impl ClaimedRecalculation {
     /// Returns a span covering `range` for the claimed monitor.
     pub fn span(&self, range: Range<Timestamp>) -> MonitorSpan {
         let Self { organisation_id, monitor_id, .. } = *self;
@@ -43,7 +43,7 @@ impl ClaimedMark {
 
 /// The reason that verdict history is outdated.
 #[derive(Debug, Clone, Copy)]
-pub enum MarkReason<'a> {
+pub enum RecalculationReason<'a> {
     /// Evaluation changed the monitors' states. The map gives the earliest due time per monitor,
     /// which is ignored if results were late.
     Evaluation(&'a BTreeMap<MonitorId, Timestamp>),
@@ -57,7 +57,7 @@ pub async fn mark_outdated(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &BTreeMap<MonitorId, OutdatedHistory>,
-    reason: MarkReason<'_>,
+    reason: RecalculationReason<'_>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     if monitors.is_empty() {
@@ -78,14 +78,14 @@ pub async fn mark_outdated(
             OR (excluded.cause = 'late' AND o.cause <> 'late')");
 
     let (covered_until, due_times) = match reason {
-        MarkReason::Evaluation(due_times) => (now, Some(due_times)),
-        MarkReason::Backlog => (now - LATE_RESULT_THRESHOLD, None),
+        RecalculationReason::Evaluation(due_times) => (now, Some(due_times)),
+        RecalculationReason::Backlog => (now - LATE_RESULT_THRESHOLD, None),
     };
-    let rows = monitors.iter().map(|(monitor_id, outdated)| {
-        let cause = if outdated.is_late { RecomputeCause::LateResults } else { RecomputeCause::StateChange };
-        let not_before = due_times.and_then(|times| times.get(monitor_id)).filter(|_| !outdated.is_late);
+    let rows = monitors.iter().map(|(monitor_id, outdated_history)| {
+        let cause = if outdated_history.is_late { RecomputeCause::LateResults } else { RecomputeCause::StateChange };
+        let not_before = due_times.and_then(|times| times.get(monitor_id)).filter(|_| !outdated_history.is_late);
         let due_at = not_before.copied().unwrap_or(Timestamp::UNIX_EPOCH).max(now + DEBOUNCE);
-        json!({ "monitor_id": encode_json_uuid(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from, "due_at": due_at })
+        json!({ "monitor_id": encode_json_uuid(*monitor_id), "cause": cause.as_str(), "from_at": outdated_history.from, "due_at": due_at })
     });
     let values = params![organisation_id, encode_json_rows(rows), now, covered_until];
     tx.execute(sql, values).await.map(drop)
@@ -141,8 +141,8 @@ pub async fn claim(
     is_upgrade: bool,
     limit: i64,
     now: Timestamp,
-) -> Result<Vec<ClaimedMark>, StoreError> {
-    let mark_claimed = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
+) -> Result<Vec<ClaimedRecalculation>, StoreError> {
+    let claim_sql = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
         "UPDATE outdated_records SET is_claimed = TRUE WHERE is_upgrade = $2 AND NOT is_claimed
             AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM listed)");
 
@@ -156,22 +156,22 @@ pub async fn claim(
         HISTORY_BACKLOG_THRESHOLD
     ];
     let rows = tx.fetch_all(sql, values).await?;
-    let claimed: Vec<ClaimedMark> = rows.iter().map(claim_from_row).collect::<Result<_, _>>()?;
+    let claims: Vec<ClaimedRecalculation> = rows.iter().map(claim_from_row).collect::<Result<_, _>>()?;
 
-    let keys = claimed.iter().map(|entry| {
+    let keys = claims.iter().map(|entry| {
         let organisation_id = encode_json_uuid(entry.organisation_id);
         let monitor_id = encode_json_uuid(entry.monitor_id);
         json!({ "organisation_id": organisation_id, "monitor_id": monitor_id })
     });
-    tx.execute(mark_claimed, params![encode_json_rows(keys), is_upgrade]).await?;
-    Ok(claimed)
+    tx.execute(claim_sql, params![encode_json_rows(keys), is_upgrade]).await?;
+    Ok(claims)
 }
 
-fn claim_from_row(row: &Row) -> Result<ClaimedMark, StoreError> {
+fn claim_from_row(row: &Row) -> Result<ClaimedRecalculation, StoreError> {
     let mark = from_row!(row => RecomputeRequest {
         get: marked_at;
         parse: cause;
         .. from: row.get("from_at")?, until: row.get("until_at")?,
     });
-    Ok(from_row!(row => ClaimedMark { get: organisation_id, monitor_id; .. mark: mark }))
+    Ok(from_row!(row => ClaimedRecalculation { get: organisation_id, monitor_id; .. mark: mark }))
 }

@@ -1,6 +1,6 @@
 //! Defers recovery notifications until verdict history has established how long the outage lasted.
 
-use super::ClaimedMark;
+use super::ClaimedRecalculation;
 use crate::history::spans_to_json;
 use crate::params;
 use crate::{Row, StoreError, Tx, encode_json_rows};
@@ -42,24 +42,24 @@ pub async fn defer_recoveries(
         WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
     // Add the delay to the existing due time, so that an opening notification still has its
     // grouping delay once released.
-    let defer_intents = crate::among!(tx, "UPDATE page_intents SET hold_reason = $4,
+    let defer_notifications = crate::among!(tx, "UPDATE page_intents SET hold_reason = $4,
             due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
 
     let monitor_ids: Vec<MonitorId> =
         incidents.iter().map(|incident| incident.monitor_id).collect();
     let rows = tx.fetch_all(select_late, params![organisation_id, monitor_ids]).await?;
-    let late_ids = rows.iter().map(|row| row.get::<MonitorId>("monitor_id"));
-    let late_ids = late_ids.collect::<Result<BTreeSet<MonitorId>, _>>()?;
+    let late_monitor_ids = rows.iter().map(|row| row.get::<MonitorId>("monitor_id"));
+    let late_monitor_ids = late_monitor_ids.collect::<Result<BTreeSet<MonitorId>, _>>()?;
 
-    let deferred = incidents
+    let deferred_incidents = incidents
         .iter()
-        .filter(|incident| incident.is_uncertain || late_ids.contains(&incident.monitor_id));
+        .filter(|incident| incident.is_uncertain || late_monitor_ids.contains(&incident.monitor_id));
     let (incident_ids, monitor_ids): (Vec<IncidentId>, _) =
-        deferred.map(|incident| (incident.incident_id, incident.monitor_id)).unzip();
+        deferred_incidents.map(|incident| (incident.incident_id, incident.monitor_id)).unzip();
     if !incident_ids.is_empty() {
         tx.execute(
-            defer_intents,
+            defer_notifications,
             params![organisation_id, now, MAX_RESOLUTION_DELAY, SUPPRESSION_REASON, incident_ids],
         )
         .await?;
@@ -120,7 +120,7 @@ pub struct DeferredRecovery {
 pub async fn load_deferred_recoveries(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    claims: &[ClaimedMark],
+    claims: &[ClaimedRecalculation],
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, DeferredRecovery>, StoreError> {
     let sql = crate::listed!(tx, "$3", [monitor_id uuid, subject_id text],

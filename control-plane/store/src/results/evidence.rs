@@ -21,10 +21,10 @@ const SEARCH_WINDOW: Micros = EVIDENCE_SEARCH_WINDOW.to_micros();
 /// A representative failed check for an incident, and a successful check to compare it with.
 #[derive(Debug)]
 pub struct Evidence {
-    pub failed: StoredResult,
+    pub failed_check: StoredResult,
     /// The next check from a healthy region, falling back to the last success before
     /// `failed_check`.
-    pub healthy: Option<StoredResult>,
+    pub healthy_check: Option<StoredResult>,
 }
 
 /// Finds evidence for an incident. Returns `None` if it was not caused by failed checks, or if
@@ -52,27 +52,27 @@ pub async fn find_evidence(
     // Sort so that the most representative failure is last.
     failures.sort_by_key(|result| {
         let is_failure = result.outcome == i64::from(Outcome::Fail as i32);
-        let is_during_incident = result.started >= start;
+        let is_during_incident = result.started_at >= start;
         (
             result.reason == incident.cause,
             is_failure,
             result.has_response(),
             is_during_incident,
-            Reverse(result.due),
+            Reverse(result.due_at),
         )
     });
-    let Some(failed) = failures.pop() else { return Ok(None) };
+    let Some(failed_check) = failures.pop() else { return Ok(None) };
 
-    let mut successes = next_successes(tx, &all_series, &failed, end).await?;
+    let mut successes = next_successes(tx, &all_series, &failed_check, end).await?;
     // Prefer regions that stayed healthy over regions that failed later.
     successes.sort_by_key(|success| {
-        (failures.iter().all(|failure| failure.region != success.region), Reverse(success.due))
+        (failures.iter().all(|failure| failure.region != success.region), Reverse(success.due_at))
     });
-    let healthy = match successes.pop() {
-        Some(healthy) => Some(healthy),
-        None => last_success(tx, &all_series, &failed).await?,
+    let healthy_check = match successes.pop() {
+        Some(success) => Some(success),
+        None => last_success(tx, &all_series, &failed_check).await?,
     };
-    Ok(Some(Evidence { failed, healthy }))
+    Ok(Some(Evidence { failed_check, healthy_check }))
 }
 
 /// Returns each region's first and last failures, because compaction retains the responses for
@@ -83,8 +83,8 @@ async fn load_boundary_failures(
     verdict: Verdict,
     start: TimestampMicros, end: TimestampMicros,
 ) -> Result<Vec<StoredResult>, StoreError> {
-    let degraded = matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
-    let outcomes = OutcomeSet::new(degraded.into_iter().chain([Outcome::Fail]));
+    let degraded_outcome = matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
+    let outcomes = OutcomeSet::new(degraded_outcome.into_iter().chain([Outcome::Fail]));
     let searches = [
         (start - LOOKBACK..=end.min(start + SEARCH_WINDOW), Direction::OldestFirst),
         (start.max(end - SEARCH_WINDOW)..=end, Direction::NewestFirst),
@@ -103,14 +103,14 @@ async fn load_boundary_failures(
 async fn next_successes(
     tx: &mut Tx,
     all_series: &[Series],
-    failed: &StoredResult,
+    failed_check: &StoredResult,
     end: TimestampMicros,
 ) -> Result<Vec<StoredResult>, StoreError> {
-    let range = failed.due..=(end - Micros::MICROSECOND).min(failed.due + SEARCH_WINDOW);
+    let range = failed_check.due_at..=(end - Micros::MICROSECOND).min(failed_check.due_at + SEARCH_WINDOW);
     let selection = Selection::any_outcome(range, Direction::OldestFirst, 1);
     let mut successes = load_results(tx, all_series, &selection).await?;
     successes.retain(|result| {
-        result.region != failed.region && result.outcome == i64::from(Outcome::Ok as i32)
+        result.region != failed_check.region && result.outcome == i64::from(Outcome::Ok as i32)
     });
     Ok(successes)
 }
@@ -119,16 +119,16 @@ async fn next_successes(
 async fn last_success(
     tx: &mut Tx,
     all_series: &[Series],
-    failed: &StoredResult,
+    failed_check: &StoredResult,
 ) -> Result<Option<StoredResult>, StoreError> {
     let selection = Selection {
-        range: failed.due - SEARCH_WINDOW..=failed.due - Micros::MICROSECOND,
+        range: failed_check.due_at - SEARCH_WINDOW..=failed_check.due_at - Micros::MICROSECOND,
         outcomes: OutcomeSet::new([Outcome::Ok]),
         direction: Direction::NewestFirst,
         limit: 1,
     };
     let successes = load_results(tx, all_series, &selection).await?;
-    Ok(successes.into_iter().max_by_key(|result| (result.region == failed.region, result.due)))
+    Ok(successes.into_iter().max_by_key(|result| (result.region == failed_check.region, result.due_at)))
 }
 
 async fn load_results(

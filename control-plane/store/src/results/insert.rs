@@ -17,10 +17,10 @@ use uuid::Uuid;
 pub(crate) struct NewCheck<'a> {
     pub(crate) series: i64,
     pub(crate) agent: i64,
-    pub(crate) burst_index: i64,
-    pub(crate) burst_id: Option<ConfirmationId>,
-    pub(crate) arrival: TimeDelta,
-    pub(crate) behind: Option<TimeDelta>,
+    pub(crate) confirmation_index: i64,
+    pub(crate) confirmation_id: Option<ConfirmationId>,
+    pub(crate) arrival_delay: TimeDelta,
+    pub(crate) reporting_lag: Option<TimeDelta>,
     pub(crate) row: &'a NewResult,
 }
 
@@ -60,20 +60,20 @@ pub async fn insert_all(
         let Some(series_by_monitor) = series_by_region.get(&region_key(origin)) else { continue };
         for row in rows {
             let series_info = series_by_monitor.get(&row.monitor_id).ok_or(StoreError::Conflict)?;
-            if is_unusual(row, series_info.limit, series_info.certificate_expires_s) {
+            if is_unusual(row, series_info.latency_limit, series_info.certificate_expires_s) {
                 anomalous_series.push(series_info.id);
             }
             checks.push(NewCheck {
                 series: series_info.id,
                 agent,
-                burst_index: if origin.undated {
-                    undated_index(row.confirmation_id.as_uuid())
+                confirmation_index: if origin.undated {
+                    index_for_boot(row.confirmation_id.as_uuid())
                 } else {
                     row.confirmation_index
                 },
-                burst_id: (!row.confirmation_id.is_nil()).then_some(row.confirmation_id),
-                arrival: origin.received_at - row.due.floor_millis(),
-                behind: origin.complete_through.map(|through| origin.received_at - through),
+                confirmation_id: (!row.confirmation_id.is_nil()).then_some(row.confirmation_id),
+                arrival_delay: origin.received_at - row.due.floor_millis(),
+                reporting_lag: origin.complete_through.map(|watermark| origin.received_at - watermark),
                 row,
             });
         }
@@ -109,7 +109,7 @@ async fn agent_numbers(tx: &mut Tx, ids: Vec<String>) -> Result<Vec<i64>, StoreE
 /// Returns the negative `burst_index` used for checks without an absolute timestamp.
 ///
 /// Each boot needs a distinct index, because its times restart from 0.
-pub(super) fn undated_index(boot_id: Uuid) -> i64 {
+pub(super) fn index_for_boot(boot_id: Uuid) -> i64 {
     -1 - (boot_id.as_u64_pair().1 >> 1).cast_signed()
 }
 

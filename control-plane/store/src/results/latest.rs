@@ -32,7 +32,7 @@ pub async fn load_latest_slots(
             AND c.burst_index >= 0 AND s.monitor_id ", uuids "$3", "");
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
 
-    let mut by_revision: BTreeMap<(MonitorId, i64), LatestCheck> = BTreeMap::new();
+    let mut latest_by_revision: BTreeMap<(MonitorId, i64), LatestCheck> = BTreeMap::new();
     for row in &rows {
         let is_confirmation = row.get::<i64>("burst_index")? > 0;
         // Attribute a confirmation check to the previous schedule slot, because the regular check
@@ -40,11 +40,11 @@ pub async fn load_latest_slots(
         let slot = row.get::<i64>("slot")? - i64::from(is_confirmation);
         let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);
-        let latest = by_revision.entry(key).or_insert(LatestCheck { slot, started_at });
+        let latest_check = latest_by_revision.entry(key).or_insert(LatestCheck { slot, started_at });
         if !is_confirmation {
-            latest.slot = slot;
+            latest_check.slot = slot;
         }
-        latest.started_at = latest.started_at.max(started_at);
+        latest_check.started_at = latest_check.started_at.max(started_at);
     }
-    Ok(by_revision)
+    Ok(latest_by_revision)
 }

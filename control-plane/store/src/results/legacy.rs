@@ -2,7 +2,7 @@
 //! migrated.
 
 use super::Direction;
-use super::insert::undated_index;
+use super::insert::index_for_boot;
 use super::span::Selection;
 use crate::history::MIN_UNIX_TIME;
 use crate::params;
@@ -44,7 +44,7 @@ pub(super) async fn select_legacy(
     series: &Series,
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let Selection { ref range, outcomes, direction, limit: most } = *selection;
+    let Selection { ref range, outcomes, direction, limit: max_results } = *selection;
     let sql = match direction {
         Direction::OldestFirst => select!(
             "AND r.due_us BETWEEN $4 AND $5 AND (($7 >> CAST(r.outcome AS INTEGER)) & 1) = 1
@@ -56,7 +56,7 @@ pub(super) async fn select_legacy(
         ),
     };
 
-    let limit = i64::try_from(most).unwrap_or(i64::MAX);
+    let limit = i64::try_from(max_results).unwrap_or(i64::MAX);
     let values = params![
         series.organisation_id,
         series.monitor_id,
@@ -123,13 +123,13 @@ pub async fn monitored_periods(
     let values = params![organisation_id, monitor_id, MIN_UNIX_TIME, max_gap.to_micros()];
     let mut periods: Vec<Range<Timestamp>> = Vec::new();
     for row in &tx.fetch_all(SQL, values).await? {
-        if let (Some(last), Some(previous_due_us)) =
+        if let (Some(last_period), Some(previous_due_at)) =
             (periods.last_mut(), row.get::<Option<TimestampMicros>>("earlier")?)
         {
-            last.end = previous_due_us.to_millis() + max_gap;
+            last_period.end = previous_due_at.to_millis() + max_gap;
         }
-        if let Some(due_us) = row.get::<Option<TimestampMicros>>("due_us")? {
-            periods.push(due_us.to_millis()..due_us.to_millis());
+        if let Some(due_at) = row.get::<Option<TimestampMicros>>("due_us")? {
+            periods.push(due_at.to_millis()..due_at.to_millis());
         }
     }
     Ok(periods)
@@ -139,7 +139,7 @@ fn check_from_row(row: &Row) -> Result<StoredCheck, StoreError> {
     let watermark = match (row.get::<Option<i64>>("batch")?, row.get("complete_through")?) {
         (None, _) => BatchWatermark::Pruned,
         (Some(_), None) => BatchWatermark::Absent,
-        (Some(_), Some(through)) => BatchWatermark::Reported(through),
+        (Some(_), Some(reported_through)) => BatchWatermark::Reported(reported_through),
     };
     let confirmation_id: ConfirmationId = row.get("burst_id")?;
     Ok(StoredCheck {
@@ -152,7 +152,7 @@ fn check_from_row(row: &Row) -> Result<StoredCheck, StoreError> {
             slot: row.get("slot")?,
             confirmation_id,
             confirmation_index: if row.get("undated")? {
-                undated_index(confirmation_id.as_uuid())
+                index_for_boot(confirmation_id.as_uuid())
             } else {
                 row.get("burst_index")?
             },

@@ -25,10 +25,10 @@ pub struct StoredResult {
     pub agent_id: String,
     pub revision: i64,
     pub slot: i64,
-    pub burst_index: i64,
-    pub due: TimestampMicros,
-    pub started: TimestampMicros,
-    pub ended: TimestampMicros,
+    pub confirmation_index: i64,
+    pub due_at: TimestampMicros,
+    pub started_at: TimestampMicros,
+    pub ended_at: TimestampMicros,
     /// The numeric value of the wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
@@ -59,20 +59,20 @@ impl StoredResult {
 /// A pagination cursor that identifies a result. Pages are returned in descending cursor order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    pub due: TimestampMicros,
+    pub due_at: TimestampMicros,
     pub region_id: RegionId,
-    pub burst_id: ConfirmationId,
-    pub burst_index: i64,
+    pub confirmation_id: ConfirmationId,
+    pub confirmation_index: i64,
 }
 
 impl Position {
     /// Returns a position that sorts after every result due at or before `due_at`.
-    pub(super) fn upper_bound(due: TimestampMicros) -> Self {
+    pub(super) fn upper_bound(due_at: TimestampMicros) -> Self {
         Self {
-            due,
+            due_at,
             region_id: RegionId::max(),
-            burst_id: ConfirmationId::max(),
-            burst_index: i64::MAX,
+            confirmation_id: ConfirmationId::max(),
+            confirmation_index: i64::MAX,
         }
     }
 }
@@ -82,7 +82,7 @@ impl Position {
 pub struct Filter<'a> {
     pub region: Option<&'a str>,
     pub outcomes: OutcomeSet,
-    pub due: RangeInclusive<TimestampMicros>,
+    pub due_range: RangeInclusive<TimestampMicros>,
 }
 
 /// Returns a page of a monitor's results older than `cursor`, most recent first, optionally limited
@@ -92,14 +92,14 @@ pub async fn list_page(
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region: Option<&str>,
-    before: Option<Position>,
+    cursor: Option<Position>,
     limit: i64,
 ) -> Result<Vec<StoredResult>, StoreError> {
     let limit = usize::try_from(limit).unwrap_or(0);
-    let max_due_us = before.map_or(TimestampMicros::MAX, |before| before.due);
+    let max_due_at = cursor.map_or(TimestampMicros::MAX, |position| position.due_at);
     let filter =
-        Filter { region, outcomes: OutcomeSet::ALL, due: TimestampMicros::MIN..=max_due_us };
-    filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
+        Filter { region, outcomes: OutcomeSet::ALL, due_range: TimestampMicros::MIN..=max_due_at };
+    filtered_page(tx, organisation_id, monitor_id, &filter, cursor, limit).await
 }
 
 /// Like [`list_page`], but with a filter. The filter's time range must not extend past `cursor`.
@@ -108,11 +108,11 @@ pub(super) async fn filtered_page(
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     filter: &Filter<'_>,
-    before: Option<Position>,
+    cursor: Option<Position>,
     limit: usize,
 ) -> Result<Vec<StoredResult>, StoreError> {
     let selection = Selection {
-        range: filter.due.clone(),
+        range: filter.due_range.clone(),
         outcomes: filter.outcomes,
         direction: Direction::NewestFirst,
         // Fetch extra rows, because results that share the cursor's due time may already have been
@@ -120,17 +120,17 @@ pub(super) async fn filtered_page(
         limit: limit + MAX_RESULTS_PER_DUE_TIME,
     };
 
-    let mut merged = Vec::new();
+    let mut merged_results = Vec::new();
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await? {
         let checks = select_checks(tx, &series, &selection).await?;
         let results = checks.into_iter().map(|check| result_from_check(&series, check));
-        merged
-            .extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
+        merged_results
+            .extend(results.filter(|result| cursor.is_none_or(|position| result.position < position)));
     }
 
-    merged.sort_by_key(|result| Reverse(result.position));
-    merged.truncate(limit);
-    Ok(merged)
+    merged_results.sort_by_key(|result| Reverse(result.position));
+    merged_results.truncate(limit);
+    Ok(merged_results)
 }
 
 pub(super) fn result_from_check(series: &Series, check: StoredCheck) -> StoredResult {
@@ -153,10 +153,10 @@ pub fn build_result(
         agent_id,
         revision: row.revision,
         slot: row.slot,
-        burst_index: row.confirmation_index.max(0),
-        due: row.due,
-        started: row.started,
-        ended: row.ended,
+        confirmation_index: row.confirmation_index.max(0),
+        due_at: row.due,
+        started_at: row.started,
+        ended_at: row.ended,
         outcome: row.outcome,
         reason: row.reason,
         message: row.message,
@@ -176,10 +176,10 @@ pub fn build_result(
         details: row.details,
         undated: false,
         position: Position {
-            due: row.due,
+            due_at: row.due,
             region_id,
-            burst_id: row.confirmation_id,
-            burst_index: row.confirmation_index,
+            confirmation_id: row.confirmation_id,
+            confirmation_index: row.confirmation_index,
         },
     }
 }

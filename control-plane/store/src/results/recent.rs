@@ -20,9 +20,9 @@ use std::ops::RangeInclusive;
 struct CheckRow {
     series: i64,
     #[serde(rename = "due_us")]
-    due: TimestampMicros,
+    due_at: TimestampMicros,
     #[serde(rename = "late_us")]
-    late: Micros,
+    start_delay: Micros,
     #[serde(rename = "total_us")]
     total: Micros,
     revision: i64,
@@ -30,9 +30,9 @@ struct CheckRow {
     slot: i64,
     outcome: i64,
     #[serde(rename = "arrival_ms")]
-    arrival: TimeDelta,
+    arrival_delay: TimeDelta,
     #[serde(rename = "behind_ms")]
-    behind: Option<TimeDelta>,
+    reporting_lag: Option<TimeDelta>,
     #[serde(rename = "resolve_us")]
     resolve: Option<Micros>,
     #[serde(rename = "connect_us")]
@@ -106,12 +106,12 @@ pub(super) async fn load_all_recent(
 
     let monitor_by_series: BTreeMap<_, _> =
         ranges.iter().map(|(series, _)| (series.id, series.monitor_id)).collect();
-    let mut by_series: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
+    let mut checks_by_series: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
     for row in fetch_json_rows::<CheckRow>(tx, sql, params![ranges_to_json(ranges)]).await? {
         let monitor_id = monitor_by_series.get(&row.series).copied().unwrap_or_default();
-        by_series.entry(row.series).or_default().push(row.into_check(monitor_id)?);
+        checks_by_series.entry(row.series).or_default().push(row.into_check(monitor_id)?);
     }
-    Ok(by_series)
+    Ok(checks_by_series)
 }
 
 /// Returns up to `limit` uncompacted checks that were due in `range`, sorted by key.
@@ -131,8 +131,8 @@ pub(super) async fn select_recent(
     series: &Series,
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let Selection { ref range, outcomes, direction, limit: most } = *selection;
-    let limit = i64::try_from(most).unwrap_or(i64::MAX);
+    let Selection { ref range, outcomes, direction, limit: max_results } = *selection;
+    let limit = i64::try_from(max_results).unwrap_or(i64::MAX);
     let start = *range.start();
     let end = *range.end();
 
@@ -154,26 +154,26 @@ pub(super) async fn select_recent(
 
 impl CheckRow {
     fn into_check(self, monitor_id: MonitorId) -> Result<StoredCheck, StoreError> {
-        let started = self.due + self.late;
-        let received_at = self.due.floor_millis() + self.arrival;
-        let burst_id = self.burst_id.filter(|digits| !digits.is_empty());
-        let burst_id = burst_id.map_or(Ok(ConfirmationId::nil()), |digits| digits.parse());
+        let started_at = self.due_at + self.start_delay;
+        let received_at = self.due_at.floor_millis() + self.arrival_delay;
+        let confirmation_id_hex = self.burst_id.filter(|digits| !digits.is_empty());
+        let parsed_confirmation_id = confirmation_id_hex.map_or(Ok(ConfirmationId::nil()), |digits| digits.parse());
         Ok(StoredCheck {
             agent_id: self.agent_id,
             received_at,
-            complete_through: match self.behind {
-                Some(lag_ms) => BatchWatermark::Reported(received_at - lag_ms),
+            complete_through: match self.reporting_lag {
+                Some(lag) => BatchWatermark::Reported(received_at - lag),
                 None => BatchWatermark::Absent,
             },
             row: NewResult {
                 monitor_id,
                 revision: self.revision,
                 slot: self.slot,
-                confirmation_id: burst_id.map_err(|error| column_error("burst_id", error))?,
+                confirmation_id: parsed_confirmation_id.map_err(|error| column_error("burst_id", error))?,
                 confirmation_index: self.burst_index,
-                due: self.due,
-                started,
-                ended: started + self.total,
+                due: self.due_at,
+                started: started_at,
+                ended: started_at + self.total,
                 outcome: self.outcome,
                 reason: self.reason,
                 message: self.message,

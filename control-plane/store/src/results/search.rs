@@ -10,7 +10,7 @@ use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::series::{DAY_US, epoch_day};
+use hyperverge_control_core::series::{UTC_DAY_LENGTH, epoch_day};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use std::ops::RangeInclusive;
 
@@ -20,7 +20,7 @@ pub struct SearchPage {
     /// Matching results, most recent first. This can be empty even if later pages contain matches.
     pub results: Vec<StoredResult>,
     /// The cursor for the next page, or `None` if the search is complete.
-    pub next: Option<Position>,
+    pub next_cursor: Option<Position>,
 }
 
 /// Returns up to `limit` results that match `filter` and are older than `cursor`.
@@ -29,32 +29,32 @@ pub async fn search(
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     mut filter: Filter<'_>,
-    before: Option<Position>,
+    cursor: Option<Position>,
     limit: usize,
 ) -> Result<SearchPage, StoreError> {
-    let max_due_us =
-        before.map_or(TimestampMicros::MAX, |before| before.due).min(*filter.due.end());
-    filter.due = *filter.due.start()..=max_due_us;
+    let max_due_at =
+        cursor.map_or(TimestampMicros::MAX, |position| position.due_at).min(*filter.due_range.end());
+    filter.due_range = *filter.due_range.start()..=max_due_at;
 
     let mut cutoff = None;
     if filter.outcomes != OutcomeSet::ALL {
         let all_series =
             series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await?;
-        let packed_cutoff = segment_scan_cutoff(tx, &all_series, &filter.due).await?;
-        cutoff = packed_cutoff.max(row_scan_cutoff(tx, &all_series, &filter.due).await?);
+        let packed_cutoff = segment_scan_cutoff(tx, &all_series, &filter.due_range).await?;
+        cutoff = packed_cutoff.max(row_scan_cutoff(tx, &all_series, &filter.due_range).await?);
     }
-    filter.due = cutoff.unwrap_or(*filter.due.start())..=max_due_us;
+    filter.due_range = cutoff.unwrap_or(*filter.due_range.start())..=max_due_at;
 
     let mut results =
-        filtered_page(tx, organisation_id, monitor_id, &filter, before, limit + 1).await?;
+        filtered_page(tx, organisation_id, monitor_id, &filter, cursor, limit + 1).await?;
     let has_more = results.len() > limit;
     results.truncate(limit);
-    let next = if has_more {
+    let next_cursor = if has_more {
         results.last().map(|result| result.position)
     } else {
-        cutoff.map(|due_us| Position::upper_bound(due_us - Micros::MICROSECOND))
+        cutoff.map(|due_at| Position::upper_bound(due_at - Micros::MICROSECOND))
     };
-    Ok(SearchPage { results, next })
+    Ok(SearchPage { results, next_cursor })
 }
 
 /// Returns the start of the oldest segment that this request should scan, or `None` if it can scan
@@ -92,7 +92,7 @@ async fn segment_scan_cutoff(
         if older_day < day
             && (searched_days >= MAX_SCANNED_SEGMENTS || searched_results >= MAX_SCANNED_RESULTS)
         {
-            return Ok(Some(TimestampMicros::UNIX_EPOCH + day * DAY_US));
+            return Ok(Some(TimestampMicros::UNIX_EPOCH + day * UTC_DAY_LENGTH));
         }
     }
     Ok(None)

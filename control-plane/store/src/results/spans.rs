@@ -39,29 +39,29 @@ pub async fn load_ranges(
                 AND c.due_us BETWEEN l.from_us AND l.until_us LIMIT 1 OFFSET $2) IS NOT NULL AS is_alone
         FROM listed l");
 
-    let mut unbatched = BTreeSet::new();
-    let mut with_segments = BTreeSet::new();
+    let mut unbatched_series = BTreeSet::new();
+    let mut series_with_segments = BTreeSet::new();
     for row in
         tx.fetch_all(sql, params![ranges_to_json(ranges), MAX_ROWS_PER_BATCHED_RANGE]).await?
     {
         let series: i64 = row.get("series")?;
-        unbatched.extend(row.get::<bool>("is_alone")?.then_some(series));
-        with_segments.extend(row.get::<bool>("is_packed")?.then_some(series));
+        unbatched_series.extend(row.get::<bool>("is_alone")?.then_some(series));
+        series_with_segments.extend(row.get::<bool>("is_packed")?.then_some(series));
     }
 
-    let batched: Vec<_> =
-        ranges.iter().filter(|(series, _)| !unbatched.contains(&series.id)).cloned().collect();
-    let mut rows = load_all_recent(tx, &batched).await?;
+    let batched_ranges: Vec<_> =
+        ranges.iter().filter(|(series, _)| !unbatched_series.contains(&series.id)).cloned().collect();
+    let mut rows = load_all_recent(tx, &batched_ranges).await?;
     let mut results = Vec::new();
     for (series, range) in ranges {
         let selection = Selection::any_outcome(range.clone(), direction, limit);
-        if unbatched.contains(&series.id) {
+        if unbatched_series.contains(&series.id) {
             results.push(select_checks(tx, series, &selection).await?);
             continue;
         }
 
         let mut checks = Vec::new();
-        if with_segments.contains(&series.id) {
+        if series_with_segments.contains(&series.id) {
             checks = select_from_segments(tx, series, &selection).await?;
         }
         checks.extend(rows.remove(&series.id).unwrap_or_default());

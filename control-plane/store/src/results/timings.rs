@@ -9,17 +9,17 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-type NullableInt = Option<Micros>;
+type PhaseDuration = Option<Micros>;
 type TimingRow = (
     TimestampMicros,
     i64,
     i64,
     Micros,
-    NullableInt,
-    NullableInt,
-    NullableInt,
-    NullableInt,
-    NullableInt,
+    PhaseDuration,
+    PhaseDuration,
+    PhaseDuration,
+    PhaseDuration,
+    PhaseDuration,
     Option<i64>,
     i64,
 );
@@ -60,12 +60,12 @@ pub async fn load_timings(
 /// has an entry for every series.
 pub async fn load_timings_since(
     tx: &mut Tx,
-    from_us: BTreeMap<i64, TimestampMicros>,
+    start_by_series: BTreeMap<i64, TimestampMicros>,
 ) -> Result<BTreeMap<i64, Vec<NewResult>>, StoreError> {
-    let mut by_series: BTreeMap<i64, Vec<NewResult>> =
-        from_us.keys().map(|id| (*id, Vec::new())).collect();
-    if by_series.is_empty() {
-        return Ok(by_series);
+    let mut timings_by_series: BTreeMap<i64, Vec<NewResult>> =
+        start_by_series.keys().map(|id| (*id, Vec::new())).collect();
+    if timings_by_series.is_empty() {
+        return Ok(timings_by_series);
     }
 
     // `OFFSET 0` stops PostgreSQL from flattening the subquery and joining the whole table.
@@ -77,13 +77,13 @@ pub async fn load_timings_since(
     };
 
     let series_json = encode_json_rows(
-        from_us.iter().map(|(series, from_us)| json!({ "series": series, "from_us": from_us })),
+        start_by_series.iter().map(|(series, start)| json!({ "series": series, "from_us": start })),
     );
     let mut rows: Vec<TimingRow> = fetch_json_rows(tx, sql, params![series_json]).await?;
     rows.sort_unstable_by_key(|row| row.0);
     rows.into_iter()
-        .for_each(|row| by_series.entry(row.10).or_default().push(result_from_row(row)));
-    Ok(by_series)
+        .for_each(|row| timings_by_series.entry(row.10).or_default().push(result_from_row(row)));
+    Ok(timings_by_series)
 }
 
 fn result_from_row(row: TimingRow) -> NewResult {

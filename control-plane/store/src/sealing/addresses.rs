@@ -8,17 +8,17 @@ use hyperverge_control_core::heartbeat::redact_log;
 
 pub(super) async fn encrypt_channels(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     const SELECT: &str = "SELECT * FROM channels";
-    let mut changed = 0;
+    let mut changed_rows = 0;
     for row in tx.fetch_all(SELECT, params![]).await? {
         let mut channel = channels::channel_from_row(&row)?;
         (channel.config, channel.sealed_config) =
             encrypt_config(keys, channel.organisation_id, channel.id, &channel.config)?;
         if channel.sealed_config.is_some() {
             let revision = channel.revision;
-            changed += u64::from(channels::update(tx, &channel, revision).await?);
+            changed_rows += u64::from(channels::update(tx, &channel, revision).await?);
         }
     }
-    Ok(changed)
+    Ok(changed_rows)
 }
 
 /// Encrypts heartbeat ping keys, and redacts them from the jobs' logs.

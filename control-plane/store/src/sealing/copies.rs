@@ -77,18 +77,18 @@ pub(super) async fn redact_quoted_messages(
     redact: RedactFn,
 ) -> Result<u64, StoreError> {
     let states = quoting!("region_states", "monitor_id", "message");
-    let mut changed = redact_column(tx, states, redact).await?;
+    let mut changed_rows = redact_column(tx, states, redact).await?;
     for column in [
         quoting!("incidents", "id", "regions"),
         quoting!("incident_events", "incident_id", "evidence"),
         quoting!("deliveries", "id", "notice"),
     ] {
-        changed += redact_column(tx, column, |text| {
+        changed_rows += redact_column(tx, column, |text| {
             transform_json(text, |json| redact_json_strings(json, redact))
         })
         .await?;
     }
-    Ok(changed)
+    Ok(changed_rows)
 }
 
 fn redact_json_strings(json: &mut Value, redact: RedactFn) {
@@ -108,10 +108,10 @@ fn redact_json_strings(json: &mut Value, redact: RedactFn) {
 
 /// Applies `redact` to a JSON document. Returns `None` if nothing changed.
 fn transform_json(text: &str, redact: impl Fn(&mut Value)) -> Option<String> {
-    let before: Value = serde_json::from_str(text).ok()?;
-    let mut after = before.clone();
-    redact(&mut after);
-    (after != before).then(|| after.to_string())
+    let original_json: Value = serde_json::from_str(text).ok()?;
+    let mut redacted_json = original_json.clone();
+    redact(&mut redacted_json);
+    (redacted_json != original_json).then(|| redacted_json.to_string())
 }
 
 /// Applies `redact` to each matching value in a column, and returns the number of rows changed.
@@ -121,19 +121,19 @@ async fn redact_column(
     redact: impl Fn(&str) -> Option<String>,
 ) -> Result<u64, StoreError> {
     let mut cursor = (OrganisationId::nil(), Uuid::nil());
-    let mut changed = 0;
+    let mut changed_rows = 0;
     loop {
         let rows = tx.fetch_all(column.read, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("id")?);
             let text: String = row.get("text")?;
             if let Some(redacted) = redact(&text) {
-                changed +=
+                changed_rows +=
                     tx.execute(column.write, params![cursor.0, cursor.1, text, redacted]).await?;
             }
         }
         if rows.is_empty() {
-            return Ok(changed);
+            return Ok(changed_rows);
         }
     }
 }

@@ -53,19 +53,19 @@ pub async fn migrate_plaintext_secrets(store: &Store, keys: &Keys) -> Result<u64
     }
 
     let is_pending = |task: &str| tasks.iter().any(|name| name == task);
-    let mut changed = 0;
+    let mut changed_rows = 0;
     if is_pending("seal_secrets") {
-        changed += migrate_v0_1_secrets(&mut tx, keys).await?;
+        changed_rows += migrate_v0_1_secrets(&mut tx, keys).await?;
     }
     if is_pending("seal_secrets") || is_pending("clean_secrets") {
-        changed += migrate_remaining_secrets(&mut tx, keys).await?;
+        changed_rows += migrate_remaining_secrets(&mut tx, keys).await?;
     }
     if is_pending("rewrite_audit_log") {
         rewrite_audit_log(&mut tx).await?;
     }
 
     tx.commit().await?;
-    Ok(changed)
+    Ok(changed_rows)
 }
 
 /// Builds the statements that rewrite tables into new data files.
@@ -87,31 +87,31 @@ macro_rules! rewritten {
 
 /// Encrypts or redacts the secrets that only version 0.1.0 stored in plain text.
 async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    let changed = addresses::encrypt_channels(tx, keys).await?
+    let changed_rows = addresses::encrypt_channels(tx, keys).await?
         + copies::redact_notice_targets(tx).await?
         + monitors::encrypt_assignment_sets(tx, keys).await?;
-    rewrite_if_changed(tx, changed, rewritten!("channels", "deliveries", "assignment_set_parts"))
+    rewrite_if_changed(tx, changed_rows, rewritten!("channels", "deliveries", "assignment_set_parts"))
         .await
 }
 
 /// Encrypts or redacts the secrets that releases after 0.1.0 also stored in plain text. This is
 /// idempotent.
 async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    let specs = monitors::encrypt_current_specs(tx, keys).await?
+    let changed_specs = monitors::encrypt_current_specs(tx, keys).await?
         + monitors::encrypt_revisions(tx, keys).await?;
     let audit_entries = copies::redact_audit_log(tx).await?;
-    let jobs = addresses::encrypt_ping_keys(tx, keys).await?;
+    let changed_ping_keys = addresses::encrypt_ping_keys(tx, keys).await?;
     let subscribers = addresses::encrypt_subscribers(tx, keys).await?;
     let results = results::redact_results(tx).await?;
-    let copies = copies::redact_quoted_messages(tx, redact_cut_message).await?;
+    let changed_copies = copies::redact_quoted_messages(tx, redact_cut_message).await?;
 
     let rewrite_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
-    Ok(rewrite_if_changed(tx, specs, rewritten!("monitors", "monitor_revisions")).await?
+    Ok(rewrite_if_changed(tx, changed_specs, rewritten!("monitors", "monitor_revisions")).await?
         + rewrite_if_changed(tx, audit_entries, rewritten!("audit_log")).await?
-        + rewrite_if_changed(tx, jobs, rewritten!("heartbeats", "heartbeat_reports")).await?
+        + rewrite_if_changed(tx, changed_ping_keys, rewritten!("heartbeats", "heartbeat_reports")).await?
         + rewrite_if_changed(tx, subscribers, rewritten!("status_subscribers")).await?
         + rewrite_if_changed(tx, results, rewritten!("checks", "segments")).await?
-        + rewrite_if_changed(tx, copies, rewrite_copies).await?)
+        + rewrite_if_changed(tx, changed_copies, rewrite_copies).await?)
 }
 
 /// Rewrites the audit log to discard the old row versions left after a PostgreSQL migration
@@ -127,13 +127,13 @@ async fn rewrite_audit_log(tx: &mut Tx) -> Result<(), StoreError> {
 /// unmodified.
 async fn rewrite_if_changed(
     tx: &mut Tx,
-    changed: u64,
+    changed_rows: u64,
     statements: &[&'static str],
 ) -> Result<u64, StoreError> {
-    if changed > 0 && tx.dialect() == Dialect::Postgres {
+    if changed_rows > 0 && tx.dialect() == Dialect::Postgres {
         for sql in statements {
             tx.execute(sql, params![]).await?;
         }
     }
-    Ok(changed)
+    Ok(changed_rows)
 }

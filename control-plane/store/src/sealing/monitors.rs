@@ -16,19 +16,19 @@ pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u6
         WHERE organisation_id = $1 AND id = $2";
 
     let mut cursor = (OrganisationId::nil(), MonitorId::nil());
-    let mut changed = 0;
+    let mut changed_rows = 0;
     loop {
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("id")?);
             if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)?
             {
-                changed +=
+                changed_rows +=
                     tx.execute(UPDATE, params![cursor.0, cursor.1, redacted, encrypted]).await?;
             }
         }
         if rows.is_empty() {
-            return Ok(changed);
+            return Ok(changed_rows);
         }
     }
 }
@@ -53,7 +53,7 @@ pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, S
                     AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)";
 
     let mut cursor = (OrganisationId::nil(), MonitorId::nil(), 0i64);
-    let mut changed = 0;
+    let mut changed_rows = 0;
     loop {
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, cursor.2, BATCH_SIZE]).await?;
         for row in &rows {
@@ -61,11 +61,11 @@ pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, S
             if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)?
             {
                 let values = params![cursor.0, cursor.1, cursor.2, redacted, encrypted];
-                changed += tx.execute(UPDATE, values).await?;
+                changed_rows += tx.execute(UPDATE, values).await?;
             }
         }
         if rows.is_empty() {
-            return Ok(changed + tx.execute(ERASE_UNUSED_SECRETS, params![]).await?);
+            return Ok(changed_rows + tx.execute(ERASE_UNUSED_SECRETS, params![]).await?);
         }
     }
 }
@@ -91,14 +91,14 @@ fn redact_and_encrypt(
     // Ignore the decrypted form if it uses named secrets, because their values may be in fields
     // that redaction doesn't cover.
     let full_spec = full_spec.filter(|_| secrets::named::monitor_references(&spec).is_empty());
-    let redacted = secrets::redact(full_spec.as_ref().unwrap_or(&spec));
-    if redacted == spec {
+    let redacted_spec = secrets::redact(full_spec.as_ref().unwrap_or(&spec));
+    if redacted_spec == spec {
         return Ok(None);
     }
 
     let encrypted = encrypted
         .unwrap_or_else(|| specs::encrypt(keys, organisation_id, monitor_id, &stored_json));
-    Ok(Some((to_json_column("open_spec", &redacted)?, encrypted)))
+    Ok(Some((to_json_column("open_spec", &redacted_spec)?, encrypted)))
 }
 
 pub(super) async fn encrypt_assignment_sets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
@@ -109,7 +109,7 @@ pub(super) async fn encrypt_assignment_sets(tx: &mut Tx, keys: &Keys) -> Result<
         WHERE organisation_id = $1 AND agent_id = $2 AND part = $3";
 
     let mut cursor = (OrganisationId::nil(), String::new(), 0i64);
-    let mut changed = 0;
+    let mut changed_rows = 0;
     loop {
         // Use a small batch, because each chunk of assignments can be up to a megabyte.
         let rows = tx.fetch_all(SELECT, params![cursor.0, &cursor.1, cursor.2, 16i64]).await?;
@@ -118,10 +118,10 @@ pub(super) async fn encrypt_assignment_sets(tx: &mut Tx, keys: &Keys) -> Result<
             let payload: Vec<u8> = row.get("sealed_payload")?;
             let context = part_encryption_context(cursor.0, &cursor.1, cursor.2);
             let payload = keys.encrypt(context.as_bytes(), &payload);
-            changed += tx.execute(UPDATE, params![cursor.0, &cursor.1, cursor.2, payload]).await?;
+            changed_rows += tx.execute(UPDATE, params![cursor.0, &cursor.1, cursor.2, payload]).await?;
         }
         if rows.is_empty() {
-            return Ok(changed);
+            return Ok(changed_rows);
         }
     }
 }

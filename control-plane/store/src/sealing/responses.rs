@@ -32,11 +32,11 @@ impl RedactionStep {
         let Some(row) = tx.fetch_optional(SELECT_POSITION, params![TASK_NAME]).await? else {
             return Ok(None);
         };
-        let after: i64 = row.get("position")?;
+        let last_series_id: i64 = row.get("position")?;
 
-        let mut step = Self { is_first: after == 0, series: Vec::new(), position: None };
+        let mut step = Self { is_first: last_series_id == 0, series: Vec::new(), position: None };
         for id in tx
-            .fetch_as(SELECT_NEXT_SERIES, params![after, MAX_SERIES_PER_STEP], |row| row.get("id"))
+            .fetch_as(SELECT_NEXT_SERIES, params![last_series_id, MAX_SERIES_PER_STEP], |row| row.get("id"))
             .await?
         {
             step.series.push(RedactedSeries::read(tx, id, redact_message).await?);

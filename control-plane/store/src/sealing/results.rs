@@ -30,12 +30,12 @@ pub(super) async fn redact_results(tx: &mut Tx) -> Result<u64, StoreError> {
     const SELECT_SERIES: &str = r#"SELECT id FROM series WHERE (organisation_id, monitor_id) IN
         (SELECT organisation_id, monitor_id FROM monitor_revisions
             WHERE open_spec LIKE '%"kind":"flow"%' OR open_spec LIKE '%"login":%"password":%')"#;
-    let mut changed = 0;
+    let mut changed_rows = 0;
     for series in tx.fetch_all(SELECT_SERIES, params![]).await? {
-        let redacted = RedactedSeries::read(tx, series.get("id")?, redact_cut_message).await?;
-        changed += redacted.write(tx).await?;
+        let redacted_series = RedactedSeries::read(tx, series.get("id")?, redact_cut_message).await?;
+        changed_rows += redacted_series.write(tx).await?;
     }
-    Ok(changed)
+    Ok(changed_rows)
 }
 
 impl RedactedSeries {
@@ -51,13 +51,13 @@ impl RedactedSeries {
             WHERE series = $1 AND message IS NOT NULL";
         const SELECT_SEGMENTS: &str = "SELECT day, body FROM segments WHERE series = $1";
 
-        let mut redacted = Self { series, ..Self::default() };
+        let mut redacted_series = Self { series, ..Self::default() };
         for row in tx.fetch_all(SELECT_CHECKS, params![series]).await? {
             let message = redact(&row.get::<String>("message")?);
             let sample = row.get::<Option<Vec<u8>>>("sample")?.as_deref().and_then(redact_sample);
             if message.is_some() || sample.is_some() {
                 let key = [row.get("due_us")?, row.get("revision")?, row.get("burst_index")?];
-                redacted.rows.push(RedactedRow { key, message, sample });
+                redacted_series.rows.push(RedactedRow { key, message, sample });
             }
         }
 
@@ -66,10 +66,10 @@ impl RedactedSeries {
                 continue;
             };
             if segment.rewrite_text_fields(redact, redact_sample) {
-                redacted.days.push((row.get("day")?, segment.pack()));
+                redacted_series.days.push((row.get("day")?, segment.pack()));
             }
         }
-        Ok(redacted)
+        Ok(redacted_series)
     }
 
     pub(super) fn len(&self) -> usize {
@@ -83,14 +83,14 @@ impl RedactedSeries {
             WHERE series = $1 AND due_us = $2 AND revision = $3 AND burst_index = $4";
         const UPDATE_SEGMENT: &str = "UPDATE segments SET body = $3 WHERE series = $1 AND day = $2";
 
-        let mut changed = 0;
+        let mut changed_rows = 0;
         for RedactedRow { key: [due_us, revision, index], message, sample } in self.rows {
             let values = params![self.series, due_us, revision, index, message, sample];
-            changed += tx.execute(UPDATE_CHECK, values).await?;
+            changed_rows += tx.execute(UPDATE_CHECK, values).await?;
         }
         for (day, body) in self.days {
-            changed += tx.execute(UPDATE_SEGMENT, params![self.series, day, body]).await?;
+            changed_rows += tx.execute(UPDATE_SEGMENT, params![self.series, day, body]).await?;
         }
-        Ok(changed)
+        Ok(changed_rows)
     }
 }

@@ -65,7 +65,7 @@ mod tests {
     use std::time::Duration;
 
     #[tokio::test]
-    async fn idle_database_checkpoints_small_commits() {
+    async fn idle_database_checkpoints_wal_after_enough_commits() {
         const MARKER: &str = "written to the log first";
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("log.db");

@@ -36,20 +36,20 @@ fn build_insert_sql(row_count: usize) -> String {
 impl Transaction {
     /// See [`crate::results::insert`].
     pub(crate) async fn insert_checks(&mut self, rows: &[NewCheck<'_>]) -> Result<u64, StoreError> {
-        let mut inserted = 0;
+        let mut inserted_count = 0;
         let mut rest = rows;
         for (size, sql) in BATCH_SIZES.iter().zip(STATEMENTS.iter()) {
             let batched_len = rest.len() - rest.len() % size;
-            let (batched, remainder) = rest.split_at(batched_len);
-            for chunk in batched.chunks(*size) {
+            let (batched_rows, remainder) = rest.split_at(batched_len);
+            for chunk in batched_rows.chunks(*size) {
                 let arguments = bind(chunk)
                     .map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
                 let query = sqlx::query_with(AssertSqlSafe(sql.as_str()), arguments);
-                inserted += self.run(query).await?;
+                inserted_count += self.run(query).await?;
             }
             rest = remainder;
         }
-        Ok(inserted)
+        Ok(inserted_count)
     }
 }
 
@@ -60,7 +60,7 @@ fn bind(checks: &[NewCheck<'_>]) -> Result<SqliteArguments, sqlx::error::BoxDynE
         args.add(check.series)?;
         args.add(row.due.as_micros())?;
         args.add(row.revision)?;
-        args.add(check.burst_index)?;
+        args.add(check.confirmation_index)?;
         args.add(row.slot)?;
         args.add(check.agent)?;
         args.add(row.outcome)?;
@@ -75,9 +75,9 @@ fn bind(checks: &[NewCheck<'_>]) -> Result<SqliteArguments, sqlx::error::BoxDynE
         args.add(row.status)?;
         args.add(row.body_bytes)?;
         args.add(row.details.clone())?;
-        args.add(check.arrival.as_millis())?;
-        args.add(check.behind.map(TimeDelta::as_millis))?;
-        args.add(check.burst_id.map(ConfirmationId::as_uuid))?;
+        args.add(check.arrival_delay.as_millis())?;
+        args.add(check.reporting_lag.map(TimeDelta::as_millis))?;
+        args.add(check.confirmation_id.map(ConfirmationId::as_uuid))?;
         args.add(row.reason.clone())?;
         args.add(row.message.clone())?;
         args.add(row.sample.clone())?;

@@ -33,17 +33,17 @@ pub async fn delayed_until(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
-    let mut by_monitor = BTreeMap::new();
+    let mut delayed_until_by_monitor = BTreeMap::new();
     if monitor_ids.is_empty() {
-        return Ok(by_monitor);
+        return Ok(delayed_until_by_monitor);
     }
 
     let now = tx.now().await?;
-    let since = listening_since(&presence::recent_gateway_periods(tx, now).await?, now);
+    let listening_started_at = listening_since(&presence::recent_gateway_periods(tx, now).await?, now);
     // If no gateway is running, results are treated as missing rather than delayed.
-    if since < now {
-        let since = presence::heartbeats_reliable_since(tx, since, now).await?;
-        by_monitor.extend(monitor_ids.iter().map(|id| (*id, since)));
+    if listening_started_at < now {
+        let reliable_since = presence::heartbeats_reliable_since(tx, listening_started_at, now).await?;
+        delayed_until_by_monitor.extend(monitor_ids.iter().map(|id| (*id, reliable_since)));
     }
 
     let sql = crate::among!(tx, "SELECT a.monitor_id, MAX(b.received_at) AS at FROM assignments a
@@ -60,8 +60,8 @@ pub async fn delayed_until(
     let values = params![organisation_id, lane, LATE_RESULT_THRESHOLD, monitor_ids];
     for row in &tx.fetch_all(sql, values).await? {
         let received_at = row.get::<Timestamp>("at")?.min(now);
-        let until = by_monitor.entry(row.get("monitor_id")?).or_insert(received_at);
-        *until = received_at.max(*until);
+        let delay_end = delayed_until_by_monitor.entry(row.get("monitor_id")?).or_insert(received_at);
+        *delay_end = received_at.max(*delay_end);
     }
-    Ok(by_monitor)
+    Ok(delayed_until_by_monitor)
 }

@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 /// Monitors with an `unknown` verdict are skipped while an agent in the region is uploading a
 /// backlog, because evaluating every success would stop the agent from catching up.
 /// [`due_for_evaluation`] covers skipped monitors that belong to other agents.
-pub async fn find_unsteady(
+pub async fn find_monitors_affected_by_success(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
@@ -60,7 +60,7 @@ pub async fn due_for_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     fresh_range: RangeInclusive<Timestamp>,
-    (after, last): (MonitorId, MonitorId),
+    (after_id, last_id): (MonitorId, MonitorId),
     limit: i64,
 ) -> Result<Vec<MonitorId>, StoreError> {
     // `CROSS JOIN` stops SQLite from scanning all assignments. The second half of the union avoids
@@ -93,17 +93,17 @@ pub async fn due_for_evaluation(
                         AND m.monitor_id = a.monitor_id) <> 'unknown'
         ORDER BY 1 LIMIT $5";
 
-    let (since, until) = fresh_range.into_inner();
+    let (fresh_from, fresh_until) = fresh_range.into_inner();
     let now = tx.now().await?;
     let values = params![
         organisation_id,
-        since,
-        until,
-        after,
+        fresh_from,
+        fresh_until,
+        after_id,
         limit,
         now,
         now + MAX_EVALUATION_INTERVAL,
-        last
+        last_id
     ];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| row.get("monitor_id")).collect()
@@ -114,16 +114,16 @@ pub async fn due_for_evaluation(
 pub async fn nth_id_after(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    after: MonitorId,
+    after_id: MonitorId,
     count: i64,
 ) -> Result<Option<MonitorId>, StoreError> {
     const SQL: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT 1 OFFSET $3";
-    let row = tx.fetch_optional(SQL, params![organisation_id, after, count - 1]).await?;
+    let row = tx.fetch_optional(SQL, params![organisation_id, after_id, count - 1]).await?;
     row.map(|row| row.get("id")).transpose()
 }
 
 /// Returns `true` if more than `count` region states are currently failing or recovering.
-pub async fn has_more_streaks_than(
+pub async fn unhealthy_region_count_exceeds(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     count: i64,

@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn details_are_ignored_after_message_changes() {
+    fn failure_details_are_ignored_after_message_changes() {
         let column = Some(format!(r#"[{},{{"node":"web-3"}}]"#, checksum(Some("first"))));
         assert!(decode(column.clone(), Some("first")).is_some());
         assert_eq!(decode(column, Some("second")), None);

@@ -37,7 +37,7 @@ pub async fn max_result_lag(
 #[derive(Debug, Default)]
 pub struct LaggingMonitors {
     /// When each monitor started lagging, keyed by monitor ID.
-    since: BTreeMap<MonitorId, Timestamp>,
+    lagging_since: BTreeMap<MonitorId, Timestamp>,
 }
 
 macro_rules! behind {
@@ -75,15 +75,15 @@ impl LaggingMonitors {
             _ => behind!(" AND a.monitor_id IN (SELECT unhex(value) FROM json_each($4))"),
         };
         let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("since")?));
-        Ok(Self { since: tx.fetch_as(sql, values, parse_row).await?.into_iter().collect() })
+        Ok(Self { lagging_since: tx.fetch_as(sql, values, parse_row).await?.into_iter().collect() })
     }
 
     pub fn is_empty(&self) -> bool {
-        self.since.is_empty()
+        self.lagging_since.is_empty()
     }
 
     pub(super) fn monitor_ids(&self) -> Vec<MonitorId> {
-        self.since.keys().copied().collect()
+        self.lagging_since.keys().copied().collect()
     }
 
     /// Returns the verdict to display and its start time. A stored `up` becomes `unknown` if the
@@ -93,7 +93,7 @@ impl LaggingMonitors {
         monitor_id: MonitorId,
         verdict: Verdict, since: Timestamp,
     ) -> (Verdict, Timestamp) {
-        match self.since.get(&monitor_id) {
+        match self.lagging_since.get(&monitor_id) {
             Some(lag_start) if verdict == Verdict::Up => (Verdict::Unknown, since.max(*lag_start)),
             _ => (verdict, since),
         }
@@ -107,10 +107,10 @@ pub async fn load_display_verdicts(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<BTreeMap<MonitorId, MonitorState>, StoreError> {
-    let lagging = LaggingMonitors::load(tx, organisation_id, Some(monitor_ids)).await?;
+    let lagging_monitors = LaggingMonitors::load(tx, organisation_id, Some(monitor_ids)).await?;
     let mut states = load_verdicts(tx, organisation_id, monitor_ids.to_vec()).await?;
     for (id, state) in &mut states {
-        (state.verdict, state.since) = lagging.display_verdict(*id, state.verdict, state.since);
+        (state.verdict, state.since) = lagging_monitors.display_verdict(*id, state.verdict, state.since);
     }
     Ok(states)
 }
@@ -122,9 +122,9 @@ pub async fn apply_display_verdicts(
     monitors: &mut [Monitor],
 ) -> Result<(), StoreError> {
     let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.id).collect();
-    let lagging = LaggingMonitors::load(tx, organisation_id, Some(&ids)).await?;
+    let lagging_monitors = LaggingMonitors::load(tx, organisation_id, Some(&ids)).await?;
     for monitor in monitors.iter_mut().filter(|monitor| monitor.verdict == Verdict::Up.as_str()) {
-        lagging
+        lagging_monitors
             .display_verdict(monitor.id, Verdict::Up, Timestamp::UNIX_EPOCH)
             .0
             .as_str()

@@ -20,13 +20,13 @@ mod worst;
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 
 pub use delays::{delayed_until, is_catching_up};
-pub use due::{due_for_evaluation, find_unsteady, has_more_streaks_than, nth_id_after};
+pub use due::{due_for_evaluation, find_monitors_affected_by_success, unhealthy_region_count_exceeds, nth_id_after};
 pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
 pub use lagging::{LaggingMonitors, apply_display_verdicts, load_display_verdicts, max_result_lag};
 pub use new_verdicts::{mark_unmonitored, set_verdict, set_verdicts};
 pub use ongoing::{find_failing_in_region, load_states_in_region, update_region_states};
 pub(crate) use overview::phases_from_row;
-pub use overview::{MonitorRegions, RegionItem, load_overview, load_overviews};
+pub use overview::{MonitorOverview, RegionItem, load_overview, load_overviews};
 pub use recent::{EvaluationHints, load_recent_checks, request_evaluation, save_evaluation_hints};
 pub use regions::{load_monitors, load_specs};
 pub(crate) use rows::region_state_from_row;

@@ -23,21 +23,21 @@ pub async fn update_region_states(
         FROM listed l WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region",
         hint "monitor_id IN (SELECT monitor FROM listed)");
 
-    let mut repeated = Vec::new();
+    let mut repeated_failures = Vec::new();
     let mut full_updates = Vec::new();
-    for (key, before, after) in updates {
-        let StateRow { failures, latest_slot, latest_check_at, observed_at, .. } = after;
-        if after != (StateRow { failures, latest_slot, latest_check_at, observed_at, ..before }) {
-            full_updates.push((key, after));
+    for (key, old_state, new_state) in updates {
+        let StateRow { failures, latest_slot, latest_check_at, observed_at, .. } = new_state;
+        if new_state != (StateRow { failures, latest_slot, latest_check_at, observed_at, ..old_state }) {
+            full_updates.push((key, new_state));
             continue;
         }
-        repeated.push(json!({
+        repeated_failures.push(json!({
             "monitor": encode_json_uuid(key.monitor_id), "region": encode_json_uuid(key.region_id),
             "count": failures, "slot": latest_slot, "newest": latest_check_at, "observed": observed_at,
         }));
     }
 
-    for batch in repeated.chunks(WRITE_BATCH_SIZE) {
+    for batch in repeated_failures.chunks(WRITE_BATCH_SIZE) {
         tx.execute(sql, params![organisation_id, encode_json_rows(batch.iter().cloned())]).await?;
     }
     upsert_region_states(tx, organisation_id, &full_updates).await
@@ -49,15 +49,15 @@ pub(super) fn outage_from_row(
     row: &Row,
     now: Timestamp,
 ) -> Result<Option<OngoingOutage>, StoreError> {
-    let until = row.get("unchanged_until")?;
-    if until <= now || row.get::<String>("verdict")? != "down" {
+    let unchanged_until = row.get("unchanged_until")?;
+    if unchanged_until <= now || row.get::<String>("verdict")? != "down" {
         return Ok(None);
     }
     let recent_checks = match row.get::<Option<String>>("recent_checks")? {
         Some(_) => row.json("recent_checks")?,
         None => RecentChecks::default(),
     };
-    Ok(Some(OngoingOutage { until, recent_checks }))
+    Ok(Some(OngoingOutage { until: unchanged_until, recent_checks }))
 }
 
 /// Returns the given monitors' states in one region, keyed by monitor ID.

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// A monitor's verdict and region states, as displayed to users.
 #[derive(Debug, Clone)]
-pub struct MonitorRegions {
+pub struct MonitorOverview {
     pub monitor_id: MonitorId,
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
@@ -42,7 +42,7 @@ pub struct RegionItem {
     pub message: Option<String>,
     /// Structured details of the failure, if the agent sent any.
     pub failure: Option<Box<FailureDetails>>,
-    pub no_vote_reason: Option<VoteExclusion>,
+    pub quorum_exclusion: Option<VoteExclusion>,
     /// Timing breakdown of the latest check.
     pub phases: Option<Phases>,
     /// The wire-encoded `Details` of the latest check.
@@ -55,7 +55,7 @@ pub async fn load_overview(
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     now: Timestamp,
-) -> Result<Option<MonitorRegions>, StoreError> {
+) -> Result<Option<MonitorOverview>, StoreError> {
     Ok(load_overviews(tx, organisation_id, &[monitor_id], now).await?.pop())
 }
 
@@ -67,7 +67,7 @@ pub async fn load_overviews(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
     now: Timestamp,
-) -> Result<Vec<MonitorRegions>, StoreError> {
+) -> Result<Vec<MonitorOverview>, StoreError> {
     let mut latest_results = load_latest_results(tx, organisation_id, monitor_ids).await?;
     let mut states = load_display_verdicts(tx, organisation_id, monitor_ids).await?;
     let monitors = load_monitors(tx, organisation_id, monitor_ids).await?;
@@ -75,7 +75,7 @@ pub async fn load_overviews(
     let overviews = monitors.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;
         let items = build_region_items(&monitor, &mut latest_results, now);
-        Some(MonitorRegions {
+        Some(MonitorOverview {
             monitor_id: monitor.monitor_id,
             spec: monitor.spec,
             verdict: state.verdict,
@@ -93,15 +93,15 @@ fn build_region_items(
     now: Timestamp,
 ) -> Vec<RegionItem> {
     let has_assignment = monitor.regions.iter().any(|entry| entry.assignment.is_some());
-    let stale_after_ms = Thresholds::from_spec(&monitor.spec).stale_after;
+    let stale_after = Thresholds::from_spec(&monitor.spec).stale_after;
 
     monitor
         .regions
         .iter()
         .map(|entry| {
             let RegionView { region, region_id, state, since, reason, message, failure } =
-                view(entry, stale_after_ms, now);
-            let latest = region_id.and_then(|id| {
+                view(entry, stale_after, now);
+            let latest_result = region_id.and_then(|id| {
                 latest_results.remove(&(
                     monitor.monitor_id,
                     id,
@@ -112,16 +112,16 @@ fn build_region_items(
                 region,
                 state,
                 since,
-                last_result_at: latest.as_ref().map(|result| result.started.to_millis()),
+                last_result_at: latest_result.as_ref().map(|result| result.started_at.to_millis()),
                 reason,
                 message,
                 failure, // Having no assignments is normal for a new or paused monitor, so only report
                 // revocations in that case.
-                no_vote_reason: entry
+                quorum_exclusion: entry
                     .vote_exclusion
                     .filter(|cause| has_assignment || *cause == VoteExclusion::Revoked),
-                phases: latest.as_ref().map(|result| result.phases),
-                details: latest.and_then(|result| result.details),
+                phases: latest_result.as_ref().map(|result| result.phases),
+                details: latest_result.and_then(|result| result.details),
             }
         })
         .collect()
@@ -131,7 +131,7 @@ fn build_region_items(
 type LatestResults = BTreeMap<(MonitorId, RegionId, i64), LatestResult>;
 
 struct LatestResult {
-    started: TimestampMicros,
+    started_at: TimestampMicros,
     phases: Phases,
     details: Option<Vec<u8>>,
 }
@@ -154,7 +154,7 @@ async fn load_latest_results(
     rows.iter()
         .map(|row| {
             let result = LatestResult {
-                started: row.get("started_us")?,
+                started_at: row.get("started_us")?,
                 phases: phases_from_row(row)?,
                 details: row.get("details")?,
             };

@@ -26,18 +26,18 @@ pub async fn load_recent_checks(
 pub struct EvaluationHints {
     pub monitor_id: MonitorId,
     /// The updated recent checks, or `None` to leave them unchanged.
-    pub recent: Option<RecentChecks>,
+    pub recent_checks: Option<RecentChecks>,
     /// [`super::due_for_evaluation`] skips the monitor until this time.
     pub unchanged_until: Timestamp,
 }
 
 impl EvaluationHints {
-    pub fn with_recent(monitor_id: MonitorId, recent: RecentChecks) -> Self {
-        Self { monitor_id, recent: Some(recent), unchanged_until: Timestamp::UNIX_EPOCH }
+    pub fn with_recent_checks(monitor_id: MonitorId, recent_checks: RecentChecks) -> Self {
+        Self { monitor_id, recent_checks: Some(recent_checks), unchanged_until: Timestamp::UNIX_EPOCH }
     }
 
     pub fn unchanged(monitor_id: MonitorId, until: Timestamp) -> Self {
-        Self { monitor_id, recent: None, unchanged_until: until }
+        Self { monitor_id, recent_checks: None, unchanged_until: until }
     }
 }
 
@@ -58,12 +58,12 @@ pub async fn save_evaluation_hints(
 
     for batch in hints.chunks(super::WRITE_BATCH_SIZE) {
         let mut rows = Vec::with_capacity(batch.len());
-        for EvaluationHints { monitor_id, recent, unchanged_until } in batch {
-            let non_empty = recent.as_ref().filter(|checks| **checks != RecentChecks::default());
+        for EvaluationHints { monitor_id, recent_checks, unchanged_until } in batch {
+            let non_empty_checks = recent_checks.as_ref().filter(|checks| **checks != RecentChecks::default());
             rows.push(json!({
                 "id": encode_json_uuid(*monitor_id),
-                "recent": non_empty.map(|checks| to_json_column("recent", checks)).transpose()?,
-                "watched": recent.as_ref().map(|checks| i64::from(checks.is_tracking())),
+                "recent": non_empty_checks.map(|checks| to_json_column("recent", checks)).transpose()?,
+                "watched": recent_checks.as_ref().map(|checks| i64::from(checks.is_tracking())),
                 "until_at": unchanged_until,
             }));
         }
@@ -89,8 +89,8 @@ pub async fn request_evaluation(
         return Ok(());
     }
 
-    let locked = super::lock(tx, organisation_id, ids).await?;
-    let hints: Vec<_> = locked
+    let locked_states = super::lock(tx, organisation_id, ids).await?;
+    let hints: Vec<_> = locked_states
         .iter()
         .map(|state| EvaluationHints::unchanged(state.monitor_id, Timestamp::UNIX_EPOCH))
         .collect();

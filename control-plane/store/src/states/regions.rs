@@ -32,7 +32,7 @@ pub async fn load_monitors(
     monitor_ids: &[MonitorId],
 ) -> Result<Vec<MonitorWithRegions>, StoreError> {
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
-    let (mut current_assignments, with_results) =
+    let (mut current_assignments, regions_with_results) =
         load_assignments(tx, organisation_id, monitor_ids).await?;
     let mut states: BTreeMap<(MonitorId, RegionId), StateRow> =
         load_region_states(tx, organisation_id, monitor_ids.to_vec())
@@ -46,10 +46,10 @@ pub async fn load_monitors(
     let heartbeat_specs = specs.iter().filter(|(_, _, spec)| spec.kind == Kind::Heartbeat);
     let heartbeat_regions =
         load_heartbeat_regions(tx, organisation_id, heartbeat_specs.collect()).await?;
-    let compared_specs = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
-    let compared_ids = compared_specs.map(|(id, ..)| *id).collect();
-    let differences = comparisons::load_differences(tx, organisation_id, compared_ids).await?;
-    let mut recent = super::recent::load_recent_checks(tx, organisation_id, monitor_ids).await?;
+    let specs_with_comparisons = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
+    let comparison_monitor_ids = specs_with_comparisons.map(|(id, ..)| *id).collect();
+    let differences = comparisons::load_differences(tx, organisation_id, comparison_monitor_ids).await?;
+    let mut recent_checks = super::recent::load_recent_checks(tx, organisation_id, monitor_ids).await?;
 
     let mut monitors = Vec::new();
     for (monitor_id, revision, spec) in specs {
@@ -68,10 +68,10 @@ pub async fn load_monitors(
         }
 
         let difference = differences.get(&monitor_id);
-        let configured = spec.regions.iter().map(String::as_str);
+        let configured_regions = spec.regions.iter().map(String::as_str);
         let public_regions =
             regions.iter().filter(|region| !region.is_private).map(|region| region.name.as_str());
-        let monitor_regions = voting_region_names(configured, public_regions)
+        let monitor_regions = voting_region_names(configured_regions, public_regions)
             .into_iter()
             .map(|name| {
                 let region = regions.iter().find(|region| region.name == name);
@@ -98,12 +98,12 @@ pub async fn load_monitors(
             revised_at,
             spec: Arc::new(spec),
             regions: monitor_regions,
-            recent_checks: recent.remove(&monitor_id).unwrap_or_default(),
+            recent_checks: recent_checks.remove(&monitor_id).unwrap_or_default(),
         });
     }
 
     monitors.iter_mut().for_each(|monitor| monitor.recent_checks.apply_to(&mut monitor.regions));
-    mark_non_voting_regions(tx, organisation_id, &mut monitors, &with_results).await?;
+    mark_non_voting_regions(tx, organisation_id, &mut monitors, &regions_with_results).await?;
     Ok(monitors)
 }
 
@@ -115,12 +115,12 @@ async fn mark_non_voting_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &mut [MonitorWithRegions],
-    with_results: &BTreeSet<MonitorRegionKey>,
+    regions_with_results: &BTreeSet<MonitorRegionKey>,
 ) -> Result<(), StoreError> {
-    let revoked = votes::revoked_regions(tx, organisation_id).await?;
+    let revoked_regions = votes::revoked_regions(tx, organisation_id).await?;
     let needs_lookup = |monitor: &&mut MonitorWithRegions| {
         let can_vote = |id: RegionId| {
-            with_results.contains(&(monitor.monitor_id, id)) && !revoked.contains(&id)
+            regions_with_results.contains(&(monitor.monitor_id, id)) && !revoked_regions.contains(&id)
         };
         let all_can_vote = monitor
             .regions
@@ -132,15 +132,15 @@ async fn mark_non_voting_regions(
     let candidates: Vec<&mut MonitorWithRegions> =
         monitors.iter_mut().filter(needs_lookup).collect();
     let ids = candidates.iter().map(|monitor| monitor.monitor_id).collect();
-    let abilities = votes::load_eligibility(tx, organisation_id, ids).await?;
+    let eligibility_by_region = votes::load_eligibility(tx, organisation_id, ids).await?;
 
     for monitor in candidates {
-        let ability = |region: &MonitorRegion| {
-            let stored = region.region_id.and_then(|id| abilities.get(&(monitor.monitor_id, id)));
-            let is_revoked = region.region_id.is_some_and(|id| revoked.contains(&id));
-            VoteEligibility { is_revoked, ..stored.copied().unwrap_or_default() }
+        let region_eligibility = |region: &MonitorRegion| {
+            let stored_eligibility = region.region_id.and_then(|id| eligibility_by_region.get(&(monitor.monitor_id, id)));
+            let is_revoked = region.region_id.is_some_and(|id| revoked_regions.contains(&id));
+            VoteEligibility { is_revoked, ..stored_eligibility.copied().unwrap_or_default() }
         };
-        let reasons = vote_exclusions(&monitor.regions.iter().map(ability).collect::<Vec<_>>());
+        let reasons = vote_exclusions(&monitor.regions.iter().map(region_eligibility).collect::<Vec<_>>());
         monitor
             .regions
             .iter_mut()
@@ -154,14 +154,14 @@ async fn mark_non_voting_regions(
 async fn load_heartbeat_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    jobs: Vec<&(MonitorId, i64, MonitorSpec)>,
+    heartbeat_monitors: Vec<&(MonitorId, i64, MonitorSpec)>,
 ) -> Result<BTreeMap<MonitorId, MonitorRegion>, StoreError> {
-    if jobs.is_empty() {
+    if heartbeat_monitors.is_empty() {
         return Ok(BTreeMap::new());
     }
 
     let now = tx.now().await?;
-    let ids = jobs.iter().map(|(id, ..)| *id).collect();
+    let ids = heartbeat_monitors.iter().map(|(id, ..)| *id).collect();
     let job_states = heartbeats::load_states(tx, organisation_id, ids).await?;
     let default_state = PingHistory { watched_since: now, ..PingHistory::default() };
 
@@ -169,7 +169,7 @@ async fn load_heartbeat_regions(
         let job_health = job_status(spec, job_states.get(id).unwrap_or(&default_state), now);
         (*id, job_region(*revision, job_health, now))
     };
-    Ok(jobs.into_iter().map(to_entry).collect())
+    Ok(heartbeat_monitors.into_iter().map(to_entry).collect())
 }
 
 /// Returns the ID, revision and specification of each of the given monitors.
@@ -222,7 +222,7 @@ async fn load_assignments(
         fetch_json_rows(tx, sql, params![organisation_id, monitor_ids.to_vec()]).await?;
 
     let mut current_assignments = BTreeMap::new();
-    let mut with_results = BTreeSet::new();
+    let mut regions_with_results = BTreeSet::new();
     for row in rows {
         let AssignmentRow {
             revision,
@@ -235,8 +235,8 @@ async fn load_assignments(
             ..
         } = row;
         let key = (row.monitor_id, row.region_id);
-        let distrusted = row.distrusted_at.is_some();
-        with_results.extend(row.able_at.map(|_| key));
+        let is_distrusted = row.distrusted_at.is_some();
+        regions_with_results.extend(row.able_at.map(|_| key));
         let slots = Slots { anchor_ms: anchor, interval_ms: interval, first_due_ms: first_due };
         current_assignments.insert(
             key,
@@ -246,11 +246,11 @@ async fn load_assignments(
                 slots,
                 predecessor_complete_through,
                 complete_through,
-                distrusted,
+                distrusted: is_distrusted,
             },
         );
     }
-    Ok((current_assignments, with_results))
+    Ok((current_assignments, regions_with_results))
 }
 
 /// A row read by [`load_assignments`]. The field order must match the query's column order.

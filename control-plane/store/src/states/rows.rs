@@ -77,9 +77,9 @@ pub async fn upsert_region_states(
                 "newest_slot": row.latest_slot,
                 "newest_at": row.latest_check_at,
                 "broken_at": row.streak_broken_at,
-                "burst_id": row.confirmation.map(|marks| encode_json_uuid(marks.id)),
-                "burst_index": row.confirmation.map(|marks| marks.highest_index),
-                "burst_below": row.confirmation.map(|marks| marks.bitmap.cast_signed()),
+                "burst_id": row.confirmation.map(|confirmation| encode_json_uuid(confirmation.id)),
+                "burst_index": row.confirmation.map(|confirmation| confirmation.highest_index),
+                "burst_below": row.confirmation.map(|confirmation| confirmation.bitmap.cast_signed()),
                 "observed_at": row.observed_at,
                 "reason": &row.reason,
                 "message": &row.message,
@@ -112,7 +112,7 @@ pub async fn delete_region_states(
         "DELETE FROM region_states WHERE organisation_id = $1
             AND (monitor_id, region_id) IN (SELECT l.monitor_id, l.region_id FROM listed l)");
 
-    let mut deleted = 0;
+    let mut deleted_count = 0;
     for batch in keys.chunks(WRITE_BATCH_SIZE) {
         let rows = batch.iter().map(|key| {
             json!({
@@ -120,9 +120,9 @@ pub async fn delete_region_states(
                 "region_id": encode_json_uuid(key.region_id),
             })
         });
-        deleted += tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await?;
+        deleted_count += tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await?;
     }
-    Ok(deleted)
+    Ok(deleted_count)
 }
 
 /// Resets the given monitors by deleting all of their region states.
@@ -139,11 +139,11 @@ pub async fn reset_region_states(
 fn confirmation_from_row(row: &Row) -> Result<Option<ConfirmationDedup>, StoreError> {
     let id: Option<ConfirmationId> = row.get("burst_id")?;
     let index: Option<i64> = row.get("burst_index")?;
-    let below: Option<i64> = row.get("burst_below")?;
+    let bitmap: Option<i64> = row.get("burst_below")?;
     Ok(id.map(|id| ConfirmationDedup {
         id,
         highest_index: index.and_then(|index| u32::try_from(index).ok()).unwrap_or(0),
-        bitmap: below.unwrap_or(0).cast_unsigned(),
+        bitmap: bitmap.unwrap_or(0).cast_unsigned(),
     }))
 }
 

@@ -34,11 +34,11 @@ pub async fn load_fingerprints(
     let revisions: BTreeMap<MonitorId, i64> =
         revision_rows.into_iter().map(|(revision, id)| (id, revision)).collect();
 
-    let lagging = LaggingMonitors::load(tx, organisation_id, None).await?;
+    let lagging_monitors = LaggingMonitors::load(tx, organisation_id, None).await?;
     let to_fingerprint =
         |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
             let revision = *revisions.get(&id)?;
-            let (verdict, since) = lagging.display_verdict(id, verdict, since);
+            let (verdict, since) = lagging_monitors.display_verdict(id, verdict, since);
             Some((id, MonitorFingerprint { revision, verdict, scope, since }))
         };
     let verdicts = fetch_json_rows(tx, select_verdicts, params![organisation_id]).await?;

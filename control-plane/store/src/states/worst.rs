@@ -27,8 +27,8 @@ pub type Position = (i64, i64, MonitorId);
 #[derive(Debug)]
 pub struct Ranking {
     organisation_id: OrganisationId,
-    paused: Vec<MonitorId>,
-    lagging: Vec<MonitorId>,
+    paused_ids: Vec<MonitorId>,
+    lagging_ids: Vec<MonitorId>,
 }
 
 /// Builds a query over ranked monitors. It avoids joins so that the plan doesn't depend on table
@@ -62,10 +62,10 @@ impl Ranking {
     pub async fn load(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Self, StoreError> {
         const SELECT_PAUSED: &str =
             "SELECT id FROM monitors WHERE organisation_id = $1 AND NOT enabled";
-        let paused =
+        let paused_ids =
             tx.fetch_as(SELECT_PAUSED, params![organisation_id], |row| row.get("id")).await?;
-        let lagging = LaggingMonitors::load(tx, organisation_id, None).await?.monitor_ids();
-        Ok(Self { organisation_id, paused, lagging })
+        let lagging_ids = LaggingMonitors::load(tx, organisation_id, None).await?.monitor_ids();
+        Ok(Self { organisation_id, paused_ids, lagging_ids })
     }
 
     /// Returns the number of monitors with each rank, omitting ranks with no monitors.
@@ -86,7 +86,7 @@ impl Ranking {
     pub async fn page(
         &self,
         tx: &mut Tx,
-        after: Option<Position>,
+        cursor: Option<Position>,
         limit: i64,
     ) -> Result<Vec<Position>, StoreError> {
         let sql = ranked!(
@@ -95,7 +95,7 @@ impl Ranking {
                 monitor_id FROM ranked) AS placed
             WHERE $4 < 0 OR (rank, age, monitor_id) > ($4, $5, $6) ORDER BY rank, age, monitor_id LIMIT $7"
         );
-        let (rank, age, id) = after.unwrap_or((-1, 0, MonitorId::nil()));
+        let (rank, age, id) = cursor.unwrap_or((-1, 0, MonitorId::nil()));
         let mut values = self.base_params();
         values.extend(params![rank, age, id, limit]);
         let parse_row = |row: &Row| Ok((row.get("rank")?, row.get("age")?, row.get("monitor_id")?));
@@ -103,6 +103,6 @@ impl Ranking {
     }
 
     fn base_params(&self) -> Vec<Value> {
-        params![self.organisation_id, self.paused.clone(), self.lagging.clone()]
+        params![self.organisation_id, self.paused_ids.clone(), self.lagging_ids.clone()]
     }
 }

@@ -140,7 +140,7 @@ pub async fn list_posts(
 }
 
 /// Updates a page's posts after its components are renamed.
-pub async fn rename_parts(
+pub async fn rename_components(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     page_id: StatusPageId,
@@ -160,13 +160,13 @@ pub async fn rename_parts(
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
         let id: StatusPostId = row.get("id")?;
-        let old_parts: Vec<String> = row.json("parts")?;
-        let parts: Vec<&str> = old_parts
+        let old_components: Vec<String> = row.json("parts")?;
+        let components: Vec<&str> = old_components
             .iter()
             .map(|name| renames.get(name.as_str()).copied().unwrap_or(name))
             .collect();
-        if parts != old_parts {
-            tx.execute(UPDATE, params![organisation_id, id, to_json_column("parts", &parts)?])
+        if components != old_components {
+            tx.execute(UPDATE, params![organisation_id, id, to_json_column("parts", &components)?])
                 .await?;
         }
     }

@@ -106,10 +106,10 @@ pub async fn claim(
     let sql = tx.for_update(claim_sql!(""), claim_sql!(" FOR UPDATE OF l SKIP LOCKED"));
     let values =
         params![now, lease_until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
-    let claimed = tx.fetch_all(sql, values).await?;
+    let claimed_rows = tx.fetch_all(sql, values).await?;
 
     let ids: Vec<SubscriberId> =
-        claimed.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
+        claimed_rows.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
     let sql = crate::among!(tx, "SELECT * FROM status_subscribers
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let mut subscribers = BTreeMap::new();
@@ -118,8 +118,8 @@ pub async fn claim(
         subscribers.insert(subscriber.id, subscriber);
     }
 
-    let mut messages = Vec::with_capacity(claimed.len());
-    for row in &claimed {
+    let mut messages = Vec::with_capacity(claimed_rows.len());
+    for row in &claimed_rows {
         let Some(subscriber) = subscribers.get(&row.get("subscriber_id")?) else { continue };
         messages.push(QueuedUpdate {
             subscriber: subscriber.clone(),
@@ -144,8 +144,8 @@ pub async fn finish_attempt(
 
     let mut values = params![message.subscriber.id, message.post_id, message.posted_at];
     let sql = match retry_at {
-        Some(at) => {
-            values.push(at.into());
+        Some(retry_time) => {
+            values.push(retry_time.into());
             RESCHEDULE
         }
         None => DELETE,

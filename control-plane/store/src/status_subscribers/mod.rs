@@ -52,15 +52,15 @@ pub async fn reencrypt_all(
         WHERE organisation_id = $1 AND id = $2";
 
     let mut cursor = (OrganisationId::nil(), SubscriberId::nil());
-    let mut changed = 0;
-    let mut skipped = Vec::new();
+    let mut updated_count = 0;
+    let mut skipped_ids = Vec::new();
     loop {
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("id")?);
             match read_address(row) {
                 Some(address) => {
-                    changed += tx
+                    updated_count += tx
                         .execute(
                             UPDATE,
                             encrypted_address_params(
@@ -70,11 +70,11 @@ pub async fn reencrypt_all(
                         )
                         .await?;
                 }
-                None => skipped.push(cursor),
+                None => skipped_ids.push(cursor),
             }
         }
         if rows.is_empty() {
-            return Ok((changed, skipped));
+            return Ok((updated_count, skipped_ids));
         }
     }
 }
@@ -97,13 +97,13 @@ pub async fn list_page(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
-    after: Option<SubscriberId>,
+    cursor: Option<SubscriberId>,
     limit: i64,
 ) -> Result<Vec<(Subscriber, String)>, StoreError> {
     const SQL: &str = "SELECT s.*, p.name AS page FROM status_subscribers s
         JOIN status_pages p ON p.organisation_id = s.organisation_id AND p.id = s.page_id
         WHERE s.organisation_id = $1 AND s.id > $2 ORDER BY s.id LIMIT $3";
-    let values = params![organisation_id, after.unwrap_or(SubscriberId::nil()), limit];
+    let values = params![organisation_id, cursor.unwrap_or(SubscriberId::nil()), limit];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| Ok((subscriber_from_row(keys, row)?, row.get("page")?))).collect()
 }

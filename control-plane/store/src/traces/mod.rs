@@ -6,7 +6,7 @@ mod sources;
 
 pub use orders::{UnsignedTrace, list_open_orders, list_unsigned, record_result, store_envelope};
 pub use sources::{
-    FailingMonitor, TraceSource, list_failing_monitors, load_sources, open_incidents,
+    FailingMonitor, TraceSource, list_failing_monitors, load_sources, load_open_incidents,
 };
 
 use super::{Row, StoreError, Tx};
@@ -85,14 +85,14 @@ pub async fn attach_to_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
-    number: i64,
+    sequence_number: i64,
     trace: &Trace,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "INSERT INTO incident_traces
             (organisation_id, incident_id, region, number, trace_id, asked_at)
         VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING";
     let values =
-        params![organisation_id, incident_id, &trace.region, number, trace.id, trace.asked_at];
+        params![organisation_id, incident_id, &trace.region, sequence_number, trace.id, trace.asked_at];
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
@@ -106,11 +106,11 @@ pub async fn list_for_incidents(
     let sql = crate::among!(tx, "SELECT i.incident_id, t.* FROM incident_traces i
         JOIN traces t ON t.organisation_id = i.organisation_id AND t.id = i.trace_id
         WHERE i.organisation_id = $1 AND i.incident_id ", uuids "$2", " ORDER BY i.region, i.number");
-    let mut by_incident: BTreeMap<IncidentId, Vec<Trace>> = BTreeMap::new();
+    let mut traces_by_incident: BTreeMap<IncidentId, Vec<Trace>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, incident_ids]).await? {
-        by_incident.entry(row.get("incident_id")?).or_default().push(trace_from_row(row, now)?);
+        traces_by_incident.entry(row.get("incident_id")?).or_default().push(trace_from_row(row, now)?);
     }
-    Ok(by_incident)
+    Ok(traces_by_incident)
 }
 
 /// Returns the traces started by a user's request, ordered by region.

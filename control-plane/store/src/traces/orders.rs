@@ -39,13 +39,13 @@ pub async fn list_unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTr
 /// Stores the signed form of a traceroute request, unless another scheduler has already done so.
 pub async fn store_envelope(
     tx: &mut Tx,
-    order: &UnsignedTrace,
+    trace: &UnsignedTrace,
     envelope: &[u8],
     expires_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE traces SET envelope = $3, expires_at = $4
         WHERE organisation_id = $1 AND id = $2 AND envelope IS NULL AND answer IS NULL";
-    tx.execute(SQL, params![order.organisation_id, order.id, envelope, expires_at]).await.map(drop)
+    tx.execute(SQL, params![trace.organisation_id, trace.id, envelope, expires_at]).await.map(drop)
 }
 
 /// Returns the signed traceroute requests that the given agents have not yet completed.

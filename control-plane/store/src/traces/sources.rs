@@ -73,11 +73,11 @@ pub async fn load_sources(
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, Vec<TraceSource>>, StoreError> {
     let agents = assignments::load_fleet(tx, organisation_id).await?.agents;
-    let mut by_monitor: BTreeMap<MonitorId, Vec<TraceSource>> = BTreeMap::new();
+    let mut sources_by_monitor: BTreeMap<MonitorId, Vec<TraceSource>> = BTreeMap::new();
     for ((monitor_id, _), check) in results::load_current(tx, organisation_id, monitor_ids).await? {
         let agent = agents.iter().find(|agent| agent.id == check.assigned_agent);
         let capabilities = agent.iter().flat_map(|agent| &agent.capabilities);
-        by_monitor.entry(monitor_id).or_default().push(TraceSource {
+        sources_by_monitor.entry(monitor_id).or_default().push(TraceSource {
             region: check.region,
             agent_id: check.assigned_agent,
             address: check.address.filter(|address| address.parse::<SocketAddr>().is_ok()),
@@ -88,12 +88,12 @@ pub async fn load_sources(
                 .any(|capability| capability == TRACE_CAPABILITY),
         });
     }
-    Ok(by_monitor)
+    Ok(sources_by_monitor)
 }
 
 /// Returns the given monitors' open incidents as a map from incident ID to monitor ID. Certificate
 /// incidents are excluded.
-pub async fn open_incidents(
+pub async fn load_open_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],

@@ -27,16 +27,16 @@ pub(super) enum ColumnType {
 /// databases.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Checksum {
-    pub rows: u64,
-    sum: u128,
+    pub row_count: u64,
+    hash_sum: u128,
 }
 
 impl Checksum {
     pub(super) fn add(&mut self, row: &[u8]) {
         let hash = Sha256::digest(row);
-        self.sum =
-            self.sum.wrapping_add(u128::from_be_bytes(std::array::from_fn(|index| hash[index])));
-        self.rows += 1;
+        self.hash_sum =
+            self.hash_sum.wrapping_add(u128::from_be_bytes(std::array::from_fn(|index| hash[index])));
+        self.row_count += 1;
     }
 }
 

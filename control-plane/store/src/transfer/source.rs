@@ -19,8 +19,8 @@ impl Source {
     /// Returns `true` if the database's applied migrations exactly match this binary's.
     pub async fn has_current_schema(&mut self) -> sqlx::Result<bool> {
         const SQL: &str = "SELECT version FROM _sqlx_migrations ORDER BY version";
-        let applied: Vec<i64> = sqlx::query_scalar(SQL).fetch_all(&mut self.0).await?;
-        Ok(migrator::sqlite().iter().map(|migration| migration.version).eq(applied))
+        let applied_versions: Vec<i64> = sqlx::query_scalar(SQL).fetch_all(&mut self.0).await?;
+        Ok(migrator::sqlite().iter().map(|migration| migration.version).eq(applied_versions))
     }
 
     /// Returns a counter that changes whenever another process writes to the database.

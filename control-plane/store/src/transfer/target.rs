@@ -41,7 +41,7 @@ impl Target {
     }
 
     /// Returns the database's encoding and whether the current user may create tables.
-    pub async fn properties(&mut self) -> sqlx::Result<(String, bool)> {
+    pub async fn encoding_and_create_privilege(&mut self) -> sqlx::Result<(String, bool)> {
         const SQL: &str = "SELECT current_setting('server_encoding'),
             COALESCE(has_schema_privilege(current_schema(), 'CREATE'), FALSE)";
         sqlx::query_as(SQL).fetch_one(&mut self.conn).await
@@ -62,8 +62,8 @@ impl Target {
 
     pub async fn checksum(&mut self, table: &TableSchema) -> sqlx::Result<Checksum> {
         let mut checksum = Checksum::default();
-        let mut stored = sqlx::query(table.select_all_sql()).fetch(&mut self.conn);
-        while let Some(row) = stored.try_next().await? {
+        let mut stored_rows = sqlx::query(table.select_all_sql()).fetch(&mut self.conn);
+        while let Some(row) = stored_rows.try_next().await? {
             checksum.add(&rows::encode_postgres_row(&row)?);
         }
         Ok(checksum)
@@ -94,7 +94,7 @@ impl Target {
             buffer.extend(row);
             if buffer.len() >= COPY_MESSAGE_BYTES {
                 copy.send(std::mem::take(&mut buffer)).await?;
-                on_progress(checksum.rows);
+                on_progress(checksum.row_count);
             }
         }
 
@@ -115,8 +115,8 @@ impl Target {
             ));
             sqlx::query(sql).bind(&name).bind(column).execute(&mut self.conn).await?;
         }
-        let analyse = AssertSqlSafe(format!("ANALYZE {name}"));
-        sqlx::raw_sql(analyse).execute(&mut self.conn).await.map(drop)
+        let analyse_sql = AssertSqlSafe(format!("ANALYZE {name}"));
+        sqlx::raw_sql(analyse_sql).execute(&mut self.conn).await.map(drop)
     }
 
     /// Marks the copy as complete, so that control planes can use the database.

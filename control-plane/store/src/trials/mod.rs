@@ -23,9 +23,9 @@ pub struct NewTrial<'a> {
     pub expires_at: Timestamp,
     /// For automated tests, the test ID and the response timeout, which starts when the request to
     /// the agent is signed.
-    pub test: Option<(TrialId, TimeDelta)>,
+    pub automated_test: Option<(TrialId, TimeDelta)>,
     /// Whether agents should also send a preview of the target's response.
-    pub preview: bool,
+    pub wants_preview: bool,
     /// The monitor specification to send to the agents.
     pub spec_json: &'a str,
 }
@@ -53,7 +53,7 @@ pub async fn count_recent_by_user(
 }
 
 /// Returns the number of monitors that the organisation's automated tests ran after `since`.
-pub async fn count_recent_automated(
+pub async fn count_recent_automated_runs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
@@ -100,9 +100,9 @@ pub async fn enqueue(
             expires_at, is_signed, sealed_order, test_id, wait_ms, wants_preview)
         VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11)";
 
-    let (test_id, wait_ms) = trial.test.unzip();
+    let (test_id, response_timeout) = trial.automated_test.unzip();
     for (region, agent_id) in agents {
-        let encrypted = encrypt_order(
+        let encrypted_spec = encrypt_order(
             keys,
             trial.organisation_id,
             trial.id,
@@ -117,10 +117,10 @@ pub async fn enqueue(
             trial.requested_by,
             trial.requested_at,
             trial.expires_at,
-            encrypted,
+            encrypted_spec,
             test_id,
-            wait_ms,
-            i64::from(trial.preview)
+            response_timeout,
+            i64::from(trial.wants_preview)
         ];
         tx.execute(SQL, values).await?;
     }

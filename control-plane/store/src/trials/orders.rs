@@ -4,7 +4,7 @@
 //! signing, and as a signed envelope afterwards.
 
 use crate::confirmations::{OpenOrder, OrderKind};
-use crate::limits::{MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS};
+use crate::limits::{MAX_AGENT_AUTOMATED_TEST_RUNS, MAX_AGENT_TEST_RUNS};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
@@ -20,7 +20,7 @@ pub struct UnsignedTrial {
     pub region: String,
     pub expires_at: Timestamp,
     pub spec_json: Vec<u8>,
-    pub preview: bool,
+    pub wants_preview: bool,
 }
 
 /// Returns the unexpired test run requests that need signing across all organisations, up to each
@@ -43,7 +43,7 @@ pub async fn list_unsigned(
         ORDER BY q.place LIMIT $2";
 
     let rows = tx
-        .fetch_all(SQL, params![now, limit, MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS])
+        .fetch_all(SQL, params![now, limit, MAX_AGENT_AUTOMATED_TEST_RUNS, MAX_AGENT_TEST_RUNS])
         .await?;
     rows.iter()
         .map(|row| {
@@ -53,9 +53,9 @@ pub async fn list_unsigned(
             let encrypted: Vec<u8> = row.get("sealed_order")?;
             let spec_json = decrypt_order(keys, organisation_id, id, &agent_id, &encrypted)?;
             let region = row.get("region")?;
-            let wait_ms = row.get::<Option<TimeDelta>>("wait_ms")?;
-            let expires_at = wait_ms.map_or(row.get("expires_at")?, |wait_ms| now + wait_ms);
-            let preview = row.get::<i64>("wants_preview")? == 1;
+            let response_timeout = row.get::<Option<TimeDelta>>("wait_ms")?;
+            let expires_at = response_timeout.map_or(row.get("expires_at")?, |timeout| now + timeout);
+            let wants_preview = row.get::<i64>("wants_preview")? == 1;
             Ok(UnsignedTrial {
                 organisation_id,
                 id,
@@ -63,7 +63,7 @@ pub async fn list_unsigned(
                 region,
                 expires_at,
                 spec_json,
-                preview,
+                wants_preview,
             })
         })
         .collect()

@@ -74,8 +74,8 @@ async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
         assert_eq!(agent.state, AgentState::Enrolled);
 
         let filter = agents::AgentFilter { states: vec![AgentState::Enrolled], region: None };
-        let listed = agents::list(&mut tx, organisation, &filter, Some(id), 10).await.unwrap();
-        assert_eq!(listed.iter().map(|entry| &entry.id).collect::<Vec<_>>(), [&fleet.agents[1]]);
+        let listed_agents = agents::list(&mut tx, organisation, &filter, Some(id), 10).await.unwrap();
+        assert_eq!(listed_agents.iter().map(|entry| &entry.id).collect::<Vec<_>>(), [&fleet.agents[1]]);
     })
     .await;
 }
@@ -86,18 +86,18 @@ async fn blocked_agents_are_listed_and_revocation_is_permanent() {
         let fleet = create_test_fleet(&store, 3).await;
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
-        let quarantined = AgentState::Quarantined;
-        for (index, state) in [(0, AgentState::Revoked), (1, quarantined)] {
+        let quarantined_state = AgentState::Quarantined;
+        for (index, state) in [(0, AgentState::Revoked), (1, quarantined_state)] {
             let id = &fleet.agents[index];
             assert!(agents::set_state(&mut tx, organisation, id, state, "why").await.unwrap());
         }
 
-        let revoked = &fleet.agents[0];
+        let revoked_agent_id = &fleet.agents[0];
         assert!(
-            !agents::set_state(&mut tx, organisation, revoked, quarantined, "x").await.unwrap()
+            !agents::set_state(&mut tx, organisation, revoked_agent_id, quarantined_state, "x").await.unwrap()
         );
         assert_eq!(
-            agents::find_barred(&mut tx, fleet.agents.clone()).await.unwrap(),
+            agents::find_quarantined_or_revoked(&mut tx, fleet.agents.clone()).await.unwrap(),
             [
                 (fleet.agents[0].clone(), AgentState::Revoked),
                 (fleet.agents[1].clone(), AgentState::Quarantined)
@@ -106,32 +106,32 @@ async fn blocked_agents_are_listed_and_revocation_is_permanent() {
 
         let session_id = new_id();
         assert!(
-            !store_report(&mut tx, (revoked, session_id), Some(TimeDelta::ZERO), None, at(1)).await
+            !store_report(&mut tx, (revoked_agent_id, session_id), Some(TimeDelta::ZERO), None, at(1)).await
         );
-        let agent = agents::find(&mut tx, revoked).await.unwrap().unwrap();
+        let agent = agents::find(&mut tx, revoked_agent_id).await.unwrap().unwrap();
         assert_eq!(agent.state_reason.as_deref(), Some("why"));
     })
     .await;
 }
 
 #[tokio::test]
-async fn watermark_and_batch_numbers_advance_in_order() {
+async fn agent_upload_progress_advances_in_order() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
         let organisation = fleet.organisation_id;
         let id = &fleet.agents[0];
         let mut tx = store.begin().await.unwrap();
-        for (through, latest, should_update) in
+        for (watermark, max_watermark, should_update) in
             [(10, 90, true), (10, 90, false), (9, 90, false), (11, 11, true), (7, 10, true)]
         {
-            let updated =
-                agents::advance_complete_through(&mut tx, &[(id, at(through))], at(latest)).await;
-            assert_eq!(updated.unwrap() == 1, should_update, "{through} of {latest}");
+            let update_result =
+                agents::advance_watermarks(&mut tx, &[(id, at(watermark))], at(max_watermark)).await;
+            assert_eq!(update_result.unwrap() == 1, should_update, "{watermark} of {max_watermark}");
         }
 
         let lanes = agents::lock_lanes(&mut tx, vec![id.clone(), "other".into()]).await.unwrap();
-        let locked = lanes[&(id.clone(), 1)];
-        assert_eq!((locked.next_number, locked.state), (1, AgentState::Enrolled));
+        let lane_state = lanes[&(id.clone(), 1)];
+        assert_eq!((lane_state.next_number, lane_state.state), (1, AgentState::Enrolled));
         assert_eq!(lanes.len(), 2);
 
         let batch = Batch {

@@ -82,9 +82,9 @@ fn channel(organisation_id: OrganisationId, name: &str) -> Channel {
     }
 }
 
-fn failed_attempt(next: NextStep) -> DeliveryUpdate {
+fn failed_attempt(next_step: NextStep) -> DeliveryUpdate {
     DeliveryUpdate {
-        next,
+        next_step,
         outcome_unknown: false,
         error: Some("answered 500".into()),
         disable_channel: false,
@@ -140,31 +140,31 @@ impl TestOutbox {
             channel_id: self.channel,
             lease_holder: clock::new_id(),
             now,
-            lease: LEASE,
+            lease_duration: LEASE,
             limit,
             is_human_facing: true,
         };
-        let claimed = deliveries::claim(&mut tx, &claim).await?;
+        let claimed_deliveries = deliveries::claim(&mut tx, &claim).await?;
         tx.commit().await?;
-        Ok(claimed)
+        Ok(claimed_deliveries)
     }
 
     async fn claim_one(&self, now: Timestamp) -> Option<ClaimedDelivery> {
-        let mut claimed = self.claim(now, 10).await;
-        assert!(claimed.len() <= 1, "one at a time in a lane");
-        claimed.pop()
+        let mut claimed_deliveries = self.claim(now, 10).await;
+        assert!(claimed_deliveries.len() <= 1, "one at a time in a lane");
+        claimed_deliveries.pop()
     }
 
     async fn finish(
         &self,
-        claimed: &ClaimedDelivery,
+        claimed_delivery: &ClaimedDelivery,
         outcome: &DeliveryUpdate,
         now: Timestamp,
     ) -> bool {
         let mut tx = self.store.begin().await.unwrap();
-        let recorded = deliveries::finish_attempt(&mut tx, claimed, outcome, now).await.unwrap();
+        let was_recorded = deliveries::finish_attempt(&mut tx, claimed_delivery, outcome, now).await.unwrap();
         tx.commit().await.unwrap();
-        recorded
+        was_recorded
     }
 
     async fn get(&self, id: DeliveryId) -> Delivery {
@@ -174,28 +174,28 @@ impl TestOutbox {
 }
 
 #[tokio::test]
-async fn expired_lease_is_reclaimed_and_old_holder_fenced() {
+async fn delivery_with_expired_lease_moves_to_new_worker() {
     on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let id = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         assert!(outbox.claim_one(at(99)).await.is_none(), "not due yet");
 
-        let first = outbox.claim_one(at(100)).await.unwrap();
+        let first_claim = outbox.claim_one(at(100)).await.unwrap();
         assert_eq!(
-            (first.delivery.id, first.delivery.attempts, first.prior_outcome_unknown),
+            (first_claim.delivery.id, first_claim.delivery.attempts, first_claim.prior_outcome_unknown),
             (id, 1, false)
         );
         assert!(outbox.get(id).await.outcome_unknown, "marked before anything is sent");
         assert!(outbox.claim_one(at(100) + LEASE - TimeDelta::MILLISECOND).await.is_none());
 
-        let second = outbox.claim_one(at(100) + LEASE).await.unwrap();
-        assert_eq!((second.delivery.id, second.delivery.attempts), (id, 2));
-        assert!(second.prior_outcome_unknown, "the first may have sent it");
-        assert!(!outbox.finish(&first, &successful_attempt(), at(70_000)).await, "too late");
+        let second_claim = outbox.claim_one(at(100) + LEASE).await.unwrap();
+        assert_eq!((second_claim.delivery.id, second_claim.delivery.attempts), (id, 2));
+        assert!(second_claim.prior_outcome_unknown, "the first may have sent it");
+        assert!(!outbox.finish(&first_claim, &successful_attempt(), at(70_000)).await, "too late");
         assert_eq!(outbox.get(id).await.state, DeliveryState::Pending);
-        assert!(outbox.finish(&second, &successful_attempt(), at(70_001)).await);
-        let stored = outbox.get(id).await;
-        assert_eq!((stored.state, stored.settled_at), (DeliveryState::Delivered, Some(at(70_001))));
+        assert!(outbox.finish(&second_claim, &successful_attempt(), at(70_001)).await);
+        let stored_delivery = outbox.get(id).await;
+        assert_eq!((stored_delivery.state, stored_delivery.settled_at), (DeliveryState::Delivered, Some(at(70_001))));
         assert!(outbox.claim_one(at(i64::MAX / 2)).await.is_none());
     })
     .await;
@@ -207,40 +207,40 @@ async fn deliveries_are_ordered_per_incident() {
         let outbox = TestOutbox::new(store);
         let incident = clock::new_id();
         let other_incident = clock::new_id();
-        let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
-        let widened = outbox.enqueue(incident, 2, NoticeKind::Widened, at(101)).await;
-        let other_opened = outbox.enqueue(other_incident, 1, NoticeKind::Opened, at(102)).await;
+        let opening_id = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
+        let escalation_id = outbox.enqueue(incident, 2, NoticeKind::Widened, at(101)).await;
+        let other_opening_id = outbox.enqueue(other_incident, 1, NoticeKind::Opened, at(102)).await;
         let claimed_ids: Vec<DeliveryId> =
             outbox.claim(at(200), 10).await.iter().map(|claimed| claimed.delivery.id).collect();
-        assert_eq!(claimed_ids, [opened, other_opened]);
+        assert_eq!(claimed_ids, [opening_id, other_opening_id]);
         assert!(outbox.claim(at(200), 10).await.is_empty(), "the lane waits for its first");
 
         let reclaimed = outbox.claim(at(200) + LEASE, 10).await;
-        let first = reclaimed.iter().find(|claimed| claimed.delivery.id == opened).unwrap();
-        outbox.finish(first, &failed_attempt(NextStep::DeadLetter), at(70_000)).await;
-        let next: Vec<DeliveryId> =
+        let opening_claim = reclaimed.iter().find(|claimed| claimed.delivery.id == opening_id).unwrap();
+        outbox.finish(opening_claim, &failed_attempt(NextStep::DeadLetter), at(70_000)).await;
+        let next_claimed_ids: Vec<DeliveryId> =
             outbox.claim(at(70_000), 10).await.iter().map(|claimed| claimed.delivery.id).collect();
-        assert_eq!(next, [widened], "a dead letter blocks nothing");
+        assert_eq!(next_claimed_ids, [escalation_id], "a dead letter blocks nothing");
     })
     .await;
 }
 
 #[tokio::test]
-async fn undelivered_opening_is_merged_into_recovery_notification() {
+async fn undelivered_alert_is_merged_into_recovery_notification() {
     on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let incident = clock::new_id();
-        let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
-        let first = outbox.claim_one(at(100)).await.unwrap();
-        outbox.finish(&first, &failed_attempt(NextStep::RetryAt(at(900_000))), at(200)).await;
-        assert!(!outbox.get(opened).await.outcome_unknown);
-        let resolved = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(300)).await;
+        let opening_id = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
+        let first_claim = outbox.claim_one(at(100)).await.unwrap();
+        outbox.finish(&first_claim, &failed_attempt(NextStep::RetryAt(at(900_000))), at(200)).await;
+        assert!(!outbox.get(opening_id).await.outcome_unknown);
+        let recovery_id = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(300)).await;
 
         let recovery = outbox.claim_one(at(300)).await.unwrap();
-        assert_eq!(recovery.delivery.id, resolved);
+        assert_eq!(recovery.delivery.id, recovery_id);
         assert!(recovery.delivery.notice.opening_included);
-        assert_eq!(outbox.get(opened).await.state, DeliveryState::Superseded);
-        assert!(outbox.get(resolved).await.notice.opening_included, "and stays so on a retry");
+        assert_eq!(outbox.get(opening_id).await.state, DeliveryState::Superseded);
+        assert!(outbox.get(recovery_id).await.notice.opening_included, "and stays so on a retry");
     })
     .await;
 }
@@ -250,33 +250,33 @@ async fn unconfirmed_delivery_is_retried_before_recovery_notification() {
     on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let incident = clock::new_id();
-        let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
-        let first = outbox.claim_one(at(100)).await.unwrap();
+        let opening_id = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
+        let first_claim = outbox.claim_one(at(100)).await.unwrap();
         let unknown_outcome = DeliveryUpdate {
             outcome_unknown: true,
             ..failed_attempt(NextStep::RetryAt(at(5_000)))
         };
-        outbox.finish(&first, &unknown_outcome, at(200)).await;
-        let resolved = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(300)).await;
+        outbox.finish(&first_claim, &unknown_outcome, at(200)).await;
+        let recovery_id = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(300)).await;
 
         assert!(outbox.claim_one(at(4_999)).await.is_none());
         let retry = outbox.claim_one(at(5_000)).await.unwrap();
-        assert_eq!(retry.delivery.id, opened);
+        assert_eq!(retry.delivery.id, opening_id);
         outbox.finish(&retry, &successful_attempt(), at(5_001)).await;
         let recovery = outbox.claim_one(at(5_002)).await.unwrap();
-        assert_eq!(recovery.delivery.id, resolved);
+        assert_eq!(recovery.delivery.id, recovery_id);
         assert!(!recovery.delivery.notice.opening_included);
 
         let mut tx = outbox.store.read().await.unwrap();
         let opening =
             deliveries::find_opening_notification(&mut tx, &recovery.delivery).await.unwrap();
-        assert_eq!(opening.map(|opening| opening.id), Some(opened));
+        assert_eq!(opening.map(|opening| opening.id), Some(opening_id));
     })
     .await;
 }
 
 #[tokio::test]
-async fn releasing_claim_restores_delivery_state() {
+async fn releasing_claimed_delivery_makes_it_available_again() {
     on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let id = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
@@ -301,9 +301,9 @@ async fn dead_letter_can_be_replayed_or_discarded_once() {
         outbox.finish(&claimed, &failed_attempt(NextStep::DeadLetter), at(200)).await;
 
         let mut tx = outbox.store.begin().await.unwrap();
-        let listed = deliveries::list_dead_letters(&mut tx, organisation, None, 10).await.unwrap();
-        assert_eq!(listed.iter().map(|letter| letter.id).collect::<Vec<_>>(), [id]);
-        assert_eq!(listed[0].last_error.as_deref(), Some("answered 500"));
+        let dead_letters = deliveries::list_dead_letters(&mut tx, organisation, None, 10).await.unwrap();
+        assert_eq!(dead_letters.iter().map(|letter| letter.id).collect::<Vec<_>>(), [id]);
+        assert_eq!(dead_letters[0].last_error.as_deref(), Some("answered 500"));
         assert!(
             deliveries::get_dead_letter(&mut tx, clock::new_id(), id).await.unwrap().is_none(),
             "another organisation's"
@@ -329,16 +329,16 @@ async fn replayed_dead_letters_keep_event_order() {
     on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let incident = clock::new_id();
-        let opening = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
-        let recovery = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(100)).await;
+        let opening_id = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
+        let recovery_id = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(100)).await;
         let mut tx = outbox.store.begin().await.unwrap();
         tx.execute("UPDATE deliveries SET state = 'dead'", params![]).await.unwrap();
-        for id in [recovery, opening] {
+        for id in [recovery_id, opening_id] {
             assert!(deliveries::replay(&mut tx, outbox.organisation, id, at(200)).await.unwrap());
         }
         tx.commit().await.unwrap();
 
-        for id in [opening, recovery] {
+        for id in [opening_id, recovery_id] {
             let claimed = outbox.claim_one(at(200)).await.unwrap();
             assert_eq!(claimed.delivery.id, id);
             assert!(outbox.claim_one(at(200)).await.is_none());
@@ -349,12 +349,12 @@ async fn replayed_dead_letters_keep_event_order() {
 }
 
 #[tokio::test]
-async fn dead_lettering_channel_skips_in_flight_deliveries() {
+async fn failing_pending_deliveries_skips_those_in_flight() {
     on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
-        let in_flight = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
+        let in_flight_id = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         let claimed = outbox.claim_one(at(100)).await.unwrap();
-        let pending = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
+        let pending_id = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         let mut tx = outbox.store.begin().await.unwrap();
         let organisation = outbox.organisation;
         let channel = outbox.channel;
@@ -364,9 +364,9 @@ async fn dead_lettering_channel_skips_in_flight_deliveries() {
                 .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(failed_count, 1);
-        assert_eq!(outbox.get(pending).await.state, DeliveryState::Dead);
+        assert_eq!(outbox.get(pending_id).await.state, DeliveryState::Dead);
         assert!(outbox.finish(&claimed, &successful_attempt(), at(300)).await);
-        assert_eq!(outbox.get(in_flight).await.state, DeliveryState::Delivered);
+        assert_eq!(outbox.get(in_flight_id).await.state, DeliveryState::Delivered);
     })
     .await;
 }
@@ -407,39 +407,39 @@ async fn concurrent_workers_claim_each_delivery_once() {
 async fn channels_support_name_lookup_and_optimistic_updates() {
     on_both_databases(async |store| {
         let organisation = clock::new_id();
-        let mut first = channel(organisation, "one");
-        let second = Channel { is_default: false, ..channel(organisation, "two") };
+        let mut first_channel = channel(organisation, "one");
+        let second_channel = Channel { is_default: false, ..channel(organisation, "two") };
         let mut tx = store.begin().await.unwrap();
-        channels::insert(&mut tx, &first).await.unwrap();
-        channels::insert(&mut tx, &second).await.unwrap();
+        channels::insert(&mut tx, &first_channel).await.unwrap();
+        channels::insert(&mut tx, &second_channel).await.unwrap();
         channels::insert(&mut tx, &channel(clock::new_id(), "one")).await.unwrap();
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
         let names =
             |list: &[Channel]| list.iter().map(|entry| entry.name.clone()).collect::<Vec<_>>();
-        let requested = ["two".to_owned(), "nobody".to_owned()];
-        let found = channels::find_by_names(&mut tx, organisation, &requested).await.unwrap();
-        assert_eq!(names(&found), ["two"]);
+        let requested_names = ["two".to_owned(), "nobody".to_owned()];
+        let found_channels = channels::find_by_names(&mut tx, organisation, &requested_names).await.unwrap();
+        assert_eq!(names(&found_channels), ["two"]);
         assert_eq!(names(&channels::list_defaults(&mut tx, organisation).await.unwrap()), ["one"]);
         assert_eq!(channels::count(&mut tx, organisation).await.unwrap(), 2);
-        let page = channels::list(&mut tx, organisation, Some(first.id), 10).await.unwrap();
+        let page = channels::list(&mut tx, organisation, Some(first_channel.id), 10).await.unwrap();
         assert_eq!(names(&page), ["two"]);
 
-        first.name = "renamed".into();
-        first.revision = 2;
-        assert!(channels::update(&mut tx, &first, 1).await.unwrap());
-        assert!(!channels::update(&mut tx, &first, 1).await.unwrap(), "somebody was faster");
-        channels::update_health(&mut tx, organisation, first.id, Some(at(50))).await.unwrap();
-        channels::update_health(&mut tx, organisation, first.id, Some(at(60))).await.unwrap();
-        channels::disable(&mut tx, organisation, first.id, "answered 410").await.unwrap();
-        let stored = channels::get(&mut tx, organisation, first.id).await.unwrap().unwrap();
-        assert_eq!(stored.failing_since, Some(at(50)), "since the first failure");
-        assert_eq!(stored.disabled_reason.as_deref(), Some("answered 410"));
-        assert_eq!(stored.config, first.config);
-        channels::update_health(&mut tx, organisation, first.id, None).await.unwrap();
-        assert!(channels::delete(&mut tx, organisation, first.id).await.unwrap());
-        assert!(!channels::delete(&mut tx, organisation, first.id).await.unwrap());
+        first_channel.name = "renamed".into();
+        first_channel.revision = 2;
+        assert!(channels::update(&mut tx, &first_channel, 1).await.unwrap());
+        assert!(!channels::update(&mut tx, &first_channel, 1).await.unwrap(), "somebody was faster");
+        channels::update_health(&mut tx, organisation, first_channel.id, Some(at(50))).await.unwrap();
+        channels::update_health(&mut tx, organisation, first_channel.id, Some(at(60))).await.unwrap();
+        channels::disable(&mut tx, organisation, first_channel.id, "answered 410").await.unwrap();
+        let stored_channel = channels::get(&mut tx, organisation, first_channel.id).await.unwrap().unwrap();
+        assert_eq!(stored_channel.failing_since, Some(at(50)), "since the first failure");
+        assert_eq!(stored_channel.disabled_reason.as_deref(), Some("answered 410"));
+        assert_eq!(stored_channel.config, first_channel.config);
+        channels::update_health(&mut tx, organisation, first_channel.id, None).await.unwrap();
+        assert!(channels::delete(&mut tx, organisation, first_channel.id).await.unwrap());
+        assert!(!channels::delete(&mut tx, organisation, first_channel.id).await.unwrap());
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();

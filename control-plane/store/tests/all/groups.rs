@@ -10,12 +10,12 @@ use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::{Tx, incidents, params};
 use hyperverge_test_servers::back_ends::on_both_databases;
 
-fn group(lead: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
+fn group(primary_incident_id: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
     StoredGroup {
         id: clock::new_id(),
         cause: Cause { kind: CauseKind::Host, value: "edge.example".into() },
         summary: "2 monitors on the host edge.example are down".into(),
-        lead_incident_id: lead,
+        lead_incident_id: primary_incident_id,
         opened_at: at(100),
         resolved_at: None,
         paged: true,
@@ -44,31 +44,31 @@ async fn insert_incident(
 }
 
 #[tokio::test]
-async fn group_with_same_lead_and_priority_is_reopened() {
+async fn group_with_same_primary_incident_and_priority_is_reopened() {
     on_both_databases(async |store| {
         let organisation = clock::new_id();
-        let lead = clock::new_id();
+        let primary_incident_id = clock::new_id();
         let mut tx = store.begin().await.unwrap();
-        let low_priority = StoredGroup { quiet: true, ..group(lead, at(1)) };
+        let low_priority_group = StoredGroup { quiet: true, ..group(primary_incident_id, at(1)) };
         assert_eq!(
-            groups::insert(&mut tx, organisation, &low_priority).await.unwrap(),
-            low_priority.id
+            groups::insert(&mut tx, organisation, &low_priority_group).await.unwrap(),
+            low_priority_group.id
         );
-        let high_priority = group(lead, at(2));
+        let high_priority_group = group(primary_incident_id, at(2));
         assert_eq!(
-            groups::insert(&mut tx, organisation, &high_priority).await.unwrap(),
-            high_priority.id
+            groups::insert(&mut tx, organisation, &high_priority_group).await.unwrap(),
+            high_priority_group.id
         );
 
-        groups::close(&mut tx, organisation, vec![high_priority.id], at(200)).await.unwrap();
-        let reopened =
-            StoredGroup { newest_started_at: at(3), opened_at: at(300), ..group(lead, at(3)) };
+        groups::close(&mut tx, organisation, vec![high_priority_group.id], at(200)).await.unwrap();
+        let reopened_group =
+            StoredGroup { newest_started_at: at(3), opened_at: at(300), ..group(primary_incident_id, at(3)) };
         assert_eq!(
-            groups::insert(&mut tx, organisation, &reopened).await.unwrap(),
-            high_priority.id
+            groups::insert(&mut tx, organisation, &reopened_group).await.unwrap(),
+            high_priority_group.id
         );
-        let stored = groups::get(&mut tx, organisation, high_priority.id).await.unwrap().unwrap();
-        assert_eq!(stored, StoredGroup { id: high_priority.id, ..reopened });
+        let stored_group = groups::get(&mut tx, organisation, high_priority_group.id).await.unwrap().unwrap();
+        assert_eq!(stored_group, StoredGroup { id: high_priority_group.id, ..reopened_group });
     })
     .await;
 }
@@ -78,55 +78,55 @@ async fn groups_are_listed_by_recency_and_closed_when_resolved() {
     on_both_databases(async |store| {
         let organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
-        let older = group(clock::new_id(), at(10));
-        let newer = group(clock::new_id(), at(20));
-        let unnotified = StoredGroup { paged: false, quiet: true, ..group(clock::new_id(), at(5)) };
-        for entry in [&older, &newer, &unnotified] {
+        let older_group = group(clock::new_id(), at(10));
+        let newer_group = group(clock::new_id(), at(20));
+        let unnotified_group = StoredGroup { paged: false, quiet: true, ..group(clock::new_id(), at(5)) };
+        for entry in [&older_group, &newer_group, &unnotified_group] {
             groups::insert(&mut tx, organisation, entry).await.unwrap();
         }
 
-        let first = groups::list_open(&mut tx, organisation, 1).await.unwrap();
-        assert_eq!(first[0].id, newer.id);
+        let open_groups = groups::list_open(&mut tx, organisation, 1).await.unwrap();
+        assert_eq!(open_groups[0].id, newer_group.id);
 
         let member = insert_incident(&mut tx, organisation, None).await;
-        groups::set_members(&mut tx, organisation, [(member, Some(older.id))].into())
+        groups::set_members(&mut tx, organisation, [(member, Some(older_group.id))].into())
             .await
             .unwrap();
-        let announced = [(member, Announcement { at: at(1), finding: Finding::Down })].into();
-        incidents::record_announcements(&mut tx, organisation, &announced).await.unwrap();
-        let suppressed_member = insert_incident(&mut tx, organisation, Some(newer.id)).await;
-        let unnotified_member = insert_incident(&mut tx, organisation, Some(unnotified.id)).await;
+        let announcements = [(member, Announcement { at: at(1), finding: Finding::Down })].into();
+        incidents::record_announcements(&mut tx, organisation, &announcements).await.unwrap();
+        let suppressed_member = insert_incident(&mut tx, organisation, Some(newer_group.id)).await;
+        let unnotified_member = insert_incident(&mut tx, organisation, Some(unnotified_group.id)).await;
 
         let group_ids =
             |list: Vec<StoredGroup>| list.iter().map(|entry| entry.id).collect::<Vec<_>>();
-        let closable =
+        let closable_group_ids =
             group_ids(groups::list_ready_to_close(&mut tx, organisation, 9).await.unwrap());
         assert_eq!(
-            closable,
-            [newer.id],
+            closable_group_ids,
+            [newer_group.id],
             "who is only listed keeps no group that people were told of"
         );
 
-        let latest = incidents::list_failing(&mut tx, organisation, at(0), 2).await.unwrap();
-        let latest_ids: Vec<IncidentId> = latest.iter().map(|entry| entry.id).collect();
+        let latest_incidents = incidents::list_failing(&mut tx, organisation, at(0), 2).await.unwrap();
+        let latest_ids: Vec<IncidentId> = latest_incidents.iter().map(|entry| entry.id).collect();
         assert_eq!(
             latest_ids,
             [unnotified_member, suppressed_member],
             "the newest are not cut off"
         );
-        let loaded = incidents::get_many(&mut tx, organisation, vec![member]).await.unwrap();
-        assert_eq!(loaded[0].id, member);
+        let loaded_incidents = incidents::get_many(&mut tx, organisation, vec![member]).await.unwrap();
+        assert_eq!(loaded_incidents[0].id, member);
 
         // Closing deletes an empty group that never sent a notification, but keeps a group that
         // did.
         groups::set_members(&mut tx, organisation, [(unnotified_member, None)].into())
             .await
             .unwrap();
-        let to_close = vec![newer.id, unnotified.id];
-        groups::close(&mut tx, organisation, to_close, at(400)).await.unwrap();
-        let closed = groups::get(&mut tx, organisation, newer.id).await.unwrap().unwrap();
-        assert_eq!(closed.resolved_at, Some(at(400)));
-        assert!(groups::get(&mut tx, organisation, unnotified.id).await.unwrap().is_none());
+        let ids_to_close = vec![newer_group.id, unnotified_group.id];
+        groups::close(&mut tx, organisation, ids_to_close, at(400)).await.unwrap();
+        let closed_group = groups::get(&mut tx, organisation, newer_group.id).await.unwrap().unwrap();
+        assert_eq!(closed_group.resolved_at, Some(at(400)));
+        assert!(groups::get(&mut tx, organisation, unnotified_group.id).await.unwrap().is_none());
         assert_eq!(groups::list_open(&mut tx, organisation, 9).await.unwrap().len(), 1);
     })
     .await;

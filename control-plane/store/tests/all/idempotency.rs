@@ -41,7 +41,7 @@ async fn concurrent_requests_with_same_key_store_one_response() {
 }
 
 #[tokio::test]
-async fn key_is_reusable_after_rollback_or_expiry() {
+async fn idempotency_key_is_reusable_after_rollback_or_expiry() {
     on_both_databases(async |store| {
         let organisation = clock::new_id();
         let claim = async |now: Timestamp, should_commit: bool| {

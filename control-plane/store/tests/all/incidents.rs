@@ -7,9 +7,9 @@ use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::correlation::{RegionState, Scope, StateRow, Verdict};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::incident::{Announcement, Finding};
-use hyperverge_control_core::incident::{ClosureReason, IncidentState};
+use hyperverge_control_core::incident::{IncidentCloseReason, IncidentState};
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{SettledIntent, Settlement};
+use hyperverge_control_core::paging::{ProcessedNotification, Settlement};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
@@ -72,10 +72,10 @@ async fn evaluate_all(
 }
 
 async fn expect_single_incident(tx: &mut Tx, fleet: &TestFleet) -> Incident {
-    let mut stored =
+    let mut stored_incidents =
         incidents::list_page(tx, fleet.organisation_id, &Filter::default(), None, 9).await.unwrap();
-    assert_eq!(stored.len(), 1);
-    stored.remove(0)
+    assert_eq!(stored_incidents.len(), 1);
+    stored_incidents.remove(0)
 }
 
 async fn setup(store: &Store) -> (TestFleet, Tx, MonitorId) {
@@ -103,10 +103,10 @@ async fn local_incident_escalates_to_global_then_resolves() {
 
         fail_region(&mut tx, &fleet, monitor, 0, at(40_000)).await;
         let summary = evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
-        assert_eq!((summary.opened, summary.intents), (vec![Scope::Local], 1));
-        let local = expect_single_incident(&mut tx, &fleet).await;
+        assert_eq!((summary.opened_scopes, summary.queued_notifications), (vec![Scope::Local], 1));
+        let local_incident = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!(
-            (local.scope, local.started_at, local.opened_at),
+            (local_incident.scope, local_incident.started_at, local_incident.opened_at),
             (Scope::Local, at(40_000), at(52_000))
         );
         assert_eq!(
@@ -116,20 +116,20 @@ async fn local_incident_escalates_to_global_then_resolves() {
 
         fail_region(&mut tx, &fleet, monitor, 1, at(45_000)).await;
         fail_region(&mut tx, &fleet, monitor, 2, at(47_000)).await;
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.intents, 1);
-        let global = expect_single_incident(&mut tx, &fleet).await;
+        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.queued_notifications, 1);
+        let global_incident = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!(
-            (global.id, global.verdict, global.scope),
-            (local.id, Verdict::Down, Scope::Global)
+            (global_incident.id, global_incident.verdict, global_incident.scope),
+            (local_incident.id, Verdict::Down, Scope::Global)
         );
         assert_eq!(
-            (global.started_at, global.last_event, global.regions.len()),
+            (global_incident.started_at, global_incident.last_event, global_incident.regions.len()),
             (at(45_000), 2, 3)
         );
-        assert_eq!(global.regions[1].since, Some(at(45_000)));
-        let pending = pending_intents(&mut tx, &fleet).await;
-        assert_eq!((pending[0].due_at, pending[0].quiet), (at(57_000), true));
-        assert_eq!((pending[1].kind, pending[1].due_at), (NoticeKind::Opened, at(58_000)));
+        assert_eq!(global_incident.regions[1].since, Some(at(45_000)));
+        let notifications = pending_notifications(&mut tx, &fleet).await;
+        assert_eq!((notifications[0].due_at, notifications[0].quiet), (at(57_000), true));
+        assert_eq!((notifications[1].kind, notifications[1].due_at), (NoticeKind::Opened, at(58_000)));
         let state = states::lock(&mut tx, organisation, vec![monitor]).await.unwrap().remove(0);
         assert_eq!(
             (state.verdict, state.since),
@@ -139,18 +139,18 @@ async fn local_incident_escalates_to_global_then_resolves() {
 
         let user_id = new_id();
         let acknowledged =
-            incidents::acknowledge(&mut tx, organisation, global.id, user_id, at(54_000))
+            incidents::acknowledge(&mut tx, organisation, global_incident.id, user_id, at(54_000))
                 .await
                 .unwrap();
         assert!(acknowledged);
         assert!(
-            !incidents::acknowledge(&mut tx, organisation, global.id, user_id, at(1))
+            !incidents::acknowledge(&mut tx, organisation, global_incident.id, user_id, at(1))
                 .await
                 .unwrap()
         );
 
         recover_all_regions(&mut tx, &fleet, monitor).await;
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(55_000)).await.intents, 1);
+        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(55_000)).await.queued_notifications, 1);
         let resolved_incident = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!(
             (resolved_incident.state, resolved_incident.resolved_at),
@@ -163,11 +163,11 @@ async fn local_incident_escalates_to_global_then_resolves() {
         );
         assert_eq!(resolved_incident.acknowledged_by, Some(user_id));
 
-        let recorded = self::pending_intents(&mut tx, &fleet).await;
-        let recorded: Vec<_> = recorded.iter().map(|intent| (intent.kind, intent.quiet)).collect();
-        let resolved = NoticeKind::Resolved;
-        let opened = NoticeKind::Opened;
-        assert_eq!(recorded, [(resolved, false), (opened, true), (opened, false)]);
+        let notifications = self::pending_notifications(&mut tx, &fleet).await;
+        let notification_kinds: Vec<_> = notifications.iter().map(|intent| (intent.kind, intent.quiet)).collect();
+        let resolved_kind = NoticeKind::Resolved;
+        let opened_kind = NoticeKind::Opened;
+        assert_eq!(notification_kinds, [(resolved_kind, false), (opened_kind, true), (opened_kind, false)]);
         let timeline =
             incidents::timeline(&mut tx, organisation, resolved_incident.id, 0, 9).await.unwrap();
         let events: Vec<_> =
@@ -178,18 +178,18 @@ async fn local_incident_escalates_to_global_then_resolves() {
         fail_region(&mut tx, &fleet, monitor, 0, at(56_000)).await;
         evaluate(&mut tx, &fleet, monitor, at(57_000)).await;
         let open_filter = Filter { resolved: Some(false), ..Filter::default() };
-        let open =
+        let open_incidents =
             incidents::list_page(&mut tx, organisation, &open_filter, None, 9).await.unwrap();
-        assert_eq!(open.len(), 1);
-        assert_ne!(open[0].id, resolved_incident.id, "the next time is another incident");
+        assert_eq!(open_incidents.len(), 1);
+        assert_ne!(open_incidents[0].id, resolved_incident.id, "the next time is another incident");
         let subject = (SubjectKind::Monitor, monitor.to_string());
         let resolved_filter =
             Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
-        let earlier =
-            incidents::list_page(&mut tx, organisation, &resolved_filter, Some(open[0].id), 9)
+        let earlier_incidents =
+            incidents::list_page(&mut tx, organisation, &resolved_filter, Some(open_incidents[0].id), 9)
                 .await
                 .unwrap();
-        assert_eq!(earlier[0].id, resolved_incident.id);
+        assert_eq!(earlier_incidents[0].id, resolved_incident.id);
     })
     .await;
 }
@@ -201,15 +201,15 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
         let organisation = fleet.organisation_id;
         let mut spec = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap().spec;
         spec.name = "shop".into();
-        let disable = evaluation::reset_monitor(
+        let disable_future = evaluation::reset_monitor(
             &mut tx,
             organisation,
             monitor,
             &spec,
-            ClosureReason::Disabled,
+            IncidentCloseReason::Disabled,
             at(51_000),
         );
-        assert_eq!(disable.await.unwrap().intents, 0);
+        assert_eq!(disable_future.await.unwrap().queued_notifications, 0);
 
         for region in 0..3 {
             fail_region(&mut tx, &fleet, monitor, region, at(40_000)).await;
@@ -217,18 +217,18 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         tx.execute("UPDATE incidents SET paged = TRUE", params![]).await.unwrap();
 
-        let delete = evaluation::reset_monitor(
+        let delete_future = evaluation::reset_monitor(
             &mut tx,
             organisation,
             monitor,
             &spec,
-            ClosureReason::Deleted,
+            IncidentCloseReason::Deleted,
             at(53_000),
         );
-        assert_eq!(delete.await.unwrap().intents, 1);
-        let resolved = expect_single_incident(&mut tx, &fleet).await;
-        assert_eq!(resolved.summary, "shop was deleted while its incident was open");
-        assert_eq!(resolved.resolved_at, Some(at(53_000)));
+        assert_eq!(delete_future.await.unwrap().queued_notifications, 1);
+        let resolved_incident = expect_single_incident(&mut tx, &fleet).await;
+        assert_eq!(resolved_incident.summary, "shop was deleted while its incident was open");
+        assert_eq!(resolved_incident.resolved_at, Some(at(53_000)));
         assert!(
             states::load_region_states(&mut tx, organisation, vec![monitor])
                 .await
@@ -240,7 +240,7 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
 }
 
 #[tokio::test]
-async fn second_outage_of_open_incident_notifies_again() {
+async fn repeat_outage_during_open_incident_notifies_again() {
     on_both_databases(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
@@ -251,32 +251,32 @@ async fn second_outage_of_open_incident_notifies_again() {
         // Simulate the correlator sending the opening notification.
         let incident_id = expect_single_incident(&mut tx, &fleet).await.id;
         let outcome = "queued for delivery".to_owned();
-        let completed =
-            [SettledIntent { incident_id, event_number: 1, outcome, settlement: Settlement::Sent }];
+        let sent_notifications =
+            [ProcessedNotification { incident_id, event_number: 1, outcome, settlement: Settlement::Sent }];
         assert_eq!(
-            intents::complete(&mut tx, organisation, &completed, at(52_500)).await.unwrap(),
+            intents::complete(&mut tx, organisation, &sent_notifications, at(52_500)).await.unwrap(),
             1
         );
-        let announced =
+        let announcements =
             [(incident_id, Announcement { at: at(52_500), finding: Finding::Down })].into();
-        incidents::record_announcements(&mut tx, organisation, &announced).await.unwrap();
+        incidents::record_announcements(&mut tx, organisation, &announcements).await.unwrap();
 
         let [_, second, third] = fleet.regions[..] else { panic!("three regions") };
         for region in [second, third] {
             states::delete_region_state(&mut tx, organisation, monitor, region).await.unwrap();
         }
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.intents, 0, "local");
+        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.queued_notifications, 0, "local");
         fail_region(&mut tx, &fleet, monitor, 1, at(53_500)).await;
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(54_000)).await.intents, 1);
+        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(54_000)).await.queued_notifications, 1);
         fail_region(&mut tx, &fleet, monitor, 2, at(54_500)).await;
         assert_eq!(
-            evaluate(&mut tx, &fleet, monitor, at(55_000)).await.intents,
+            evaluate(&mut tx, &fleet, monitor, at(55_000)).await.queued_notifications,
             1,
             "it fails everywhere"
         );
-        let pending = pending_intents(&mut tx, &fleet).await;
-        assert_eq!(pending.len(), 2);
-        assert_eq!(pending[0].kind, NoticeKind::Widened);
+        let notifications = pending_notifications(&mut tx, &fleet).await;
+        assert_eq!(notifications.len(), 2);
+        assert_eq!(notifications[0].kind, NoticeKind::Widened);
         assert_eq!(
             expect_single_incident(&mut tx, &fleet).await.started_at,
             at(40_000),
@@ -295,17 +295,17 @@ async fn missing_results_leave_incident_open() {
         }
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         let summary = evaluate(&mut tx, &fleet, monitor, at(500_000)).await;
-        assert_eq!((summary.changed_verdicts, summary.intents), (1, 0));
-        let open = expect_single_incident(&mut tx, &fleet).await;
-        assert_eq!((open.state, open.verdict), (IncidentState::Open, Verdict::Down));
+        assert_eq!((summary.changed_verdicts, summary.queued_notifications), (1, 0));
+        let open_incident = expect_single_incident(&mut tx, &fleet).await;
+        assert_eq!((open_incident.state, open_incident.verdict), (IncidentState::Open, Verdict::Down));
     })
     .await;
 }
 
 /// Returns the notifications that are waiting to be sent, ordered by due time.
-async fn pending_intents(tx: &mut Tx, fleet: &TestFleet) -> Vec<Intent> {
-    let pending = intents::list_pending(tx, fleet.organisation_id, 9).await.unwrap();
-    pending.into_iter().map(|row| row.intent).collect()
+async fn pending_notifications(tx: &mut Tx, fleet: &TestFleet) -> Vec<Intent> {
+    let rows = intents::list_pending(tx, fleet.organisation_id, 9).await.unwrap();
+    rows.into_iter().map(|row| row.intent).collect()
 }
 
 /// Simulates a shared upstream failure, where one transaction opens, updates and resolves different
@@ -313,9 +313,9 @@ async fn pending_intents(tx: &mut Tx, fleet: &TestFleet) -> Vec<Intent> {
 #[tokio::test]
 async fn batch_evaluation_updates_each_incident_independently() {
     on_both_databases(async |store| {
-        let (fleet, mut tx, first) = setup(&store).await;
+        let (fleet, mut tx, first_monitor_id) = setup(&store).await;
         let organisation = fleet.organisation_id;
-        let mut monitor_ids = vec![first];
+        let mut monitor_ids = vec![first_monitor_id];
         for _ in 1..4 {
             monitor_ids.push(insert_assigned_monitor(&mut tx, &fleet, 1).await);
         }
@@ -325,7 +325,7 @@ async fn batch_evaluation_updates_each_incident_independently() {
         }
         fail_region(&mut tx, &fleet, monitor_ids[2], 1, at(41_000)).await;
         let summary = evaluate_all(&mut tx, &fleet, &monitor_ids, at(52_000)).await;
-        assert_eq!((summary.opened.len(), summary.intents, summary.changed_verdicts), (3, 3, 4));
+        assert_eq!((summary.opened_scopes.len(), summary.queued_notifications, summary.changed_verdicts), (3, 3, 4));
 
         recover_all_regions(&mut tx, &fleet, monitor_ids[0]).await;
         fail_region(&mut tx, &fleet, monitor_ids[1], 1, at(45_000)).await;
@@ -362,9 +362,9 @@ async fn batch_evaluation_updates_each_incident_independently() {
             ]
         );
 
-        let pending = pending_intents(&mut tx, &fleet).await;
+        let notifications = pending_notifications(&mut tx, &fleet).await;
         assert_eq!(
-            pending.iter().filter(|intent| !intent.quiet).count(),
+            notifications.iter().filter(|intent| !intent.quiet).count(),
             2,
             "one widened, one began so"
         );

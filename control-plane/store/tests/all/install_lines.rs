@@ -30,7 +30,7 @@ async fn execute(store: &Store, sql: &'static str) {
 }
 
 /// Runs the cleanup that a control plane performs when it starts.
-async fn run_upkeep(store: &Store) {
+async fn run_startup_cleanup(store: &Store) {
     sealing::migrate_plaintext_secrets(store, &random_keys()).await.unwrap();
     while !store.overwrite_unused(Duration::from_secs(1)).await.unwrap().is_done {}
 }
@@ -39,8 +39,8 @@ async fn run_upkeep(store: &Store) {
 async fn insert_old_entry(store: &Store) {
     const SQL: &str = "INSERT INTO audit_log
         VALUES ($1, $2, 1, $2, 'ada', '', 'created', 'enrollment-token', '', 'eu-west', $3)";
-    let line = format!("f=$(mktemp) && echo {TOKEN} | sh \"$f\"");
-    let changes = json!({ "install_line": [null, line], "region": [null, "eu-west"] });
+    let install_command = format!("f=$(mktemp) && echo {TOKEN} | sh \"$f\"");
+    let changes = json!({ "install_line": [null, install_command], "region": [null, "eu-west"] });
 
     let mut tx = store.begin().await.unwrap();
     tx.execute(SQL, params![ORGANISATION, clock::new_id::<AuditEntryId>(), changes.to_string()])
@@ -83,7 +83,7 @@ async fn is_token_on_disk(store: &Store) -> bool {
 }
 
 #[tokio::test]
-async fn migration_erases_existing_tokens_from_entries_and_files() {
+async fn migration_erases_tokens_from_audit_log_and_disk() {
     on_both_databases(async |store| {
         let (drop_trigger, migration) = match store.dialect() {
             Dialect::Sqlite => ("DROP TRIGGER audit_log_scrub_install_line", SQLITE_MIGRATION),
@@ -93,7 +93,7 @@ async fn migration_erases_existing_tokens_from_entries_and_files() {
         };
         // Run the cleanup queued by earlier migrations first, so that only the migration under test
         // can erase the token.
-        run_upkeep(&store).await;
+        run_startup_cleanup(&store).await;
         execute(&store, drop_trigger).await;
         insert_old_entry(&store).await;
         assert!(is_token_on_disk(&store).await, "the test must be able to find the token");
@@ -101,7 +101,7 @@ async fn migration_erases_existing_tokens_from_entries_and_files() {
         execute(&store, migration).await;
         assert_one_scrubbed_entry(&store).await;
 
-        run_upkeep(&store).await;
+        run_startup_cleanup(&store).await;
         assert_one_scrubbed_entry(&store).await;
         assert!(!is_token_on_disk(&store).await, "{:?} kept the token", store.dialect());
     })

@@ -4,17 +4,17 @@ use crate::at;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{PostponedIntent, SettledIntent, Settlement};
+use hyperverge_control_core::paging::{PostponedNotification, ProcessedNotification, Settlement};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::intents::{self, Intent};
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
-async fn intent_is_pending_until_due_and_completes_once() {
+async fn pending_notification_can_be_postponed_and_completes_once() {
     on_both_databases(async |store| {
         let organisation_id = clock::new_id();
-        let opened = Intent {
+        let opening_notification = Intent {
             organisation_id,
             incident_id: clock::new_id(),
             event_number: 1,
@@ -23,18 +23,18 @@ async fn intent_is_pending_until_due_and_completes_once() {
             due_at: at(500),
             created_at: at(100),
         };
-        let widened = Intent {
+        let escalation_notification = Intent {
             event_number: 2,
             kind: NoticeKind::Widened,
             due_at: at(600),
-            ..opened.clone()
+            ..opening_notification.clone()
         };
 
         let mut tx = store.begin().await.unwrap();
-        assert!(intents::insert(&mut tx, &opened).await.unwrap());
-        let duplicate = Intent { due_at: at(1), ..opened.clone() };
+        assert!(intents::insert(&mut tx, &opening_notification).await.unwrap());
+        let duplicate = Intent { due_at: at(1), ..opening_notification.clone() };
         assert!(!intents::insert(&mut tx, &duplicate).await.unwrap());
-        assert!(intents::insert(&mut tx, &widened).await.unwrap());
+        assert!(intents::insert(&mut tx, &escalation_notification).await.unwrap());
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
@@ -50,12 +50,12 @@ async fn intent_is_pending_until_due_and_completes_once() {
             [organisation_id],
             "the clock was set back"
         );
-        let pending = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
-        let pending: Vec<Intent> = pending.into_iter().map(|row| row.intent).collect();
-        assert_eq!(pending, [opened.clone(), widened.clone()]);
+        let pending_rows = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
+        let notifications: Vec<Intent> = pending_rows.into_iter().map(|row| row.intent).collect();
+        assert_eq!(notifications, [opening_notification.clone(), escalation_notification.clone()]);
 
-        let postponed = |event_number, due_at| PostponedIntent {
-            incident_id: opened.incident_id,
+        let make_postponement = |event_number, due_at| PostponedNotification {
+            incident_id: opening_notification.incident_id,
             event_number,
             due_at,
             reason: "a \"silence\"".to_owned(),
@@ -63,29 +63,29 @@ async fn intent_is_pending_until_due_and_completes_once() {
         intents::postpone(
             &mut tx,
             organisation_id,
-            &[postponed(1, at(900)), postponed(2, at(800))],
+            &[make_postponement(1, at(900)), make_postponement(2, at(800))],
         )
         .await
         .unwrap();
-        let pending = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
-        let due_times: Vec<_> = pending.iter().map(|row| row.intent.due_at).collect();
+        let pending_rows = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
+        let due_times: Vec<_> = pending_rows.iter().map(|row| row.intent.due_at).collect();
         assert_eq!(due_times, [800, 900].map(at));
-        assert_eq!(pending[0].suppression_reason.as_deref(), Some("a \"silence\""));
+        assert_eq!(pending_rows[0].suppression_reason.as_deref(), Some("a \"silence\""));
 
-        let completed = |event_number| SettledIntent {
-            incident_id: opened.incident_id,
+        let make_completion = |event_number| ProcessedNotification {
+            incident_id: opening_notification.incident_id,
             event_number,
             outcome: "told 2 channels".to_owned(),
             settlement: Settlement::Sent,
         };
-        let batch = [completed(1), completed(2)];
+        let batch = [make_completion(1), make_completion(2)];
         assert_eq!(
             intents::complete(&mut tx, organisation_id, &batch[..1], at(900)).await.unwrap(),
             1
         );
         assert_eq!(intents::complete(&mut tx, organisation_id, &batch, at(950)).await.unwrap(), 1);
         assert!(organisations_with_work(&mut tx, at(10_000)).await.is_empty());
-        let incident = opened.incident_id;
+        let incident = opening_notification.incident_id;
         let decision_times =
             intents::opening_decision_times(&mut tx, organisation_id, vec![incident])
                 .await

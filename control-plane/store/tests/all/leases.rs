@@ -12,41 +12,41 @@ async fn lease_is_exclusive_and_takeover_increments_fencing_token() {
         let holder_a = new_id();
         let holder_b = new_id();
         let mut tx = store.begin().await.unwrap();
-        let nil = OrganisationId::nil();
-        let first = leases::acquire(&mut tx, nil, "work", holder_a, TimeDelta::from_mins(1))
+        let organisation_id = OrganisationId::nil();
+        let first_lease = leases::acquire(&mut tx, organisation_id, "work", holder_a, TimeDelta::from_mins(1))
             .await
             .unwrap()
             .unwrap();
-        assert_eq!(first.fencing_token, 1);
+        assert_eq!(first_lease.fencing_token, 1);
         assert_eq!(
-            leases::acquire(&mut tx, nil, "work", holder_b, TimeDelta::from_mins(1)).await.unwrap(),
+            leases::acquire(&mut tx, organisation_id, "work", holder_b, TimeDelta::from_mins(1)).await.unwrap(),
             None
         );
         assert!(
-            leases::acquire(&mut tx, nil, "other", holder_b, TimeDelta::from_mins(1))
+            leases::acquire(&mut tx, organisation_id, "other", holder_b, TimeDelta::from_mins(1))
                 .await
                 .unwrap()
                 .is_some()
         );
-        let renewed = leases::acquire(&mut tx, nil, "work", holder_a, TimeDelta::from_mins(1))
+        let renewed_lease = leases::acquire(&mut tx, organisation_id, "work", holder_a, TimeDelta::from_mins(1))
             .await
             .unwrap()
             .unwrap();
-        assert_eq!(renewed.fencing_token, 1);
-        assert!(leases::lock_if_held(&mut tx, &renewed).await.unwrap());
+        assert_eq!(renewed_lease.fencing_token, 1);
+        assert!(leases::lock_if_held(&mut tx, &renewed_lease).await.unwrap());
 
-        leases::release(&mut tx, renewed.holder).await.unwrap();
-        assert!(!leases::lock_if_held(&mut tx, &renewed).await.unwrap());
-        let taken_over = leases::acquire(&mut tx, nil, "work", holder_b, TimeDelta::from_mins(1))
+        leases::release(&mut tx, renewed_lease.holder).await.unwrap();
+        assert!(!leases::lock_if_held(&mut tx, &renewed_lease).await.unwrap());
+        let successor_lease = leases::acquire(&mut tx, organisation_id, "work", holder_b, TimeDelta::from_mins(1))
             .await
             .unwrap()
             .unwrap();
-        assert_eq!(taken_over.fencing_token, 2);
-        assert!(!leases::lock_if_held(&mut tx, &renewed).await.unwrap());
-        assert!(leases::lock_if_held(&mut tx, &taken_over).await.unwrap());
-        leases::release(&mut tx, renewed.holder).await.unwrap();
+        assert_eq!(successor_lease.fencing_token, 2);
+        assert!(!leases::lock_if_held(&mut tx, &renewed_lease).await.unwrap());
+        assert!(leases::lock_if_held(&mut tx, &successor_lease).await.unwrap());
+        leases::release(&mut tx, renewed_lease.holder).await.unwrap();
         assert!(
-            leases::lock_if_held(&mut tx, &taken_over).await.unwrap(),
+            leases::lock_if_held(&mut tx, &successor_lease).await.unwrap(),
             "a former holder releases nothing"
         );
     })

@@ -49,7 +49,7 @@ async fn redeem(store: Store, hash: Vec<u8>, now: Timestamp) -> Redemption {
 }
 
 #[tokio::test]
-async fn concurrent_refreshes_accept_one_and_detect_reuse() {
+async fn concurrent_token_refreshes_succeed_only_once() {
     on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
         let session = create_session(&mut tx).await;
@@ -57,11 +57,11 @@ async fn concurrent_refreshes_accept_one_and_detect_reuse() {
         let requests = (0..6)
             .map(|_| redeem(store.clone(), token_hash(&session), NOW + TimeDelta::from_millis(1)));
         let outcomes = futures_util::future::join_all(requests).await;
-        let accepted =
+        let accepted_count =
             outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Accepted(_))).count();
-        let reused =
+        let reused_count =
             outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Reused(_))).count();
-        assert_eq!((accepted, reused), (1, 5), "{outcomes:?}");
+        assert_eq!((accepted_count, reused_count), (1, 5), "{outcomes:?}");
     })
     .await;
 }
@@ -70,20 +70,20 @@ async fn concurrent_refreshes_accept_one_and_detect_reuse() {
 async fn expired_revoked_and_unknown_tokens_are_rejected() {
     on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
-        let expiring = create_session(&mut tx).await;
-        let revoked = create_session(&mut tx).await;
-        login_sessions::revoke_family(&mut tx, revoked.organisation, revoked.family, NOW)
+        let expiring_session = create_session(&mut tx).await;
+        let revoked_session = create_session(&mut tx).await;
+        login_sessions::revoke_family(&mut tx, revoked_session.organisation, revoked_session.family, NOW)
             .await
             .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(
-            redeem(store.clone(), token_hash(&expiring), EXPIRES_AT).await,
+            redeem(store.clone(), token_hash(&expiring_session), EXPIRES_AT).await,
             Redemption::Rejected
         );
-        assert_eq!(redeem(store.clone(), token_hash(&revoked), NOW).await, Redemption::Rejected);
+        assert_eq!(redeem(store.clone(), token_hash(&revoked_session), NOW).await, Redemption::Rejected);
         assert_eq!(redeem(store.clone(), vec![9; 32], NOW).await, Redemption::Rejected);
         assert!(matches!(
-            redeem(store.clone(), token_hash(&expiring), NOW).await,
+            redeem(store.clone(), token_hash(&expiring_session), NOW).await,
             Redemption::Accepted(_)
         ));
     })
@@ -95,22 +95,22 @@ async fn session_is_scoped_to_user_and_valid_until_revoked() {
     on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
         let session = create_session(&mut tx).await;
-        let other = create_session(&mut tx).await;
+        let other_session = create_session(&mut tx).await;
         let LoginSession { organisation, user, family, .. } = session;
         let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
         assert_eq!(access.unwrap(), Some((Role::Editor, 3)));
 
         for (organisation, user, family) in [
-            (other.organisation, user, family),
-            (organisation, other.user, family),
-            (organisation, user, other.family),
+            (other_session.organisation, user, family),
+            (organisation, other_session.user, family),
+            (organisation, user, other_session.family),
         ] {
             let access =
                 login_sessions::validate_session(&mut tx, organisation, user, family).await;
             assert_eq!(access.unwrap(), None);
         }
 
-        login_sessions::revoke_family(&mut tx, other.organisation, family, NOW).await.unwrap();
+        login_sessions::revoke_family(&mut tx, other_session.organisation, family, NOW).await.unwrap();
         let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
         assert!(access.unwrap().is_some(), "another organisation cannot end it");
         login_sessions::revoke_family(&mut tx, organisation, family, NOW).await.unwrap();

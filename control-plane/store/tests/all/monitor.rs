@@ -52,6 +52,6 @@ pub(crate) async fn insert_assigned_monitor(
 /// Marks every agent as having reported all results up to `watermark`.
 pub(crate) async fn advance_watermarks(tx: &mut Tx, fleet: &TestFleet, watermark: Timestamp) {
     for agent in &fleet.agents {
-        agents::advance_complete_through(tx, &[(agent, watermark)], Timestamp::MAX).await.unwrap();
+        agents::advance_watermarks(tx, &[(agent, watermark)], Timestamp::MAX).await.unwrap();
     }
 }

@@ -32,19 +32,19 @@ async fn revisions_are_kept_after_monitor_is_deleted() {
         monitors::insert(&mut tx, &random_keys(), organisation, id, &spec("a", &["*"]), at(5))
             .await
             .unwrap();
-        let created = monitors::lock(&mut tx, organisation, id).await.unwrap().unwrap();
-        assert_eq!((created.revision, created.created_at, created.updated_at), (1, at(5), at(5)));
-        assert_eq!((created.verdict.as_str(), created.scope), ("unknown", None));
+        let created_monitor = monitors::lock(&mut tx, organisation, id).await.unwrap().unwrap();
+        assert_eq!((created_monitor.revision, created_monitor.created_at, created_monitor.updated_at), (1, at(5), at(5)));
+        assert_eq!((created_monitor.verdict.as_str(), created_monitor.scope), ("unknown", None));
 
-        let changed = spec("b", &["eu-west"]);
-        monitors::replace(&mut tx, &random_keys(), organisation, id, 2, &changed, at(6))
+        let new_spec = spec("b", &["eu-west"]);
+        monitors::replace(&mut tx, &random_keys(), organisation, id, 2, &new_spec, at(6))
             .await
             .unwrap();
-        let updated = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        assert_eq!((updated.revision, updated.updated_at), (2, at(6)));
-        assert_eq!(updated.spec, changed);
+        let updated_monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
+        assert_eq!((updated_monitor.revision, updated_monitor.updated_at), (2, at(6)));
+        assert_eq!(updated_monitor.spec, new_spec);
 
-        monitors::delete(&mut tx, organisation, &updated, at(7)).await.unwrap();
+        monitors::delete(&mut tx, organisation, &updated_monitor, at(7)).await.unwrap();
         assert_eq!(monitors::get(&mut tx, organisation, id).await.unwrap(), None);
         assert!(monitors::ever_existed(&mut tx, organisation, id).await.unwrap());
         assert!(!monitors::ever_existed(&mut tx, clock::new_id(), id).await.unwrap());
@@ -104,12 +104,12 @@ async fn monitor_names_are_unique_and_paginated_in_order() {
         drop(tx);
 
         let mut tx = store.read().await.unwrap();
-        let mut after = String::new();
+        let mut cursor = String::new();
         let mut names = Vec::new();
         loop {
-            let page = monitors::list_page(&mut tx, organisation, &after, 2).await.unwrap();
-            let Some(last) = page.last() else { break };
-            after = last.spec.name.clone();
+            let page = monitors::list_page(&mut tx, organisation, &cursor, 2).await.unwrap();
+            let Some(last_monitor) = page.last() else { break };
+            cursor = last_monitor.spec.name.clone();
             names.extend(page.into_iter().map(|monitor| monitor.spec.name));
         }
         assert_eq!(names, ["a", "b", "c", "c-1"]);
@@ -140,11 +140,11 @@ async fn region_lookup_matches_only_explicitly_listed_regions() {
             .unwrap();
         }
 
-        let matching =
+        let matching_monitors =
             monitors::referencing_region(&mut tx, organisation, "eu-west").await.unwrap();
-        assert_eq!(matching.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
-        let matching = monitors::referencing_region(&mut tx, organisation, "eu").await.unwrap();
-        assert!(matching.is_empty());
+        assert_eq!(matching_monitors.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
+        let matching_monitors = monitors::referencing_region(&mut tx, organisation, "eu").await.unwrap();
+        assert!(matching_monitors.is_empty());
     })
     .await;
 }

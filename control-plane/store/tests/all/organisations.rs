@@ -55,7 +55,7 @@ async fn concurrent_registrations_create_one_owner() {
 }
 
 #[tokio::test]
-async fn email_is_unique_and_role_change_increments_generation() {
+async fn user_email_is_unique_and_role_change_invalidates_sessions() {
     on_both_databases(async |store| {
         let (ann, other) = (user("ann@example.com"), user("ann@example.com"));
         let mut tx = store.begin().await.unwrap();
@@ -72,8 +72,8 @@ async fn email_is_unique_and_role_change_increments_generation() {
         let role = Role::Viewer;
         assert!(!users::change_role(&mut tx, other.organisation, ann.id, role).await.unwrap());
         assert!(users::change_role(&mut tx, ann.organisation, ann.id, role).await.unwrap());
-        let changed = users::get(&mut tx, ann.organisation, ann.id).await.unwrap().unwrap();
-        assert_eq!((changed.role, changed.generation), (role, 2));
+        let updated_user = users::get(&mut tx, ann.organisation, ann.id).await.unwrap().unwrap();
+        assert_eq!((updated_user.role, updated_user.generation), (role, 2));
     })
     .await;
 }

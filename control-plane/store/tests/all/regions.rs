@@ -23,8 +23,8 @@ async fn concurrent_requests_create_region_once() {
     on_both_databases(async |store| {
         let organisation = clock::new_id();
         let requests = (0..6).map(|_| ensure_region(store.clone(), organisation));
-        let created = futures_util::future::join_all(requests).await;
-        assert!(created.iter().all(|region| *region == created[0]), "{created:?}");
+        let created_regions = futures_util::future::join_all(requests).await;
+        assert!(created_regions.iter().all(|region| *region == created_regions[0]), "{created_regions:?}");
         let mut tx = store.begin().await.unwrap();
         let duplicate =
             regions::insert(&mut tx, organisation, clock::new_id(), "eu-west", at(6)).await;
@@ -38,29 +38,29 @@ async fn retired_region_is_retrievable_but_not_listed() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let organisation = fleet.organisation_id;
-        let first = fleet.regions[0];
+        let region_id = fleet.regions[0];
         let mut tx = store.begin().await.unwrap();
-        let region = regions::get(&mut tx, organisation, first).await.unwrap().unwrap();
+        let region = regions::get(&mut tx, organisation, region_id).await.unwrap().unwrap();
         assert_eq!((region.name.as_str(), region.agents), ("region-0", 1));
         assert!(region.first_agent_at.is_some());
 
         let agent = &fleet.agents[0];
         let state = AgentState::Revoked;
         agents::set_state(&mut tx, organisation, agent, state, "gone").await.unwrap();
-        regions::set_retired(&mut tx, organisation, first, Some(at(9))).await.unwrap();
-        let retired =
+        regions::set_retired(&mut tx, organisation, region_id, Some(at(9))).await.unwrap();
+        let retired_region =
             regions::find_by_name(&mut tx, organisation, "region-0").await.unwrap().unwrap();
-        assert_eq!((retired.retired_at, retired.agents), (Some(at(9)), 0));
-        let listed = regions::list_page(&mut tx, organisation, "", 10).await.unwrap();
+        assert_eq!((retired_region.retired_at, retired_region.agents), (Some(at(9)), 0));
+        let listed_regions = regions::list_page(&mut tx, organisation, "", 10).await.unwrap();
         assert_eq!(
-            listed.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(),
+            listed_regions.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(),
             ["region-1"]
         );
         assert_eq!(regions::count(&mut tx, organisation).await.unwrap(), 1);
 
-        regions::set_retired(&mut tx, organisation, first, None).await.unwrap();
+        regions::set_retired(&mut tx, organisation, region_id, None).await.unwrap();
         assert_eq!(regions::count(&mut tx, organisation).await.unwrap(), 2);
-        let other_org_region = regions::get(&mut tx, clock::new_id(), first).await.unwrap();
+        let other_org_region = regions::get(&mut tx, clock::new_id(), region_id).await.unwrap();
         assert_eq!(other_org_region, None);
     })
     .await;
@@ -97,10 +97,10 @@ async fn enrolment_token_can_be_redeemed_listed_and_deleted() {
 
         assert_eq!(tokens::count_usable(&mut tx, organisation, at(99)).await.unwrap(), 3);
         assert_eq!(tokens::count_usable(&mut tx, organisation, at(100)).await.unwrap(), 0);
-        let locked = tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap();
-        assert_eq!((locked.id, locked.region_id, locked.used), (ids[1], region_id, 0));
+        let locked_token = tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap();
+        assert_eq!((locked_token.id, locked_token.region_id, locked_token.used), (ids[1], region_id, 0));
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![8; 32]).await.unwrap(), None);
-        tokens::record_use(&mut tx, &locked, "agent-1", at(6)).await.unwrap();
+        tokens::record_use(&mut tx, &locked_token, "agent-1", at(6)).await.unwrap();
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap().used, 1);
 
         let page =

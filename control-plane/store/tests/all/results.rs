@@ -36,7 +36,7 @@ fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
 }
 
 #[tokio::test]
-async fn duplicate_results_for_slot_are_ignored() {
+async fn duplicate_check_results_are_ignored() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let monitor = new_id();
@@ -44,9 +44,9 @@ async fn duplicate_results_for_slot_are_ignored() {
         let rows: Vec<_> = (0..171).map(|slot| result(monitor, slot)).collect();
         let first_origin = origin(&fleet, 0);
         assert_eq!(results::insert(&mut tx, &first_origin, &rows).await.unwrap(), 171);
-        let overlapping: Vec<_> = (160..180).map(|slot| result(monitor, slot)).collect();
-        assert_eq!(results::insert(&mut tx, &origin(&fleet, 0), &overlapping).await.unwrap(), 9);
-        assert_eq!(results::insert(&mut tx, &origin(&fleet, 1), &overlapping).await.unwrap(), 20);
+        let overlapping_results: Vec<_> = (160..180).map(|slot| result(monitor, slot)).collect();
+        assert_eq!(results::insert(&mut tx, &origin(&fleet, 0), &overlapping_results).await.unwrap(), 9);
+        assert_eq!(results::insert(&mut tx, &origin(&fleet, 1), &overlapping_results).await.unwrap(), 20);
 
         let duplicates = [result(monitor, 500), result(monitor, 500)];
         assert_eq!(results::insert(&mut tx, &first_origin, &duplicates).await.unwrap(), 1);
@@ -57,7 +57,7 @@ async fn duplicate_results_for_slot_are_ignored() {
         let batches = [(&first_origin, &rows[..5]), (&origin(&fleet, 1), &rows[..3])];
         assert_eq!(results::insert_all(&mut tx, &batches).await.unwrap(), [0, 3]);
 
-        let missed = NewMissedRange {
+        let missed_range = NewMissedRange {
             monitor_id: monitor,
             revision: 1,
             first_slot: 3,
@@ -65,11 +65,11 @@ async fn duplicate_results_for_slot_are_ignored() {
             reason: 1,
         };
         for _ in 0..2 {
-            let ranges = std::slice::from_ref(&missed);
+            let ranges = std::slice::from_ref(&missed_range);
             results::insert_missed(&mut tx, &first_origin, ranges).await.unwrap();
         }
-        let count = "SELECT COUNT(*) AS n FROM missed_slots";
-        let row = tx.fetch_optional(count, params![]).await.unwrap().unwrap();
+        let count_sql = "SELECT COUNT(*) AS n FROM missed_slots";
+        let row = tx.fetch_optional(count_sql, params![]).await.unwrap().unwrap();
         assert_eq!(row.get::<i64>("n").unwrap(), 1);
     })
     .await;
@@ -81,7 +81,7 @@ async fn results_round_trip_and_paginate_in_order() {
         let fleet = create_test_fleet(&store, 2).await;
         let monitor = new_id();
         let mut tx = store.begin().await.unwrap();
-        let full = NewResult {
+        let detailed_result = NewResult {
             outcome: 3,
             reason: Some("status".into()),
             message: Some("500 was not expected".into()),
@@ -102,17 +102,17 @@ async fn results_round_trip_and_paginate_in_order() {
 
         let organisation = fleet.organisation_id;
         for region in [0, 1] {
-            let rows = [result(monitor, 7), result(monitor, 8), full.clone()];
+            let rows = [result(monitor, 7), result(monitor, 8), detailed_result.clone()];
             results::insert(&mut tx, &origin(&fleet, region), &rows).await.unwrap();
         }
 
         let mut all_results = Vec::new();
-        let mut before = None;
+        let mut cursor = None;
         loop {
             let page =
-                results::list_page(&mut tx, organisation, monitor, None, before, 4).await.unwrap();
+                results::list_page(&mut tx, organisation, monitor, None, cursor, 4).await.unwrap();
             let Some(last) = page.last() else { break };
-            before = Some(last.position);
+            cursor = Some(last.position);
             all_results.extend(page);
         }
         assert_eq!(all_results.iter().map(|row| row.slot).collect::<Vec<_>>(), [9, 9, 8, 8, 7, 7]);
@@ -121,16 +121,16 @@ async fn results_round_trip_and_paginate_in_order() {
             results::list_page(&mut tx, organisation, monitor, Some("region-1"), None, 9).await;
         let region_results = region_results.unwrap();
         assert_eq!(region_results.iter().map(|row| row.slot).collect::<Vec<_>>(), [9, 8, 7]);
-        let stored = &region_results[0];
-        assert_eq!((stored.region.as_str(), &stored.agent_id), ("region-1", &fleet.agents[1]));
-        assert_eq!((stored.outcome, stored.reason.as_deref()), (3, Some("status")));
-        assert_eq!(stored.phases.processing, Some(Duration::from_micros(4)));
-        assert_eq!(stored.phases.transfer, None);
-        assert_eq!(stored.sample.as_deref(), Some(&b"oh \xff no"[..]));
-        assert_eq!(stored.details, Some(vec![0, 255, 7]));
-        assert_eq!((stored.status, stored.redirects, stored.body_bytes), (Some(500), 2, 77));
+        let stored_result = &region_results[0];
+        assert_eq!((stored_result.region.as_str(), &stored_result.agent_id), ("region-1", &fleet.agents[1]));
+        assert_eq!((stored_result.outcome, stored_result.reason.as_deref()), (3, Some("status")));
+        assert_eq!(stored_result.phases.processing, Some(Duration::from_micros(4)));
+        assert_eq!(stored_result.phases.transfer, None);
+        assert_eq!(stored_result.sample.as_deref(), Some(&b"oh \xff no"[..]));
+        assert_eq!(stored_result.details, Some(vec![0, 255, 7]));
+        assert_eq!((stored_result.status, stored_result.redirects, stored_result.body_bytes), (Some(500), 2, 77));
         assert_eq!(
-            (stored.due, stored.ended),
+            (stored_result.due_at, stored_result.ended_at),
             (TimestampMicros::from_micros(9_000_000), TimestampMicros::from_micros(9_000_900))
         );
     })
@@ -138,7 +138,7 @@ async fn results_round_trip_and_paginate_in_order() {
 }
 
 #[tokio::test]
-async fn latest_slot_ignores_other_revisions_and_regions() {
+async fn latest_check_lookup_ignores_other_revisions_and_regions() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let mut tx = store.begin().await.unwrap();
@@ -148,15 +148,15 @@ async fn latest_slot_ignores_other_revisions_and_regions() {
         results::insert(&mut tx, &origin(&fleet, 0), &rows).await.unwrap();
         let organisation = fleet.organisation_id;
         let ids = vec![monitor];
-        let latest =
+        let latest_checks =
             results::load_latest_slots(&mut tx, organisation, fleet.regions[0], ids.clone()).await;
-        let latest = latest.unwrap();
+        let latest_checks = latest_checks.unwrap();
         let actual: Vec<_> =
-            latest.iter().map(|(key, check)| (*key, check.slot, check.started_at)).collect();
+            latest_checks.iter().map(|(key, check)| (*key, check.slot, check.started_at)).collect();
         assert_eq!(actual, [((monitor, 1), 5, at(5_000))]);
-        let other_region =
+        let other_region_checks =
             results::load_latest_slots(&mut tx, organisation, fleet.regions[1], ids).await.unwrap();
-        assert!(other_region.is_empty());
+        assert!(other_region_checks.is_empty());
     })
     .await;
 }

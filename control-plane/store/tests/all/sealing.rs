@@ -7,7 +7,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
-use hyperverge_control_store::assignments::{self, StoredSet};
+use hyperverge_control_store::assignments::{self, StoredAssignmentSet};
 use hyperverge_control_store::channel_secrets::decrypt_config;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::{Store, Tx, monitors, params, sealing};
@@ -58,8 +58,8 @@ async fn monitor_secrets_are_never_stored_in_plaintext() {
         assert_eq!(monitor.decrypt_spec(&keys, organisation).unwrap(), spec());
         assert!(monitor.decrypt_spec(&self::random_keys(), organisation).is_err(), "another key");
         monitors::delete(&mut tx, organisation, &monitor, at(2)).await.unwrap();
-        let stored = dump_secret_columns(&mut tx).await;
-        assert!(stored.contains("__redacted__") && !stored.contains(SECRET), "{stored}");
+        let dump = dump_secret_columns(&mut tx).await;
+        assert!(dump.contains("__redacted__") && !dump.contains(SECRET), "{dump}");
     })
     .await;
 }
@@ -96,9 +96,9 @@ async fn insert_legacy_data(store: &Store, keys: &Keys) -> LegacyFixture {
     channels::insert(&mut tx, &channel).await.unwrap();
 
     let parts = vec![SECRET.as_bytes().to_vec()];
-    let set =
-        StoredSet { version: 1, content_hash: vec![], envelope: vec![], parts, issued_at: at(1) };
-    assignments::replace_set(&mut tx, keys, organisation, &agent, &set).await.unwrap();
+    let assignment_set =
+        StoredAssignmentSet { version: 1, content_hash: vec![], envelope: vec![], parts, issued_at: at(1) };
+    assignments::replace_set(&mut tx, keys, organisation, &agent, &assignment_set).await.unwrap();
 
     let json = serde_json::to_string(&spec()).unwrap();
     for sql in [
@@ -113,7 +113,7 @@ async fn insert_legacy_data(store: &Store, keys: &Keys) -> LegacyFixture {
         ON CONFLICT (name) DO NOTHING";
     tx.execute(schedule_task, params![]).await.unwrap();
     tx.commit().await.unwrap();
-    LegacyFixture { organisation, agent, monitor_id, channel: channel.id, config, set }
+    LegacyFixture { organisation, agent, monitor_id, channel: channel.id, config, assignment_set }
 }
 
 struct LegacyFixture {
@@ -122,7 +122,7 @@ struct LegacyFixture {
     monitor_id: MonitorId,
     channel: ChannelId,
     config: ChannelConfig,
-    set: StoredSet,
+    assignment_set: StoredAssignmentSet,
 }
 
 #[tokio::test]
@@ -134,8 +134,8 @@ async fn legacy_secrets_are_encrypted_once_without_data_loss() {
         assert_eq!(sealing::migrate_plaintext_secrets(&store, &keys).await.unwrap(), 0);
 
         let mut tx = store.begin().await.unwrap();
-        let stored = dump_secret_columns(&mut tx).await;
-        assert!(stored.contains("__redacted__") && !stored.contains(SECRET), "{stored}");
+        let dump = dump_secret_columns(&mut tx).await;
+        assert!(dump.contains("__redacted__") && !dump.contains(SECRET), "{dump}");
         let monitor = monitors::get(&mut tx, fixture.organisation, fixture.monitor_id)
             .await
             .unwrap()
@@ -144,10 +144,10 @@ async fn legacy_secrets_are_encrypted_once_without_data_loss() {
         let channel =
             channels::get(&mut tx, fixture.organisation, fixture.channel).await.unwrap().unwrap();
         assert_eq!(decrypt_config(&keys, &channel).unwrap(), fixture.config);
-        let set =
+        let loaded_set =
             assignments::load_set_if_newer(&mut tx, &keys, fixture.organisation, &fixture.agent, 0)
                 .await;
-        assert_eq!(set.unwrap(), Some(fixture.set));
+        assert_eq!(loaded_set.unwrap(), Some(fixture.assignment_set));
     })
     .await;
 }

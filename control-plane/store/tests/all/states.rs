@@ -41,7 +41,7 @@ async fn region_state_can_be_replaced_and_deleted() {
         let mut tx = store.begin().await.unwrap();
         let monitor = insert_assigned_monitor(&mut tx, &fleet, 1).await;
         let region = fleet.regions[0];
-        let unknown = StateRow {
+        let unknown_state = StateRow {
             state: RegionState::Unknown,
             since: None,
             observed_at: None,
@@ -55,7 +55,7 @@ async fn region_state_can_be_replaced_and_deleted() {
             ..down_state(3)
         };
 
-        for row in [down_state(2), unknown] {
+        for row in [down_state(2), unknown_state] {
             states::upsert_region_state(&mut tx, organisation, monitor, region, &row)
                 .await
                 .unwrap();
@@ -72,7 +72,7 @@ async fn region_state_can_be_replaced_and_deleted() {
 }
 
 #[tokio::test]
-async fn steadily_up_monitors_are_not_due_for_evaluation() {
+async fn healthy_monitors_are_not_due_for_evaluation() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let organisation = fleet.organisation_id;
@@ -86,8 +86,8 @@ async fn steadily_up_monitors_are_not_due_for_evaluation() {
         // `other_region`.
         for id in &ids[1..] {
             for state in states::lock(&mut tx, organisation, vec![*id]).await.unwrap() {
-                let up = MonitorState { verdict: Verdict::Up, ..state };
-                states::set_verdict(&mut tx, organisation, &up).await.unwrap();
+                let up_state = MonitorState { verdict: Verdict::Up, ..state };
+                states::set_verdict(&mut tx, organisation, &up_state).await.unwrap();
             }
         }
         let region = fleet.regions[0];
@@ -98,25 +98,25 @@ async fn steadily_up_monitors_are_not_due_for_evaluation() {
         states::upsert_region_state(&mut tx, organisation, ids[2], other_region, &down_state(2))
             .await
             .unwrap();
-        let unsteady =
-            states::find_unsteady(&mut tx, organisation, region, ids.clone(), at(0)).await.unwrap();
-        assert_eq!(unsteady, ids[..2]);
+        let affected_ids =
+            states::find_monitors_affected_by_success(&mut tx, organisation, region, ids.clone(), at(0)).await.unwrap();
+        assert_eq!(affected_ids, ids[..2]);
 
         advance_watermarks(&mut tx, &fleet, at(50_000)).await;
-        let nil = MonitorId::nil();
-        let fresh = at(20_000)..=at(50_000);
-        let due = states::due_for_evaluation(
+        let min_id = MonitorId::nil();
+        let recent_range = at(20_000)..=at(50_000);
+        let first_page = states::due_for_evaluation(
             &mut tx,
             organisation,
-            fresh.clone(),
-            (nil, MonitorId::max()),
+            recent_range.clone(),
+            (min_id, MonitorId::max()),
             9,
         )
         .await
         .unwrap();
-        assert_eq!(due, ids[..3]);
+        assert_eq!(first_page, ids[..3]);
         let next_page =
-            states::due_for_evaluation(&mut tx, organisation, fresh, (ids[0], ids[1]), 9)
+            states::due_for_evaluation(&mut tx, organisation, recent_range, (ids[0], ids[1]), 9)
                 .await
                 .unwrap();
         assert_eq!(next_page, [ids[1]]);
@@ -130,7 +130,7 @@ async fn steadily_up_monitors_are_not_due_for_evaluation() {
                 &mut tx,
                 organisation,
                 fresh_range,
-                (nil, MonitorId::max()),
+                (min_id, MonitorId::max()),
                 9,
             )
             .await
@@ -203,20 +203,20 @@ async fn overview_lists_each_region_with_latest_result() {
         assert_eq!(overview.items[1].since, Some(at(60_000)));
         assert_eq!(overview.items[2].last_result_at, None);
 
-        let later =
+        let stale_overviews =
             states::load_overviews(&mut tx, organisation, &[monitor], at(200_000)).await.unwrap();
-        assert!(later[0].items.iter().all(|item| item.state == RegionState::Unknown));
-        assert_eq!(later[0].items[0].reason.as_deref(), Some("silent"));
+        assert!(stale_overviews[0].items.iter().all(|item| item.state == RegionState::Unknown));
+        assert_eq!(stale_overviews[0].items[0].reason.as_deref(), Some("silent"));
 
         let bump_revision = "UPDATE monitors SET revision = 2";
         tx.execute(bump_revision, params![]).await.unwrap();
-        let revised =
+        let overviews_after_edit =
             states::load_overviews(&mut tx, organisation, &[monitor], at(61_000)).await.unwrap();
-        let all_unknown = revised[0].items.iter().all(|item| item.state == RegionState::Unknown);
+        let all_unknown = overviews_after_edit[0].items.iter().all(|item| item.state == RegionState::Unknown);
         assert!(all_unknown, "nobody was asked the new question yet");
-        let missing =
+        let missing_overview =
             states::load_overview(&mut tx, organisation, MonitorId::nil(), at(1)).await.unwrap();
-        assert!(missing.is_none());
+        assert!(missing_overview.is_none());
     })
     .await;
 }
@@ -229,15 +229,15 @@ async fn verdict_update_round_trips() {
         let mut tx = store.begin().await.unwrap();
         let monitor = insert_assigned_monitor(&mut tx, &fleet, 1).await;
         let state = states::lock(&mut tx, organisation, vec![monitor]).await.unwrap().remove(0);
-        let next = MonitorState {
+        let new_state = MonitorState {
             generation: state.generation + 1,
             verdict: Verdict::Down,
             scope: Some(Scope::Global),
             since: at(7),
             ..state
         };
-        states::set_verdict(&mut tx, organisation, &next).await.unwrap();
-        assert_eq!(states::lock(&mut tx, organisation, vec![monitor]).await.unwrap(), [next]);
+        states::set_verdict(&mut tx, organisation, &new_state).await.unwrap();
+        assert_eq!(states::lock(&mut tx, organisation, vec![monitor]).await.unwrap(), [new_state]);
     })
     .await;
 }

@@ -55,12 +55,12 @@ async fn deleted_data_is_overwritten_during_concurrent_writes() {
         fixture.execute("CREATE TABLE written (key BLOB PRIMARY KEY, value TEXT)").await;
 
         let store = Store::open(&format!("sqlite://{}", file.display())).await.unwrap();
-        let written = write_during_overwrite(&store, &mut fixture).await;
+        let rows_written = write_during_overwrite(&store, &mut fixture).await;
         let second_run = store.overwrite_unused(OVERWRITE_BUDGET).await.unwrap();
         assert_eq!(second_run, OverwriteProgress { is_done: true, ..OverwriteProgress::default() });
         store.close().await;
 
-        assert!(written > 0);
+        assert!(rows_written > 0);
         assert_eq!(
             fixture.secret_locations().await.len(),
             0,

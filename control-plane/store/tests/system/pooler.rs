@@ -70,8 +70,8 @@ async fn store_works_through_transaction_mode_pooler() {
     // Start two replicas that migrate concurrently and then share three server connections.
     let url = pooler.url();
     let (first, second) = tokio::join!(Store::open(&url), Store::open(&url));
-    let first = first.unwrap();
-    let second = second.unwrap();
+    let first_store = first.unwrap();
+    let second_store = second.unwrap();
 
     let write = async |store: &Store| {
         for _ in 0..20 {
@@ -89,9 +89,9 @@ async fn store_works_through_transaction_mode_pooler() {
             store.now().await.unwrap();
         }
     };
-    tokio::join!(write(&first), write(&first), write(&second), write(&second));
-    first.close().await;
-    second.close().await;
+    tokio::join!(write(&first_store), write(&first_store), write(&second_store), write(&second_store));
+    first_store.close().await;
+    second_store.close().await;
 
     // Restart more times than there are pooled connections, leaving an empty `search_path` each
     // time as `pg_dump` does.

@@ -91,8 +91,8 @@ async fn postgres_template() -> String {
     let mut admin = PgConnection::connect(&server_url()).await.unwrap();
     let lock = sqlx::query("SELECT pg_advisory_lock(hashtext($1))").bind(&template);
     lock.execute(&mut admin).await.unwrap();
-    let find = sqlx::query("SELECT 1 FROM pg_database WHERE datname = $1").bind(&template);
-    if find.fetch_optional(&mut admin).await.unwrap().is_none() {
+    let exists_query = sqlx::query("SELECT 1 FROM pg_database WHERE datname = $1").bind(&template);
+    if exists_query.fetch_optional(&mut admin).await.unwrap().is_none() {
         let temp_name = create_database("template1").await;
         Store::open(&database_url(&temp_name)).await.unwrap().close().await;
         execute_as_admin(format!("ALTER DATABASE {temp_name} RENAME TO {template}")).await;

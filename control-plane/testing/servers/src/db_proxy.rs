@@ -55,22 +55,22 @@ impl DatabaseProxy {
 
     fn listen(&self, listener: TcpListener) {
         let server = self.upstream;
-        let frozen = self.freeze_generation.subscribe();
+        let freeze_signal = self.freeze_generation.subscribe();
         let accept_task = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((client, _)) = listener.accept().await {
-                connections.spawn(forward(client, server, frozen.clone()));
+                connections.spawn(forward(client, server, freeze_signal.clone()));
             }
         });
         *self.accept_task.lock().unwrap() = Some(accept_task);
     }
 }
 
-async fn forward(mut client: TcpStream, server: SocketAddr, mut frozen: watch::Receiver<u64>) {
-    frozen.mark_unchanged();
+async fn forward(mut client: TcpStream, server: SocketAddr, mut freeze_signal: watch::Receiver<u64>) {
+    freeze_signal.mark_unchanged();
     let mut server = TcpStream::connect(server).await.unwrap();
     tokio::select! {
         _ = tokio::io::copy_bidirectional(&mut client, &mut server) => {}
-        _ = frozen.changed() => std::future::pending().await,
+        _ = freeze_signal.changed() => std::future::pending().await,
     }
 }

@@ -54,7 +54,7 @@ impl ReceivedRequest {
 #[derive(Debug, Default)]
 struct State {
     script: Mutex<VecDeque<MockResponse>>,
-    received: Mutex<Vec<ReceivedRequest>>,
+    received_requests: Mutex<Vec<ReceivedRequest>>,
 }
 
 pub struct MockReceiver {
@@ -76,7 +76,7 @@ impl MockReceiver {
         let port = listener.local_addr().unwrap().port();
         let state = Arc::new(State {
             script: Mutex::new(script.into_iter().collect()),
-            received: Mutex::default(),
+            received_requests: Mutex::default(),
         });
         let stop = CancellationToken::new();
         tokio::spawn(stop.clone().run_until_cancelled_owned(accept(listener, tls, state.clone())));
@@ -88,12 +88,12 @@ impl MockReceiver {
     }
 
     pub fn received(&self) -> Vec<ReceivedRequest> {
-        self.state.received.lock().unwrap().clone()
+        self.state.received_requests.lock().unwrap().clone()
     }
 
     /// Counts the received requests that match `predicate`.
     pub fn count(&self, predicate: impl Fn(&ReceivedRequest) -> bool) -> usize {
-        self.state.received.lock().unwrap().iter().filter(|request| predicate(request)).count()
+        self.state.received_requests.lock().unwrap().iter().filter(|request| predicate(request)).count()
     }
 
     /// Returns the event type of each received webhook, such as `incident.opened`, in order.
@@ -125,8 +125,8 @@ async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, state: Arc<Stat
 }
 
 async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &State) -> Option<()> {
-    let received = read_request(&mut stream).await?;
-    state.received.lock().unwrap().push(received);
+    let request = read_request(&mut stream).await?;
+    state.received_requests.lock().unwrap().push(request);
     let response = state.script.lock().unwrap().pop_front().unwrap_or(MockResponse::status(204));
     match response {
         MockResponse::Status(status, headers) => {
@@ -187,11 +187,11 @@ pub async fn spawn_silent_server() -> (u16, TcpListenerHandle) {
     let port = listener.local_addr().unwrap().port();
     let stop = CancellationToken::new();
     let streams: Arc<Mutex<Vec<TcpStream>>> = Arc::default();
-    let accepted = streams.clone();
+    let accepted_streams = streams.clone();
     tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
         loop {
             let (tcp, _) = listener.accept().await.unwrap();
-            accepted.lock().unwrap().push(tcp);
+            accepted_streams.lock().unwrap().push(tcp);
         }
     }));
     (port, TcpListenerHandle { streams, _stop: stop.drop_guard() })

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 /// transactions.
 async fn write_continuously(url: String, stop: Arc<AtomicBool>) -> i64 {
     let store = Store::open(&url).await.unwrap();
-    let mut written = 0;
+    let mut transaction_count = 0;
     while !stop.load(Relaxed) {
         let id: OrganisationId = hyperverge_control_base::clock::new_id();
         let mut tx = store.begin().await.unwrap();
@@ -26,10 +26,10 @@ async fn write_continuously(url: String, stop: Arc<AtomicBool>) -> i64 {
             tx.execute(sql, params![id]).await.unwrap();
         }
         tx.commit().await.unwrap();
-        written += 1;
+        transaction_count += 1;
     }
     store.close().await;
-    written
+    transaction_count
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -47,7 +47,7 @@ async fn backup_under_load_is_consistent_and_restorable() {
         installation.run_ok(&["backup", "--overwrite", &file]);
     }
     stop.store(true, Relaxed);
-    let written = writer.join().unwrap();
+    let transaction_count = writer.join().unwrap();
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     assert!(!Path::new(&installation.path_to("daily.backup.incomplete")).exists());
     drop(server);
@@ -63,12 +63,12 @@ async fn backup_under_load_is_consistent_and_restorable() {
         "SELECT COUNT(*) AS n FROM organisations WHERE name = 'load'",
         "SELECT COUNT(*) AS n FROM regions WHERE name = 'load'",
     ];
-    let restored = [
+    let restored_counts = [
         query_count(&destination.database_url(), count_queries[0]).await,
         query_count(&destination.database_url(), count_queries[1]).await,
     ];
-    assert_eq!(restored[0], restored[1], "the backup holds half a transaction");
-    assert!(restored[0] > 0 && restored[0] <= written, "{restored:?} of {written}");
+    assert_eq!(restored_counts[0], restored_counts[1], "the backup holds half a transaction");
+    assert!(restored_counts[0] > 0 && restored_counts[0] <= transaction_count, "{restored_counts:?} of {transaction_count}");
     assert_eq!(destination.serve(&[]).get("/ready").0, 200);
 }
 
@@ -132,15 +132,15 @@ fn restore_validates_backup_before_writing() {
         destination.run_err(&["restore", &installation.path_to("cp.db")], &[PASSPHRASE_ENV]);
     assert!(output.contains("cp.db: is not a HyperVerge backup"), "{output}");
 
-    let original = fs::read(&file).unwrap();
-    let mut damaged = original.clone();
+    let original_bytes = fs::read(&file).unwrap();
+    let mut damaged_bytes = original_bytes.clone();
     // Corrupt the middle of the file, where the table and index pages are.
-    damaged[original.len() / 2..][..4_096].fill(0x5a);
-    fs::write(installation.path().join("damaged"), damaged).unwrap();
+    damaged_bytes[original_bytes.len() / 2..][..4_096].fill(0x5a);
+    fs::write(installation.path().join("damaged"), damaged_bytes).unwrap();
     let output =
         destination.run_err(&["restore", &installation.path_to("damaged")], &[PASSPHRASE_ENV]);
     assert!(output.contains("damaged"), "{output}");
-    fs::write(installation.path().join("cut"), &original[..original.len() / 2]).unwrap();
+    fs::write(installation.path().join("cut"), &original_bytes[..original_bytes.len() / 2]).unwrap();
     let output = destination.run_err(&["restore", &installation.path_to("cut")], &[PASSPHRASE_ENV]);
     assert!(output.contains("cut"), "{output}");
     assert_eq!(fs::read_dir(destination.path()).unwrap().count(), 0, "nothing was touched");

@@ -5,28 +5,28 @@ use rustix::process::Signal;
 use std::os::unix::fs::DirBuilderExt;
 
 #[test]
-fn check_config_reports_source_key_and_rule() {
+fn check_config_error_names_source_setting_and_reason() {
     let installation = TestInstallation::new();
-    let valid = installation.run(&["check-config"], &[], "");
-    assert_eq!(valid.code, Some(0), "{valid:?}");
+    let valid_output = installation.run(&["check-config"], &[], "");
+    assert_eq!(valid_output.code, Some(0), "{valid_output:?}");
 
     let file = installation.path().join("cp.toml");
     std::fs::write(&file, "[server]\npublic_url = \"ftp://x\"\n[log]\nlevle = \"info\"\n").unwrap();
     let file = file.display().to_string();
-    let invalid = installation.run(&["check-config", "--config", &file], &[], "");
-    assert_eq!(invalid.code, Some(1), "{invalid:?}");
-    assert!(invalid.stderr.contains(&file), "{invalid:?}");
-    assert!(invalid.stderr.contains("`log.levle`; did you mean `log.level`?"), "{invalid:?}");
+    let error_output = installation.run(&["check-config", "--config", &file], &[], "");
+    assert_eq!(error_output.code, Some(1), "{error_output:?}");
+    assert!(error_output.stderr.contains(&file), "{error_output:?}");
+    assert!(error_output.stderr.contains("`log.levle`; did you mean `log.level`?"), "{error_output:?}");
 
     std::fs::write(&file, "[server]\npublic_url = \"ftp://x\"\n").unwrap();
-    let invalid = installation.run(&["check-config", "--config", &file], &[("PORT", "80")], "");
+    let error_output = installation.run(&["check-config", "--config", &file], &[("PORT", "80")], "");
     assert!(
-        invalid.stderr.contains("server.public_url must be an http or https URL"),
-        "{invalid:?}"
+        error_output.stderr.contains("server.public_url must be an http or https URL"),
+        "{error_output:?}"
     );
-    let invalid =
+    let error_output =
         installation.run(&["check-config"], &[("HYPERVERGE_LINK__LISTEN", "nowhere")], "");
-    assert!(invalid.stderr.contains("HYPERVERGE_LINK__LISTEN: link.listen must be"), "{invalid:?}");
+    assert!(error_output.stderr.contains("HYPERVERGE_LINK__LISTEN: link.listen must be"), "{error_output:?}");
     assert!(!installation.path().join("cp.db").exists(), "checking starts nothing");
 }
 
@@ -80,10 +80,10 @@ fn check_config_and_serve_report_all_errors() {
 #[test]
 fn egress_allow_accepts_common_network_notations() {
     let installation = TestInstallation::new();
-    let allow = "--set=egress.allow=127.0.0.1/8, ::1 ,192.0.2.7";
-    let output = installation.run(&["check-config", allow], &[], "");
+    let allow_flag = "--set=egress.allow=127.0.0.1/8, ::1 ,192.0.2.7";
+    let output = installation.run(&["check-config", allow_flag], &[], "");
     assert_eq!(output.code, Some(0), "{output:?}");
-    let server = installation.serve(&[allow]);
+    let server = installation.serve(&[allow_flag]);
     assert_eq!(server.get("/ready").0, 200);
     server.signal(Signal::TERM);
     let (code, log) = server.wait_for_exit();
@@ -93,21 +93,21 @@ fn egress_allow_accepts_common_network_notations() {
 #[test]
 fn organisation_create_validates_password_and_unique_email() {
     let installation = TestInstallation::new();
-    let create = ["organisation", "create", "--name", "acme", "--owner-email", "Ada@Example.com"];
-    let created = installation.run(&create, &[], "a good long password\n");
-    assert_eq!(created.code, Some(0), "{created:?}");
-    assert!(created.stdout.starts_with("organisation "), "{created:?}");
+    let create_args = ["organisation", "create", "--name", "acme", "--owner-email", "Ada@Example.com"];
+    let output = installation.run(&create_args, &[], "a good long password\n");
+    assert_eq!(output.code, Some(0), "{output:?}");
+    assert!(output.stdout.starts_with("organisation "), "{output:?}");
     assert!(
-        !created.stdout.contains("password"),
-        "a password that was given is not shown: {created:?}"
+        !output.stdout.contains("password"),
+        "a password that was given is not shown: {output:?}"
     );
 
-    let duplicate = installation.run(&create, &[], "a good long password\n");
+    let duplicate = installation.run(&create_args, &[], "a good long password\n");
     assert_eq!(duplicate.code, Some(1));
     assert!(duplicate.stderr.contains("owner-email is taken"), "{duplicate:?}");
 
-    let create = ["organisation", "create", "--name", "x", "--owner-email", "b@example.com"];
-    let short_password = installation.run(&create, &[], "short\n");
+    let create_args = ["organisation", "create", "--name", "x", "--owner-email", "b@example.com"];
+    let short_password = installation.run(&create_args, &[], "short\n");
     assert!(
         short_password.stderr.contains("password must be at least 8 characters"),
         "{short_password:?}"

@@ -27,7 +27,7 @@ fn has_entry(dir: &Path, prefix: &str) -> bool {
 }
 
 #[test]
-fn killed_backup_stays_incomplete_and_retry_succeeds() {
+fn killed_backup_leaves_incomplete_file_and_can_be_retried() {
     let installation = TestInstallation::initialised();
     let file = installation.path_to("b");
     // Retry, because on a busy machine the backup may finish before it is killed.
@@ -50,8 +50,8 @@ fn killed_backup_stays_incomplete_and_retry_succeeds() {
 async fn killed_restore_keeps_valid_database_and_retry_succeeds() {
     let installation = TestInstallation::initialised();
     let file = installation.path_to("b");
-    let create = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
-    assert_eq!(installation.run(&create, &[], "a good long password\n").code, Some(0));
+    let create_args = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
+    assert_eq!(installation.run(&create_args, &[], "a good long password\n").code, Some(0));
     installation.run_ok(&["backup", &file]);
 
     let kill_points: [(&str, &str); 4] = [
@@ -63,15 +63,15 @@ async fn killed_restore_keeps_valid_database_and_retry_succeeds() {
     for (subdir, name) in kill_points {
         let destination = TestInstallation::initialised();
         let dir = destination.path().join(subdir);
-        let restore = ["restore", "--replace", &file];
-        kill_when(destination.spawn(&restore, &[PASSPHRASE_ENV]), || has_entry(&dir, name));
+        let restore_args = ["restore", "--replace", &file];
+        kill_when(destination.spawn(&restore_args, &[PASSPHRASE_ENV]), || has_entry(&dir, name));
         assert!(destination.path().join("cp.db").exists(), "{name}: there is always a database");
         let organisations =
             query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations")
                 .await;
         assert!(organisations <= 1, "{name}");
 
-        destination.run_ok(&restore);
+        destination.run_ok(&restore_args);
         assert_eq!(
             query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations")
                 .await,

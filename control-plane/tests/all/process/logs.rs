@@ -63,16 +63,16 @@ fn server_runs_when_log_disk_is_full() {
     // The port can't be read from the log, so use a fixed port on a loopback address unique to this
     // process.
     let [_, a, b, c] = std::process::id().to_be_bytes();
-    let listen = format!("server.listen={}:4987", Ipv4Addr::new(127, a, b, c));
-    let mut serve = installation.command(&["serve", "--set", &listen]);
+    let listen_setting = format!("server.listen={}:4987", Ipv4Addr::new(127, a, b, c));
+    let mut serve = installation.command(&["serve", "--set", &listen_setting]);
     let mut child = serve.stderr(dev_full()).spawn().unwrap();
-    let healthy = || installation.run(&["healthcheck", "--set", &listen], &[], "").code == Some(0);
-    while !healthy() {
+    let is_healthy = || installation.run(&["healthcheck", "--set", &listen_setting], &[], "").code == Some(0);
+    while !is_healthy() {
         assert_eq!(child.try_wait().unwrap(), None, "it ended");
     }
     kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(0));
 
-    let mut misconfigured = installation.command(&["serve", "--set", "log.level=loud"]);
-    assert_eq!(misconfigured.stderr(dev_full()).status().unwrap().code(), Some(1));
+    let mut invalid_command = installation.command(&["serve", "--set", "log.level=loud"]);
+    assert_eq!(invalid_command.stderr(dev_full()).status().unwrap().code(), Some(1));
 }

@@ -138,15 +138,15 @@ async fn count_duplicates_after_kills(kills: usize, queue_len: usize) -> usize {
     let channel = insert_channel(&store, &installation, receiver.url()).await;
 
     let mut rng = StdRng::seed_from_u64(1);
-    let mut enqueued = 0;
+    let mut enqueued_count = 0;
     for _ in 0..kills {
         let mut tx = store.read().await.unwrap();
-        let pending =
+        let pending_count =
             usize::try_from(deliveries::count_pending_and_dead(&mut tx).await.unwrap().0).unwrap();
         drop(tx);
-        let shortfall = queue_len.saturating_sub(pending);
-        enqueue(&store, channel, enqueued..enqueued + shortfall).await;
-        enqueued += shortfall;
+        let shortfall = queue_len.saturating_sub(pending_count);
+        enqueue(&store, channel, enqueued_count..enqueued_count + shortfall).await;
+        enqueued_count += shortfall;
 
         let received_before = receiver.count(|_| true);
         let server = start_notifier(&installation);
@@ -166,18 +166,18 @@ async fn count_duplicates_after_kills(kills: usize, queue_len: usize) -> usize {
 
     enqueue(&store, channel, 0..0).await;
     let _notifier = start_notifier(&installation);
-    while delivery_counts(&receiver, 0).len() < enqueued {
+    while delivery_counts(&receiver, 0).len() < enqueued_count {
         tokio::task::yield_now().await;
     }
-    let duplicates = receiver.count(|_| true) - enqueued;
+    let duplicates = receiver.count(|_| true) - enqueued_count;
     println!(
-        "{kills} kills, {queue_len} waiting at each: {enqueued} arrived, {duplicates} of them again"
+        "{kills} kills, {queue_len} waiting at each: {enqueued_count} arrived, {duplicates} of them again"
     );
     duplicates
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_notifier_delivers_all_with_bounded_duplicates() {
+async fn notifier_crashes_lose_no_notifications_and_limit_duplicates() {
     let kills = std::env::var("HYPERVERGE_TEST_KILLS").map_or(5, |text| text.parse().unwrap());
     assert!(count_duplicates_after_kills(kills, 1).await <= kills);
     assert!(count_duplicates_after_kills(kills, 10).await <= kills * 10);

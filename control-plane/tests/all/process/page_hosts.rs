@@ -23,11 +23,11 @@ fn wait_for_page(server: &ServerProcess, host: &str) -> Client {
 fn custom_domain_cannot_shadow_control_plane_routes() {
     let site = TestSite::new();
     let server = site.serve(&[]);
-    let first = site.create_organisation(&server, "first");
-    let other = site.create_organisation(&server, "other");
-    let ping_path = first.create_heartbeat_monitor();
-    first.post(PAGES_PATH, &page_json("shop", "")).json();
-    other.post(PAGES_PATH, &page_json("monitors", HOST)).json();
+    let first_owner = site.create_organisation(&server, "first");
+    let other_owner = site.create_organisation(&server, "other");
+    let ping_path = first_owner.create_heartbeat_monitor();
+    first_owner.post(PAGES_PATH, &page_json("shop", "")).json();
+    other_owner.post(PAGES_PATH, &page_json("monitors", HOST)).json();
     drop(server);
 
     let server = site.serve(&[]);
@@ -48,11 +48,11 @@ fn custom_domain_cannot_shadow_control_plane_routes() {
 fn page_hosts_allowlist_restricts_custom_domains() {
     let site = TestSite::new();
     let server = site.serve(&[]);
-    let first = site.create_organisation(&server, "first");
-    let other = site.create_organisation(&server, "other");
-    let ping_path = first.create_heartbeat_monitor();
-    first.post(PAGES_PATH, &page_json("shop", "status.example.com")).json();
-    other.post(PAGES_PATH, &page_json("taken", HOST)).json();
+    let first_owner = site.create_organisation(&server, "first");
+    let other_owner = site.create_organisation(&server, "other");
+    let ping_path = first_owner.create_heartbeat_monitor();
+    first_owner.post(PAGES_PATH, &page_json("shop", "status.example.com")).json();
+    other_owner.post(PAGES_PATH, &page_json("taken", HOST)).json();
     drop(server);
 
     let server = site.serve(&["server.page_hosts=Status.Example.com."]);
@@ -60,19 +60,19 @@ fn page_hosts_allowlist_restricts_custom_domains() {
     for (path, status) in [(&*ping_path, 200), ("/ready", 200), ("/metrics", 404), ("/ui/", 404)] {
         assert_eq!(visitor.get(path).status, status, "{path}");
     }
-    let owner = first.with_address(server.address).with_header("host", "status.example.com");
+    let owner = first_owner.with_address(server.address).with_header("host", "status.example.com");
     assert_eq!(owner.get("/api/v1/monitors").status, 404);
     assert!(visitor.with_header("host", HOST).get("/").head.contains("location: /ui/"));
     let (_, html) = server.get("/status/taken");
     assert!(html.contains("/status/taken/subscribe") && !html.contains(HOST), "{html}");
 
-    let other = other.with_address(server.address);
-    let mut unlisted = page_json("new", "new.example.com");
-    let created = other.post(PAGES_PATH, &unlisted);
-    unlisted["kind"] = json!("StatusPage");
-    unlisted["name"] = json!("taken");
-    let applied = other.post("/api/v1/apply", &json!({ "source": "a", "resources": [unlisted] }));
-    for response in [created, applied] {
+    let other_owner = other_owner.with_address(server.address);
+    let mut disallowed_page = page_json("new", "new.example.com");
+    let create_response = other_owner.post(PAGES_PATH, &disallowed_page);
+    disallowed_page["kind"] = json!("StatusPage");
+    disallowed_page["name"] = json!("taken");
+    let apply_response = other_owner.post("/api/v1/apply", &json!({ "source": "a", "resources": [disallowed_page] }));
+    for response in [create_response, apply_response] {
         assert!(response.body.contains("must be in `[server] page_hosts`"), "{response:?}");
     }
 }

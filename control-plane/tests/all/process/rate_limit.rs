@@ -10,19 +10,19 @@ fn rate_limited_token_does_not_affect_other_clients() {
     let server = site.serve(&LOW_RATE_LIMITS);
     let owner = site.create_organisation(&server, "first");
     let token = create_api_token(&owner, "busy");
-    let busy = owner.with_token(&token);
-    let other = owner.with_token(&create_api_token(&owner, "other"));
+    let busy_client = owner.with_token(&token);
+    let other_client = owner.with_token(&create_api_token(&owner, "other"));
     // Varying the IP address or the header's formatting must not bypass the limit.
-    let rejected = send_until_rate_limited(|n| {
+    let limited_response = send_until_rate_limited(|n| {
         let header = format!("bearer {}{token}", " ".repeat(n as usize));
-        let client = busy.with_header("authorization", &header);
+        let client = busy_client.with_header("authorization", &header);
         client.with_header("x-forwarded-for", &format!("192.0.2.{n}")).get("/monitors")
     });
-    assert!(rejected.head.contains("\r\nretry-after: 1\r\n"), "{rejected:?}");
-    let problem: Value = serde_json::from_str(&rejected.body).unwrap();
+    assert!(limited_response.head.contains("\r\nretry-after: 1\r\n"), "{limited_response:?}");
+    let problem: Value = serde_json::from_str(&limited_response.body).unwrap();
     assert_eq!(problem["type"], "urn:hyperverge:problem:too-many-requests");
 
-    for client in [&other, &owner] {
+    for client in [&other_client, &owner] {
         assert_eq!(client.get("/api/v1/monitors").status, 200);
     }
     assert_eq!(server.client().get("/api/v1/monitors").status, 401);
@@ -30,7 +30,7 @@ fn rate_limited_token_does_not_affect_other_clients() {
     assert!(metrics.contains("hyperverge_http_requests_limited_total{limit=\"token\"} 1\n"));
 
     // The HTTP 429 response must also reach a client that is still uploading its body.
-    send_until_rate_limited(|_| busy.send("POST", "/api/v1/apply", &vec![b'x'; 8 << 20]));
+    send_until_rate_limited(|_| busy_client.send("POST", "/api/v1/apply", &vec![b'x'; 8 << 20]));
 }
 
 #[test]
@@ -38,12 +38,12 @@ fn session_refresh_does_not_reset_rate_limit() {
     let site = TestSite::new();
     let server = site.serve(&[LOW_RATE_LIMITS[0]]);
     site.create_organisation(&server, "first");
-    let anonymous = server.client();
-    let mut tokens = anonymous.post("/auth/login", &credentials("owner@first.example")).json();
+    let anonymous_client = server.client();
+    let mut tokens = anonymous_client.post("/auth/login", &credentials("owner@first.example")).json();
     let is_limited = (0..100).any(|_| {
         let body = json!({ "refresh_token": tokens["refresh_token"] });
-        tokens = anonymous.post("/auth/refresh", &body).json();
-        let client = anonymous.with_token(tokens["access_token"].as_str().unwrap());
+        tokens = anonymous_client.post("/auth/refresh", &body).json();
+        let client = anonymous_client.with_token(tokens["access_token"].as_str().unwrap());
         (0..5).any(|_| client.get("/monitors").status == 429)
     });
     assert!(is_limited);

@@ -22,7 +22,7 @@ fn serve_with_config(installation: &TestInstallation, text: &str, flags: &[&str]
 }
 
 #[test]
-fn reload_applies_changes_and_lists_restart_only_keys() {
+fn reload_applies_changes_and_lists_settings_that_need_restart() {
     let installation = TestInstallation::new();
     let mut server = serve_with_config(&installation, "", &[]);
 
@@ -67,23 +67,23 @@ fn invalid_configuration_is_not_applied() {
 fn reload_replaces_certificate_only_if_key_matches() {
     let installation = TestInstallation::new();
     let files = TlsFiles::new(&installation);
-    let old = self_signed();
-    let new = self_signed();
-    files.write(&old);
+    let old_identity = self_signed();
+    let new_identity = self_signed();
+    files.write(&old_identity);
     let [cert, key] = files.flags();
     let mut server = serve_with_config(&installation, "", &[&cert, &key]);
 
-    files.write_certificate(&new);
+    files.write_certificate(&new_identity);
     server.signal(Signal::HUP);
     server.wait_for_log(RELOAD_FAILED_MESSAGE);
-    assert!(is_ready(&server, old.cert.der()));
+    assert!(is_ready(&server, old_identity.cert.der()));
 
-    files.write(&new);
+    files.write(&new_identity);
     server.signal(Signal::HUP);
     server.wait_for_log("new connections use the renewed certificate");
     server.wait_for_log(RELOADED_MESSAGE);
-    assert!(is_ready(&server, new.cert.der()));
-    assert!(!is_ready(&server, old.cert.der()));
+    assert!(is_ready(&server, new_identity.cert.der()));
+    assert!(!is_ready(&server, old_identity.cert.der()));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use rustix::process::Signal;
 use std::time::{Duration, Instant};
 
 #[test]
-fn serves_probes_and_exits_cleanly_on_signal() {
+fn server_serves_health_endpoints_and_exits_cleanly_on_signal() {
     for signal in [Signal::TERM, Signal::INT] {
         let installation = TestInstallation::new();
         let server = installation.serve(&[]);
@@ -16,8 +16,8 @@ fn serves_probes_and_exits_cleanly_on_signal() {
         assert_eq!(status, 200);
         assert!(body.contains("hyperverge_build_info{"), "{body}");
         assert!(body.contains("http_requests_total{status=\"200\"} 3"), "{body}");
-        let listen = format!("server.listen={}", server.address);
-        let probe = installation.run(&["healthcheck", "--set", &listen], &[], "");
+        let listen_setting = format!("server.listen={}", server.address);
+        let probe = installation.run(&["healthcheck", "--set", &listen_setting], &[], "");
         assert_eq!(probe.code, Some(0), "{probe:?}");
 
         let start = monotonic();
@@ -38,28 +38,28 @@ fn monotonic() -> Instant {
 #[test]
 fn replica_with_different_keys_fails_to_start() {
     let installation = TestInstallation::new();
-    let first = installation.serve(&[]);
+    let first_server = installation.serve(&[]);
     let other_keys_dir = installation.path().join("others").display().to_string();
-    let rejected =
+    let output =
         installation.run(&["serve", "--set", &format!("keys.dir={other_keys_dir}")], &[], "");
-    assert_eq!(rejected.code, Some(1), "{rejected:?}");
-    assert!(rejected.stderr.contains("link.pem: is missing"), "{rejected:?}");
+    assert_eq!(output.code, Some(1), "{output:?}");
+    assert!(output.stderr.contains("link.pem: is missing"), "{output:?}");
 
     let seed = [("HYPERVERGE_KEYS__LINK", "07".repeat(32))];
     let environment = seed.each_ref().map(|(name, text)| (*name, text.as_str()));
-    let rejected = installation.run(&["serve"], &environment, "");
-    assert_eq!(rejected.code, Some(1), "{rejected:?}");
-    assert!(rejected.stderr.contains("the link key is not this installation's"), "{rejected:?}");
-    assert!(rejected.stderr.contains("[keys] dir"), "{rejected:?}");
+    let output = installation.run(&["serve"], &environment, "");
+    assert_eq!(output.code, Some(1), "{output:?}");
+    assert!(output.stderr.contains("the link key is not this installation's"), "{output:?}");
+    assert!(output.stderr.contains("[keys] dir"), "{output:?}");
 
-    let second = installation.serve(&["--roles", "scheduler,notifier"]);
-    assert_eq!(second.get("/ready").0, 200);
-    assert_eq!(second.get("/api/v1/openapi.json").0, 404, "only the role api has an API");
-    assert_eq!(first.get("/api/v1/openapi.json").0, 200);
+    let second_server = installation.serve(&["--roles", "scheduler,notifier"]);
+    assert_eq!(second_server.get("/ready").0, 200);
+    assert_eq!(second_server.get("/api/v1/openapi.json").0, 404, "only the role api has an API");
+    assert_eq!(first_server.get("/api/v1/openapi.json").0, 200);
 }
 
 #[test]
-fn api_role_starts_without_assignment_key() {
+fn api_role_starts_without_assignment_signing_key() {
     let installation = TestInstallation::new();
     drop(installation.serve(&[]));
     std::fs::remove_file(installation.path().join("keys/assignment.pem")).unwrap();
@@ -73,9 +73,9 @@ fn api_role_starts_without_assignment_key() {
 #[test]
 fn address_in_use_error_includes_address() {
     let installation = TestInstallation::new();
-    let first = installation.serve(&[]);
-    let listen = format!("server.listen={}", first.address);
-    let second = installation.run(&["serve", "--set", &listen], &[], "");
-    assert_eq!(second.code, Some(1));
-    assert!(second.stderr.contains(&format!("server.listen: {}", first.address)), "{second:?}");
+    let first_server = installation.serve(&[]);
+    let listen = format!("server.listen={}", first_server.address);
+    let second_output = installation.run(&["serve", "--set", &listen], &[], "");
+    assert_eq!(second_output.code, Some(1));
+    assert!(second_output.stderr.contains(&format!("server.listen: {}", first_server.address)), "{second_output:?}");
 }

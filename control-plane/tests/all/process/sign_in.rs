@@ -45,7 +45,7 @@ fn serve(installation: &TestInstallation) -> ServerProcess {
 }
 
 #[test]
-fn known_address_bypasses_lockout_after_restart() {
+fn sign_in_from_known_ip_bypasses_lockout_after_restart() {
     let installation = TestInstallation::new();
     let sign_in = |server: &ServerProcess| {
         post_credentials(server, "/auth/login", OWNER_IP, "ann@example.com", PASSWORD)
@@ -97,17 +97,17 @@ fn owner_recovery_works_while_server_runs() {
     let issuer = smtp_url.replace("smtp", "http");
     let mut environment = vec![("HYPERVERGE_MAIL__SMTP_URL", smtp_url.as_str())];
 
-    let recover = ["people", "recover", "Ann@example.com"];
-    let recovered = installation.run(&recover, &environment, "a new pass phrase\n");
-    assert!(recovered.stdout.contains("warning: the mail"), "{recovered:?}");
+    let recover_args = ["people", "recover", "Ann@example.com"];
+    let recover_output = installation.run(&recover_args, &environment, "a new pass phrase\n");
+    assert!(recover_output.stdout.contains("warning: the mail"), "{recover_output:?}");
     assert_eq!(
         post_credentials(&server, "/auth/login", OWNER_IP, "ann@example.com", "a new pass phrase"),
         200
     );
 
-    let link = ["people", "link", "ann@example.com", "--subject", "-17"];
-    assert!(installation.run(&link, &environment, "").stderr.contains("names no provider"));
+    let link_args = ["people", "link", "ann@example.com", "--subject", "-17"];
+    assert!(installation.run(&link_args, &environment, "").stderr.contains("names no provider"));
     environment.push(("HYPERVERGE_OIDC__ISSUER", &issuer));
-    let linked = installation.run(&link, &environment, "");
-    assert!(linked.stdout.starts_with("ann@example.com is linked to -17"), "{linked:?}");
+    let link_output = installation.run(&link_args, &environment, "");
+    assert!(link_output.stdout.starts_with("ann@example.com is linked to -17"), "{link_output:?}");
 }

@@ -76,9 +76,9 @@ fn tls_listener_serves_https_and_rejects_plaintext() {
         missing_key.stderr.contains("server.tls_key must be set together, or neither"),
         "{missing_key:?}"
     );
-    let swapped = format!("--set=server.tls_key={}", files.cert.display());
-    let rejected = installation.run(&["serve", &cert, &swapped], &[], "");
-    assert!(rejected.stderr.contains("cert.pem: holds no private key"), "{rejected:?}");
+    let cert_as_key_flag = format!("--set=server.tls_key={}", files.cert.display());
+    let output = installation.run(&["serve", &cert, &cert_as_key_flag], &[], "");
+    assert!(output.stderr.contains("cert.pem: holds no private key"), "{output:?}");
 
     let server = installation.serve(&[&cert, &key]);
     assert!(is_ready(&server, identity.cert.der()));
@@ -104,6 +104,6 @@ fn healthcheck_accepts_expired_and_mismatched_certificate() {
     let [cert, key] = files.flags();
     let server = installation.serve(&[&cert, &key]);
     let listen = format!("--set=server.listen={}", server.address);
-    let healthy = installation.run(&["healthcheck", &listen, &cert, &key], &[], "");
-    assert_eq!(healthy.code, Some(0), "{healthy:?}");
+    let output = installation.run(&["healthcheck", &listen, &cert, &key], &[], "");
+    assert_eq!(output.code, Some(0), "{output:?}");
 }

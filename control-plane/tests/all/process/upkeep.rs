@@ -34,17 +34,17 @@ async fn wait_until(
 }
 
 #[tokio::test]
-async fn erasure_resumes_after_kill() {
+async fn erasing_deleted_data_resumes_after_process_is_killed() {
     let installation = TestInstallation::new();
     let file = installation.path().join("cp.db");
     let mut database = LegacyDatabase::create(file, 512, SqliteAutoVacuum::None, 300).await;
     let rows = database.rows().await;
 
     for _ in 0..2 {
-        let before = erase_position(&mut database).await;
+        let initial_position = erase_position(&mut database).await;
         let server = ServerProcess::spawn(installation.command(&["serve"]));
         let position_at_kill =
-            wait_until(&mut database, |current| current > before || current.is_none()).await;
+            wait_until(&mut database, |current| current > initial_position || current.is_none()).await;
         server.signal(Signal::KILL);
         server.wait_for_exit();
         assert!(position_at_kill.is_some(), "it was done before it could be killed");

@@ -24,8 +24,8 @@ fn is_full_size() -> bool {
 
 /// Returns `full_size` if `HYPERVERGE_TEST_FULL_SIZE` is set, and `small_size` in a normal
 /// `make test-system` run.
-fn pick_size(small: usize, full: usize) -> usize {
-    if is_full_size() { full } else { small }
+fn pick_size(small_size: usize, full_size: usize) -> usize {
+    if is_full_size() { full_size } else { small_size }
 }
 
 /// Starts a server limited to 512 MiB. The limit covers all allocated memory, including pages that
@@ -110,7 +110,7 @@ fn server_stays_ready_under_heavy_apply_requests() {
 }
 
 #[test]
-fn server_stays_ready_under_other_heavy_requests() {
+fn server_stays_ready_under_memory_intensive_json_requests() {
     assert_survives(payloads::other_payloads(), pick_size(2, 16), pick_size(1, 1_000));
 }
 
@@ -132,7 +132,7 @@ fn server_stays_ready_during_large_valid_apply() {
 }
 
 #[test]
-fn apply_limits_resource_and_error_counts() {
+fn apply_caps_number_of_resources_and_reported_errors() {
     let site = TestSite::new();
     let server = serve_with_memory_limit(&site);
     let owner = site.create_organisation(&server, "first");
@@ -142,13 +142,13 @@ fn apply_limits_resource_and_error_counts() {
     let repeat_kind = |kind: &str, count| vec![json!({ "kind": kind }); count];
     let tiny_resources =
         format!(r#"{{"source":"a","resources":[{}0]}}"#, r#"{"a":0},"#.repeat(1_500_000));
-    for (response, rule) in [
+    for (response, expected_message) in [
         (owner.send("POST", APPLY_PATH, tiny_resources.as_bytes()), "at most 16000 resources"),
         (apply(repeat_kind("Monitor", 10_001)), "at most 10000 of the kind Monitor"),
         (owner.post(APPLY_PATH, &json!({ "source": "a", "resources": "x" })), "must be a list"),
         (apply(repeat_kind("Route", 201)), "at most 200 of the kind Route"),
     ] {
-        assert!(response.status == 422 && response.body.contains(rule), "{response:?}");
+        assert!(response.status == 422 && response.body.contains(expected_message), "{response:?}");
     }
 
     let result = apply([repeat_kind("Monitor", 10_000), repeat_kind("Route", 200)].concat()).json();

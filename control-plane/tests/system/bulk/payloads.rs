@@ -83,8 +83,8 @@ pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
 
     let labels = join_items(32, |n| format!("\"label-{n}\":\"{}\"", "v".repeat(20)));
     let headers = join_items(60, |n| format!("\"X-Field-{n}\":\"{}\"", "v".repeat(16)));
-    let valid = format!(r#""labels":{{{labels}}},"http":{{"headers":{{{headers}}}}}"#);
-    for (name, fields) in heavy_fields(1 << 19).into_iter().chain([("small valid values", valid)]) {
+    let valid_fields = format!(r#""labels":{{{labels}}},"http":{{"headers":{{{headers}}}}}"#);
+    for (name, fields) in heavy_fields(1 << 19).into_iter().chain([("small valid values", valid_fields)]) {
         bodies.push((
             name,
             request(fill_with(bytes, 10_000, |n| monitor_json(n, &fields))),
@@ -125,7 +125,7 @@ pub(super) fn other_payloads() -> Vec<Payload> {
     let bytes = (1 << 20) - 200;
     let change = |fields| format!(r#"{{"select":{{"labels":{{"a":"b"}}}},"change":{{{fields}}}}}"#);
     let page = |groups| format!(r#"{{"name":"a","title":"A","groups":[{groups}]}}"#);
-    let deepest = format!("\"labels\":[{}]", nested_objects(bytes / 500));
+    let deeply_nested_field = format!("\"labels\":[{}]", nested_objects(bytes / 500));
     let ids = fill_with(bytes, VALUE_COUNT, |n| format!("\"{n:032}\""));
     let groups = join_items(VALUE_COUNT / 3, |_| r#"{"name":"","parts":[]}"#.into());
     let monitors = "/api/v1/monitors";
@@ -139,9 +139,9 @@ pub(super) fn other_payloads() -> Vec<Payload> {
             &[422],
         ),
         ("endless name", "PATCH", monitors, change(format!("\"{}\":0", "a".repeat(bytes))), &[413]),
-        ("too deep", "PATCH", monitors, change(deepest.clone()), &[413]),
+        ("too deep", "PATCH", monitors, change(deeply_nested_field.clone()), &[413]),
         ("wrong groups", "POST", pages, page(groups), &[422]),
-        ("too deep", "POST", "/api/v1/dead-letters/replay", format!("{{{deepest}}}"), &[413]),
+        ("too deep", "POST", "/api/v1/dead-letters/replay", format!("{{{deeply_nested_field}}}"), &[413]),
         (
             "tiny items",
             "POST",

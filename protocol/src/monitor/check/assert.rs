@@ -27,15 +27,15 @@ impl Scope<'_> {
 
     fn check_parsed(
         &self,
-        parsed: Result<Expression, CompileError>,
+        parse_result: Result<Expression, CompileError>,
         field: &str,
         problems: &mut Problems,
     ) {
-        let expression = match parsed {
+        let expression = match parse_result {
             Ok(expression) => expression,
             Err(error) => return problems.require(false, field, error.to_string()),
         };
-        problems.charge_patterns(field, &expression.patterns());
+        problems.record_pattern_usage(field, &expression.patterns());
         if let Some(name) = expression.value_names().find(|name| !self.values.contains(name)) {
             problems.require(
                 false,
@@ -47,9 +47,9 @@ impl Scope<'_> {
 }
 
 pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
-    let captured = spec.flow.steps.iter().flat_map(|step| step.take.keys()).map(String::as_str);
+    let captured_names = spec.flow.steps.iter().flat_map(|step| step.take.keys()).map(String::as_str);
     let has_uuid = spec.kind == Kind::Flow || spec.http.placeholders;
-    let values = captured.chain(has_uuid.then_some(UUID)).collect();
+    let values = captured_names.chain(has_uuid.then_some(UUID)).collect();
     let scope = Scope { kind: spec.kind, values: &values };
     check_measure(spec, &scope, problems);
 

@@ -170,11 +170,11 @@ fn check_headers(http: &HttpOptions, problems: &mut Problems) {
         return problems.require(false, field, "must be at most 16384 bytes together");
     }
 
-    let mut seen = BTreeSet::new();
+    let mut seen_names = BTreeSet::new();
     for (name, value) in &http.headers {
         check_header(name, value, problems);
         problems.require(
-            seen.insert(name.to_ascii_lowercase()),
+            seen_names.insert(name.to_ascii_lowercase()),
             &format!("{field}.{name}"),
             "must not repeat a header in other letters",
         );

@@ -133,10 +133,10 @@ fn check_regions(spec: &MonitorSpec, problems: &mut Problems) {
 
 fn check_policy(spec: &MonitorSpec, problems: &mut Problems) {
     let policy = &spec.policy;
-    for (field, streak) in
+    for (field, consecutive_checks) in
         [("policy.fail_after", policy.fail_after), ("policy.recover_after", policy.recover_after)]
     {
-        problems.require((1..=limits::STREAK_MAX).contains(&streak), field, "must be 1 to 100");
+        problems.require((1..=limits::STREAK_MAX).contains(&consecutive_checks), field, "must be 1 to 100");
     }
 
     if let Some(stale_after) = policy.stale_after {
@@ -207,11 +207,11 @@ fn check_lists(spec: &MonitorSpec, problems: &mut Problems) {
     if spec.depends_on.len() > limits::MAX_DEPENDENCIES {
         problems.require(false, "depends_on", "must be at most 16 monitors");
     } else {
-        for (index, parent) in spec.depends_on.iter().enumerate() {
+        for (index, dependency) in spec.depends_on.iter().enumerate() {
             let field = format!("depends_on[{index}]");
-            problems.require(is_slug(parent), &field, NAME_RULE);
-            problems.require(*parent != spec.name, &field, "must not be the monitor itself");
-            problems.require(!spec.depends_on[..index].contains(parent), &field, "must not repeat");
+            problems.require(is_slug(dependency), &field, NAME_RULE);
+            problems.require(*dependency != spec.name, &field, "must not be the monitor itself");
+            problems.require(!spec.depends_on[..index].contains(dependency), &field, "must not repeat");
         }
     }
 

@@ -32,14 +32,14 @@ impl Problems {
             return;
         }
         match Pattern::parse(source) {
-            Ok(pattern) => self.charge_patterns(field, &[&pattern]),
+            Ok(pattern) => self.record_pattern_usage(field, &[&pattern]),
             Err(error) => self.require(false, field, error.to_string()),
         }
     }
 
     /// Counts compiled patterns towards the monitor's limits. Only the first field to exceed a
     /// limit is reported.
-    pub(crate) fn charge_patterns(&mut self, field: &str, patterns: &[&Pattern]) {
+    pub(crate) fn record_pattern_usage(&mut self, field: &str, patterns: &[&Pattern]) {
         if !self.pattern_usage.is_within_budget() {
             return;
         }

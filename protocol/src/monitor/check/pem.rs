@@ -37,21 +37,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn block_labels_requires_well_formed_pem() {
+    fn pem_parser_rejects_malformed_blocks() {
         let block = "-----BEGIN A-----\nAAAA\nBBBB\n-----END A-----\n";
         assert_eq!(block_labels(""), Some(vec![]));
         assert_eq!(block_labels("nonsense"), Some(vec![]));
         assert_eq!(block_labels(block), Some(vec!["A"]));
         assert_eq!(block_labels(&block.replace('\n', "\r\n")), Some(vec!["A"]));
         assert_eq!(block_labels(&format!("a comment\n{block}\n{block}")), Some(vec!["A", "A"]));
-        for malformed in [
+        for malformed_pem in [
             "-----BEGIN A-----\nAAAA\n",
             "-----BEGIN A-----\n-----END A-----\n",
             "-----BEGIN A-----\nAAAA\n-----END B-----\n",
             "-----BEGIN A-----\nA!\n-----END A-----\n",
             "-----BEGIN A-----\nProc-Type: 4,ENCRYPTED\n\nAAAA\n-----END A-----\n",
         ] {
-            assert_eq!(block_labels(malformed), None, "{malformed}");
+            assert_eq!(block_labels(malformed_pem), None, "{malformed_pem}");
         }
     }
 }

@@ -50,11 +50,11 @@ impl HttpOptions {
     pub fn expand_graphql(&self) -> Cow<'_, Self> {
         let Some(graphql) = &self.graphql else { return Cow::Borrowed(self) };
         let body = Some(graphql.body());
-        let mut expanded = Self { method: Method::Post, body, graphql: None, ..self.clone() };
-        if !expanded.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
-            expanded.headers.insert("content-type".to_owned(), "application/json".to_owned());
+        let mut expanded_options = Self { method: Method::Post, body, graphql: None, ..self.clone() };
+        if !expanded_options.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
+            expanded_options.headers.insert("content-type".to_owned(), "application/json".to_owned());
         }
-        Cow::Owned(expanded)
+        Cow::Owned(expanded_options)
     }
 
     #[deprecated(note = "renamed to `expand_graphql`")]
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn body_escapes_placeholder_syntax_in_query() {
+    fn braces_in_graphql_query_are_not_treated_as_placeholders() {
         let request = json!({ "query": "{ a(b: \"{{c}}\") }", "variables": { "d": ["{{uuid}}"] } });
         let graphql = Graphql::deserialize(&request).expect("a request");
         assert_eq!(serde_json::from_str::<Value>(&graphql.body()).expect("JSON"), request);

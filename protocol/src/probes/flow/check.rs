@@ -20,7 +20,7 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
         "must be 1 to 20 steps",
     );
 
-    let mut captured = BTreeSet::from([UUID]);
+    let mut captured_names = BTreeSet::from([UUID]);
     for (index, step) in steps.iter().enumerate().take(MAX_FLOW_STEPS) {
         let step_field = format!("flow.steps[{index}]");
         let is_valid_name = (1..=MAX_NAME_BYTES).contains(&step.name.len())
@@ -40,16 +40,16 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
         check_step_url(spec, step, &step_field, problems);
         for name in step.placeholders() {
             let message = format!("uses {{{{{name}}}}}, which no earlier step takes");
-            problems.require(captured.contains(name) || is_built_in(name), &step_field, message);
+            problems.require(captured_names.contains(name) || is_built_in(name), &step_field, message);
         }
 
         check_request(step, &step_field, problems);
         check_polling(spec, step, &step_field, problems);
-        check_expressions(step, &step_field, &captured, problems);
+        check_expressions(step, &step_field, &captured_names, problems);
         if let Some(Err(error)) = step.warn.schema.as_ref().map(Schema::compile) {
             problems.require(false, &format!("{step_field}.warn.schema"), error.to_string());
         }
-        captured.extend(step.take.keys().map(String::as_str));
+        captured_names.extend(step.take.keys().map(String::as_str));
     }
 }
 
@@ -103,9 +103,9 @@ fn check_request(step: &FlowStep, step_field: &str, problems: &mut Problems) {
     }
 
     if let Some(credentials) = &step.auth {
-        let expanded = credentials.expand_placeholders(|_| "x".to_owned());
+        let expanded_credentials = credentials.expand_placeholders(|_| "x".to_owned());
         auth::check(
-            &expanded,
+            &expanded_credentials,
             &format!("{step_field}.auth"),
             ("its headers", &step.headers),
             problems,
@@ -130,10 +130,10 @@ fn check_polling(spec: &MonitorSpec, step: &FlowStep, step_field: &str, problems
 fn check_expressions(
     step: &FlowStep,
     step_field: &str,
-    captured: &BTreeSet<&str>,
+    captured_names: &BTreeSet<&str>,
     problems: &mut Problems,
 ) {
-    let scope = assert::Scope { kind: Kind::Http, values: captured };
+    let scope = assert::Scope { kind: Kind::Http, values: captured_names };
     problems.require(
         step.assert.len() <= MAX_ASSERTIONS,
         &format!("{step_field}.assert"),

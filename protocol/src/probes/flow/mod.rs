@@ -141,7 +141,7 @@ impl FlowStep {
 
     /// Returns the delay between attempts when `until` is set.
     pub fn pause(&self) -> Duration {
-        self.every.map_or(Duration::from_secs(1), |every| every.0)
+        self.every.map_or(Duration::from_secs(1), |delay| delay.0)
     }
 }
 

@@ -9,10 +9,10 @@ const MAX_PREFIX_BYTES: usize = 64;
 /// If `name` is in an opening tag, such as `<password>`, returns the range of the element's
 /// content.
 pub(super) fn element_content(text: &str, name: &Range<usize>) -> Option<Range<usize>> {
-    let before = &text[..name.start];
+    let preceding_text = &text[..name.start];
     let is_name_char = |c: char| c.is_ascii_alphanumeric() || "_-.:".contains(c);
-    let prefix_len = before.len() - before.trim_end_matches(is_name_char).len();
-    if prefix_len > MAX_PREFIX_BYTES || !before[..before.len() - prefix_len].ends_with('<') {
+    let prefix_len = preceding_text.len() - preceding_text.trim_end_matches(is_name_char).len();
+    if prefix_len > MAX_PREFIX_BYTES || !preceding_text[..preceding_text.len() - prefix_len].ends_with('<') {
         return None;
     }
 
@@ -36,34 +36,34 @@ pub(super) fn named_value(text: &str, word: &Range<usize>) -> Option<Range<usize
         return None;
     }
 
-    let after = &text[word.end..];
-    let declared_name = after.trim_start_matches(['=', '"', '\'', '>', ' ']);
+    let following_text = &text[word.end..];
+    let declared_name = following_text.trim_start_matches(['=', '"', '\'', '>', ' ']);
     let end = declared_name
         .find(['"', '\'', '<', '>', ' ', '\r', '\n', ';', '/'])
         .unwrap_or(declared_name.len());
-    if declared_name.len() == after.len() || !names::is_secret(&declared_name[..end]) {
+    if declared_name.len() == following_text.len() || !names::is_secret(&declared_name[..end]) {
         return None;
     }
 
     let name_end = text.len() - declared_name.len() + end;
-    let before = &text[..word.start];
-    let line_start = before.rfind('\n').map_or(0, |index| index + 1);
-    if before[line_start..].contains("form-data") {
+    let preceding_text = &text[..word.start];
+    let line_start = preceding_text.rfind('\n').map_or(0, |index| index + 1);
+    if preceding_text[line_start..].contains("form-data") {
         return multipart_content(text, name_end);
     }
     let is_inside_tag =
-        before.rfind(['<', '>']).is_some_and(|index| before[index..].starts_with('<'));
+        preceding_text.rfind(['<', '>']).is_some_and(|index| preceding_text[index..].starts_with('<'));
     if is_inside_tag { tag_value(text, name_end) } else { None }
 }
 
 /// Returns the range of a multipart part's content. `header_offset` is a position in the part's
 /// last header line.
-fn multipart_content(text: &str, from: usize) -> Option<Range<usize>> {
-    let head = &text[from..];
+fn multipart_content(text: &str, header_offset: usize) -> Option<Range<usize>> {
+    let head = &text[header_offset..];
     let header_ends = ["\r\n\r\n", "\n\n"]
         .into_iter()
         .filter_map(|separator| Some(head.find(separator)? + separator.len()));
-    let start = from + header_ends.min()?;
+    let start = header_offset + header_ends.min()?;
     let content = &text[start..];
     let end = content.find("\n--").unwrap_or(content.len());
     Some(start..start + content[..end].trim_end_matches('\r').len())
@@ -71,16 +71,16 @@ fn multipart_content(text: &str, from: usize) -> Option<Range<usize>> {
 
 /// Returns the range of the value after offset `name_end`. This is a `value` or `content`
 /// attribute, a `<value>` element, or else the element's own text.
-fn tag_value(text: &str, from: usize) -> Option<Range<usize>> {
-    let tag_end = from + text[from..].find('>')?;
-    let tag = &text[from..tag_end];
-    let lower = tag.to_ascii_lowercase();
-    let find_attribute_end = |name: &&str| Some(lower.find(name)? + name.len());
+fn tag_value(text: &str, name_end: usize) -> Option<Range<usize>> {
+    let tag_end = name_end + text[name_end..].find('>')?;
+    let tag = &text[name_end..tag_end];
+    let lowercase_tag = tag.to_ascii_lowercase();
+    let find_attribute_end = |name: &&str| Some(lowercase_tag.find(name)? + name.len());
     if let Some(end) = ["value", "content="].iter().find_map(find_attribute_end) {
-        let quoted = tag[end..].trim_start_matches(['=', ' ']);
-        let quote = quoted.chars().next().filter(|c| "\"'".contains(*c))?;
-        let start = tag_end - quoted.len() + 1;
-        return Some(start..start + quoted[1..].find(quote)?);
+        let quoted_value = tag[end..].trim_start_matches(['=', ' ']);
+        let quote = quoted_value.chars().next().filter(|c| "\"'".contains(*c))?;
+        let start = tag_end - quoted_value.len() + 1;
+        return Some(start..start + quoted_value[1..].find(quote)?);
     }
 
     let content = &text[tag_end + 1..];
@@ -98,7 +98,7 @@ mod tests {
     use crate::redaction::fields::text;
 
     #[test]
-    fn redacts_elements_attributes_and_multipart_fields() {
+    fn secrets_in_xml_and_multipart_bodies_are_redacted() {
         for (text, expected) in [
             (
                 "<a><Password x='1'>p&amp;w</Password><b>1</b></a>",

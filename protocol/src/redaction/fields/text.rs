@@ -38,9 +38,9 @@ struct TextScanner<'a> {
 impl TextScanner<'_> {
     /// Returns the range of the next word, which consists of letters, digits and the punctuation
     /// allowed in names.
-    fn next_word(&self, from: usize) -> Option<Range<usize>> {
+    fn next_word(&self, search_start: usize) -> Option<Range<usize>> {
         let is_word_char = |c: char| c.is_alphanumeric() || "_-.%".contains(c);
-        let start = from + self.text[from..].find(is_word_char)?;
+        let start = search_start + self.text[search_start..].find(is_word_char)?;
         let rest = &self.text[start..];
         let end = start + rest.find(|c| !is_word_char(c)).unwrap_or(rest.len());
         // Exclude the letter of a preceding escape sequence, such as `\t`, from the word.
@@ -53,8 +53,8 @@ impl TextScanner<'_> {
     /// Returns the range of the secret introduced by `word`, if any.
     fn secret_after(&self, word: &Range<usize>) -> Option<Range<usize>> {
         let name = &self.text[word.clone()];
-        let after = &self.text[word.end..];
-        if after.starts_with("://") {
+        let following_text = &self.text[word.end..];
+        if following_text.starts_with("://") {
             return self.url_password(word.end + 3);
         }
         if ["bearer", "basic", "token"].contains(&name.to_ascii_lowercase().as_str()) {
@@ -95,32 +95,32 @@ impl TextScanner<'_> {
     /// Returns the range of the value after `name: ` or `name=`.
     fn assigned_value(&self, word: &Range<usize>) -> Option<Range<usize>> {
         let closing_chars = ['\\', '"', '\'', '`', ']', ' ', '\t'];
-        let after = self.text[word.end..].trim_start_matches(closing_chars);
-        let separator = after.chars().next().filter(|separator| "=:".contains(*separator))?;
-        let after = after[1..].strip_prefix('>').unwrap_or(&after[1..]);
-        let value = after.trim_start_matches([' ', '\t']);
-        let from = self.text.len() - value.len();
+        let after_name = self.text[word.end..].trim_start_matches(closing_chars);
+        let separator = after_name.chars().next().filter(|separator| "=:".contains(*separator))?;
+        let after_separator = after_name[1..].strip_prefix('>').unwrap_or(&after_name[1..]);
+        let value = after_separator.trim_start_matches([' ', '\t']);
+        let value_start = self.text.len() - value.len();
         if self.is_graphql_variable(value) {
             return None;
         }
-        if let Some(to) = self.quoted_value_end(from) {
-            return Some(from..to);
+        if let Some(value_end) = self.quoted_value_end(value_start) {
+            return Some(value_start..value_end);
         }
 
-        let stop_at_ampersand = separator == '=' && value.len() == after.len();
-        let to = self.line_end(from, stop_at_ampersand);
-        let mut line = self.text[from..to].trim_end();
+        let stop_at_ampersand = separator == '=' && value.len() == after_separator.len();
+        let value_end = self.line_end(value_start, stop_at_ampersand);
+        let mut line = self.text[value_start..value_end].trim_end();
 
         // Inside brackets, as in `{ user: me, key: x }` or `orders(key: x)`, the value ends at the
         // next delimiter rather than at the end of the line.
-        let opener = self.text[..word.start].rfind(['\n', '{', '(']);
-        if opener.is_some_and(|index| !self.text[index..].starts_with('\n')) {
+        let last_bracket_or_newline = self.text[..word.start].rfind(['\n', '{', '(']);
+        if last_bracket_or_newline.is_some_and(|index| !self.text[index..].starts_with('\n')) {
             line = &line[..line.find([',', ')', '}']).unwrap_or(line.len())];
         }
         if separator == ':' && (line.is_empty() || line.starts_with(['|', '>'])) {
-            return Some(from..self.yaml_block_end(word.start, to));
+            return Some(value_start..self.yaml_block_end(word.start, value_end));
         }
-        Some(from..from + line.len())
+        Some(value_start..value_start + line.len())
     }
 
     /// Returns `true` if `value` refers to a declared GraphQL variable, such as `$key` with
@@ -132,19 +132,19 @@ impl TextScanner<'_> {
     }
 
     /// If a quoted value starts at `value_start`, returns the offset just past its closing quote.
-    fn quoted_value_end(&self, from: usize) -> Option<usize> {
-        let value = &self.text[from..];
+    fn quoted_value_end(&self, value_start: usize) -> Option<usize> {
+        let value = &self.text[value_start..];
         let backslashes = value.len() - value.trim_start_matches('\\').len();
         let quote = value[backslashes..].chars().next().filter(|c| "\"'`".contains(*c))?;
 
         let mut pos = backslashes + 1;
         loop {
             let quote_pos = pos + value[pos..].find(quote)?;
-            let before = &value[..quote_pos];
-            let escapes = before.len() - before.trim_end_matches('\\').len();
+            let preceding_text = &value[..quote_pos];
+            let escapes = preceding_text.len() - preceding_text.trim_end_matches('\\').len();
             // A quote with more backslashes than the opening quote belongs to a nested string.
             if escapes == backslashes || backslashes == 0 && escapes.is_multiple_of(2) {
-                return Some(from + quote_pos + 1);
+                return Some(value_start + quote_pos + 1);
             }
             pos = quote_pos + 1;
         }
@@ -152,13 +152,13 @@ impl TextScanner<'_> {
 
     /// Returns the end of the line that contains `start`, or of the key-value pair if
     /// `stop_at_ampersand` is set.
-    fn line_end(&self, from: usize, stop_at_ampersand: bool) -> usize {
-        let mut chars = self.text[from..].char_indices();
+    fn line_end(&self, start: usize, stop_at_ampersand: bool) -> usize {
+        let mut chars = self.text[start..].char_indices();
         while let Some((offset, c)) = chars.next() {
             let is_end = "\n\r".contains(c) || stop_at_ampersand && c == '&';
             let is_escape = self.is_json_escaped && c == '\\';
             if is_end || is_escape && chars.next().is_some_and(|(_, c)| "nr".contains(c)) {
-                return from + offset;
+                return start + offset;
             }
         }
         self.text.len()
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn value_boundaries_follow_format_syntax() {
+    fn redaction_hides_secret_values_and_keeps_surrounding_text() {
         for (text, expected) in [
             (
                 "login:\n  user: me\n  password: a b, c\n  x: 1\n",

@@ -95,14 +95,14 @@ fn measure(case: &Case) -> [Duration; 2] {
     let addresses =
         (1..=case.address_count).map(|octet| SocketAddr::from(([127, 0, 0, octet], case.port)));
     let addresses: Vec<SocketAddr> = addresses.collect();
-    let prepared =
+    let monitors =
         addresses.iter().map(|addr| PreparedMonitor::new(&context, &case.monitor(*addr)));
-    let prepared: Vec<PreparedMonitor> = prepared.collect();
+    let monitors: Vec<PreparedMonitor> = monitors.collect();
     let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
 
     let workers = |use_baseline: bool| {
         let addresses = &addresses;
-        let prepared = &prepared;
+        let monitors = &monitors;
         let context = &context;
         let check = &check;
         (0..CONCURRENCY).map(move |worker| async move {
@@ -111,7 +111,7 @@ fn measure(case: &Case) -> [Duration; 2] {
                 if use_baseline {
                     (case.baseline_client)(addresses[index]).await;
                 } else {
-                    let observation = prepared[index].run(context, check).await;
+                    let observation = monitors[index].run(context, check).await;
                     assert_eq!(observation.outcome, Outcome::Ok, "{}: {observation:?}", case.kind);
                 }
             }

@@ -119,8 +119,8 @@ async fn baseline_client(addr: SocketAddr) {
     let server_kexinit = conn.read_message().await.expect("what the server can");
 
     let secret = EphemeralPrivateKey::generate(&X25519, &SystemRandom::new()).expect("a secret");
-    let public = secret.compute_public_key().expect("its public half");
-    conn.send(&encode_packet(&[&[30], &encode_fields(&[public.as_ref()])[..]].concat()))
+    let public_key = secret.compute_public_key().expect("its public half");
+    conn.send(&encode_packet(&[&[30], &encode_fields(&[public_key.as_ref()])[..]].concat()))
         .await
         .expect("said");
     let reply = conn.read_message().await.expect("a reply");
@@ -132,7 +132,7 @@ async fn baseline_client(addr: SocketAddr) {
         &client_kexinit,
         &server_kexinit,
         reply[0],
-        public.as_ref(),
+        public_key.as_ref(),
         reply[1],
     ];
     let hash = exchange_hash(secret, reply[1], transcript);

@@ -58,7 +58,7 @@ pub(crate) async fn commit_events(fixture: &Fixture, channels: &[ChannelId], eve
 
 async fn measure_hyperverge(load: &LoadGenerator) -> LatencyStats {
     let fixture = Fixture::new().await;
-    let _running = fixture.spawn_notifier(DeliveryTimings::default());
+    let _notifier = fixture.spawn_notifier(DeliveryTimings::default());
     let (url, arrivals) = start_healthy_receiver(load.event_count).await;
     let (channel, _) = fixture.add_webhook(&url).await;
     let start_times =

@@ -48,8 +48,8 @@ impl LoadGenerator {
         let mut start_times = Vec::with_capacity(self.event_count);
         while start_times.len() < self.event_count {
             ticks.tick().await;
-            let due = (start.elapsed().as_secs_f64() * self.rate as f64) as usize + 1;
-            let batch: Vec<usize> = (start_times.len()..due.min(self.event_count)).collect();
+            let due_count = (start.elapsed().as_secs_f64() * self.rate as f64) as usize + 1;
+            let batch: Vec<usize> = (start_times.len()..due_count.min(self.event_count)).collect();
             start_times.resize(start_times.len() + batch.len(), clock::monotonic());
             if !batch.is_empty() {
                 send(batch).await;

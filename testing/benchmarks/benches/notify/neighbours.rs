@@ -14,7 +14,7 @@ const MAX_P99_LATENCY: Duration = Duration::from_secs(1);
 pub(crate) async fn run() -> Option<String> {
     let load = LoadGenerator::new(EVENTS_PER_SECOND);
     let fixture = Fixture::new().await;
-    let _running = fixture.spawn_notifier(DeliveryTimings::default());
+    let _notifier = fixture.spawn_notifier(DeliveryTimings::default());
     let mut channels = Vec::new();
     let mut receivers = Vec::new();
     for _ in 0..2 {

@@ -31,9 +31,9 @@ impl Arrivals {
     /// Waits until all events have arrived and returns their arrival times.
     pub(crate) async fn wait_for_all(&self) -> Vec<Instant> {
         loop {
-            let arrived: Option<Vec<Instant>> =
+            let arrival_times: Option<Vec<Instant>> =
                 self.times.lock().unwrap().iter().copied().collect();
-            match arrived {
+            match arrival_times {
                 Some(arrived) => return arrived,
                 None => tokio::time::sleep(Duration::from_millis(50)).await,
             }
@@ -60,20 +60,20 @@ pub(crate) async fn start_healthy_receiver(event_count: usize) -> (String, Arc<A
 /// URLs.
 pub(crate) async fn start_faulty_receivers() -> [String; 4] {
     let error_response = |status: u16| Response::builder().status(status);
-    let trickle = async move || {
+    let slow_handler = async move || {
         let body = stream::unfold((), async |()| {
             tokio::time::sleep(Duration::from_millis(500)).await;
             Some((Ok::<_, std::io::Error>(Bytes::from_static(b"x")), ()))
         });
         error_response(500).body(Body::from_stream(body)).unwrap()
     };
-    let large = async move || error_response(500).body(Body::from(vec![b'x'; 10_000_000])).unwrap();
-    let rate_limited =
+    let large_body_handler = async move || error_response(500).body(Body::from(vec![b'x'; 10_000_000])).unwrap();
+    let rate_limit_handler =
         async move || error_response(429).header("retry-after", "2").body(Body::empty()).unwrap();
     [
         serve(Router::new().route("/", post(std::future::pending::<()>))).await,
-        serve(Router::new().route("/", post(trickle))).await,
-        serve(Router::new().route("/", post(large))).await,
-        serve(Router::new().route("/", post(rate_limited))).await,
+        serve(Router::new().route("/", post(slow_handler))).await,
+        serve(Router::new().route("/", post(large_body_handler))).await,
+        serve(Router::new().route("/", post(rate_limit_handler))).await,
     ]
 }

@@ -78,7 +78,7 @@ pub(super) fn accuracy_stats(pairs: &[(f64, f64)]) -> AccuracyStats {
     let error_quantile = |fraction| {
         quantile(pairs.iter().map(|(reported, actual)| (reported - actual).abs()), fraction)
     };
-    let accurate = pairs
+    let accurate_pairs = pairs
         .iter()
         .filter(|(reported, actual)| (reported - actual).abs() <= f64::max(1.0, actual * 0.02));
     AccuracyStats {
@@ -88,7 +88,7 @@ pub(super) fn accuracy_stats(pairs: &[(f64, f64)]) -> AccuracyStats {
         p50_ms: error_quantile(0.5),
         p99_ms: error_quantile(0.99),
         worst_ms: error_quantile(1.0),
-        accurate_percent: 100.0 * accurate.count() as f64 / pairs.len() as f64,
+        accurate_percent: 100.0 * accurate_pairs.count() as f64 / pairs.len() as f64,
     }
 }
 

@@ -58,12 +58,12 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         let arrival_p99 = quantile(arrival_delays, 0.99);
         let reported_delay =
             |fraction| quantile(rows.iter().map(|row| row.start_delay_ms()), fraction);
-        let failed = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
+        let failed_checks = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
         let missed = run.missed_by_monitor();
         let missed = missed.iter().filter(|(monitor, _)| is_healthy(*monitor));
         let missed = missed.map(|(_, slots)| slots).sum::<u64>();
         lateness.push((reported_delay(0.99), arrival_p99));
-        affected_checks += missed + failed as u64;
+        affected_checks += missed + failed_checks as u64;
 
         table.add_row([
             name.to_owned(),
@@ -72,20 +72,20 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
             format_decimal(reported_delay(1.0), 1),
             format_decimal(arrival_p99, 1),
             rows.len().to_string(),
-            failed.to_string(),
+            failed_checks.to_string(),
             missed.to_string(),
         ]);
         table.add_note(summarise_run(&run));
     }
 
     if let [healthy, hung] = lateness[..] {
-        let reported = hung.0 - healthy.0;
-        let observed = hung.1 - healthy.1;
+        let reported_increase = hung.0 - healthy.0;
+        let observed_increase = hung.1 - healthy.1;
         table.add_goal(
             "hung targets: what they add to the others' lateness, p99, ms",
             "under 1",
-            format!("{reported:+.2} reported, {observed:+.1} by the target's log"),
-            reported < 1.0 && observed < 1.0,
+            format!("{reported_increase:+.2} reported, {observed_increase:+.1} by the target's log"),
+            reported_increase < 1.0 && observed_increase < 1.0,
         );
     }
     let goal_name = "hung targets: checks of the others not ok, or missed";

@@ -92,13 +92,13 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     }
 
     let rows: Vec<CheckRow> = runs.iter().flat_map(crate::agent::AgentRun::rows).collect();
-    let failed = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
+    let failed_checks = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
     let goal_name = "icmp: pings of a host that answers that are not ok";
     table.add_goal(
         goal_name,
         "0",
-        format!("{failed} of {}", rows.len()),
-        failed == 0 && !rows.is_empty(),
+        format!("{failed_checks} of {}", rows.len()),
+        failed_checks == 0 && !rows.is_empty(),
     );
 
     for (name, samples) in [

@@ -92,8 +92,8 @@ impl Fixture {
         text.push_str(&table);
         std::fs::write(&arguments.out, &text)?;
 
-        let missed = goals.iter().filter(|goal| !goal.met).count();
-        anyhow::ensure!(missed == 0, "{missed} of {} goals are not met", goals.len());
+        let missed_goals = goals.iter().filter(|goal| !goal.met).count();
+        anyhow::ensure!(missed_goals == 0, "{missed_goals} of {} goals are not met", goals.len());
         Ok(())
     }
 

@@ -14,22 +14,22 @@ use std::time::Duration;
 pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     // Measure capacity by offering more load than any core can handle.
     let workload = Workload::new(30_000, 1_000, http_spec);
-    let saturated = fixture
+    let saturated_run = fixture
         .agent
         .run(workload, &fixture.nginx, Duration::from_secs(4), fixture.window_secs)
         .await?;
-    let capacity = saturated.window.rate();
+    let capacity = saturated_run.window.rate();
 
     let server = DelayServer::start(&fixture.dir, &fixture.nginx).await?;
-    let offered = (capacity * 2.0 / 1_000.0).round() as u32 * 1_000;
-    let workload = Workload::new(offered, 1_000, mixed_spec);
+    let offered_rate = (capacity * 2.0 / 1_000.0).round() as u32 * 1_000;
+    let workload = Workload::new(offered_rate, 1_000, mixed_spec);
     let seconds = fixture.window_secs * 3;
     let run = fixture.agent.run(workload, &fixture.nginx, Duration::from_secs(4), seconds).await?;
     let accuracy = measure_accuracy(&run, &server.stop().await?, accuracy::processing_ms);
 
     let rows = run.rows();
     let mut checks_per_monitor: BTreeMap<u32, f64> =
-        (0..offered).map(|monitor| (monitor, 0.0)).collect();
+        (0..offered_rate).map(|monitor| (monitor, 0.0)).collect();
     for row in &rows {
         *checks_per_monitor.entry(row.monitor).or_default() += 1.0;
     }
@@ -38,14 +38,14 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let mut table = Table::new("overload: twice the capacity is offered", &["", "figure"]);
     let mut add_row = |name: &str, value: String| table.add_row([name.to_owned(), value]);
     add_row("capacity (30,000/s offered), checks/s", format_decimal(capacity, 0));
-    add_row("CPU µs for a check there", format_decimal(saturated.window.cpu_us_per_request(), 1));
-    add_row("offered, checks/s", offered.to_string());
+    add_row("CPU µs for a check there", format_decimal(saturated_run.window.cpu_us_per_request(), 1));
+    add_row("offered, checks/s", offered_rate.to_string());
     add_row("made, checks/s", format_decimal(rows.len() as f64 / run.window.seconds, 0));
     add_row("outcomes", format!("{:?}", AgentResults::count_outcomes(&rows)));
     add_row("slots missed", run.missed_slots().to_string());
-    let due = f64::from(offered) * (run.window_end_ms - run.window_start_ms) as f64 / 1_000.0;
-    let unaccounted = due - rows.len() as f64 - run.missed_slots() as f64;
-    add_row("slots unaccounted for", unaccounted.round().to_string());
+    let scheduled_checks = f64::from(offered_rate) * (run.window_end_ms - run.window_start_ms) as f64 / 1_000.0;
+    let unaccounted_checks = scheduled_checks - rows.len() as f64 - run.missed_slots() as f64;
+    add_row("slots unaccounted for", unaccounted_checks.round().to_string());
     add_row(
         "checks of one monitor, of the slots due: least, p1, p50, p99, most",
         format!(
@@ -66,18 +66,18 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         ),
     );
 
-    let failed = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
+    let failed_checks = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
     table.add_goal(
         "overload: healthy targets not reported ok",
         "0",
-        failed.to_string(),
-        failed == 0,
+        failed_checks.to_string(),
+        failed_checks == 0,
     );
     table.add_goal(
         "overload: slots neither made nor counted as missed",
         "under 0.1 %",
-        format!("{:.3} %", 100.0 * unaccounted / due),
-        unaccounted.abs() < due * 0.001,
+        format!("{:.3} %", 100.0 * unaccounted_checks / scheduled_checks),
+        unaccounted_checks.abs() < scheduled_checks * 0.001,
     );
     table.add_goal(
         "overload: checks of one monitor, least and most",

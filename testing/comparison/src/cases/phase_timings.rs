@@ -60,8 +60,8 @@ fn host_name(index: u32) -> String {
 }
 
 pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
-    let (saturated, _) = measure(fixture, SATURATING_RATE).await?;
-    let capacity = saturated.rows().len() as f64 / saturated.window.seconds;
+    let (saturated_run, _) = measure(fixture, SATURATING_RATE).await?;
+    let capacity = saturated_run.rows().len() as f64 / saturated_run.window.seconds;
     let (run, server_timings) = measure(fixture, (capacity * LOAD_FACTOR) as u32).await?;
     let rows = run.rows();
     let rate = rows.len() as f64 / run.window.seconds;
@@ -88,7 +88,7 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
             format!("true times at 80 % of the highest rate: {phase} within 1 ms or 2 %");
         table.add_goal(goal_name, accuracy::ACCURACY_GOAL, stats.describe(), stats.meets_goal());
     }
-    table.add_note(format!("At the highest rate: {}", summarise_run(&saturated)));
+    table.add_note(format!("At the highest rate: {}", summarise_run(&saturated_run)));
     table.add_note(format!("Core {:.0} % busy. {}", run.window.cpu_percent(), summarise_run(&run)));
     Ok(table)
 }

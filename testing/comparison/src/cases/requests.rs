@@ -247,12 +247,12 @@ fn add_goals(table: &mut Table, comparison: &Comparison, measurements: &Measurem
         successes as f64 / run.window.seconds
     };
     let min_rate = measurements.agent.iter().map(success_rate).fold(f64::INFINITY, f64::min);
-    let missed: u64 = measurements.agent.iter().map(AgentRun::missed_slots).sum();
+    let missed_checks: u64 = measurements.agent.iter().map(AgentRun::missed_slots).sum();
     table.add_goal(
         format!("{kind}: good checks/s on one core, in the worst turn"),
         &format!("{}, none missed", comparison.rate),
-        format!("{min_rate:.0}, {missed} missed"),
-        missed == 0 && min_rate >= f64::from(comparison.rate) * 0.995,
+        format!("{min_rate:.0}, {missed_checks} missed"),
+        missed_checks == 0 && min_rate >= f64::from(comparison.rate) * 0.995,
     );
 }
 

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn monitor_name_resolves_to_its_address() {
+    fn dns_server_resolves_monitor_hostname_to_its_ip() {
         let query = Query::parse(&build_query("M17.known.test", 1)).expect("a question");
         assert_eq!(query.name, "m17.known.test");
         let response = query.build_response();
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_name_or_type_returns_no_records() {
+    fn dns_query_for_unknown_name_or_type_returns_no_records() {
         for (name, kind) in [("m17.known.test", 28), ("known.test", 1), ("mx.known.test", 1)] {
             let query = Query::parse(&build_query(name, kind)).expect("a question");
             assert_eq!(query.build_response()[6..8], [0, 0], "{name} {kind}");

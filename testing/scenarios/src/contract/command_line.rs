@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parses_names_and_ignores_descriptions() {
+    fn help_parser_extracts_commands_and_flags_without_descriptions() {
         let help = "Runs it\n\nUsage: program [OPTIONS] <TOKEN>\n\nCommands:\n  serve  Run it\n\n\
                     Arguments:\n  <TOKEN>  \n\nOptions:\n      --config <FILE>  A file\n  -V, --version  Print\n";
         let names: Vec<_> = parse_help(help).into_iter().map(|(_, name)| name).collect();

@@ -23,7 +23,7 @@ pub fn breaking_changes(released: &Value, current: &Value) -> Vec<String> {
         for (method, operation) in object_entries(item) {
             let location = format!("{} {path}", method.to_uppercase());
             match current["paths"][path].get(method) {
-                Some(updated) => comparison.compare_operation(&location, operation, updated),
+                Some(new_operation) => comparison.compare_operation(&location, operation, new_operation),
                 None => comparison.changes.push(format!("{location} is gone")),
             }
         }
@@ -55,7 +55,7 @@ impl Comparison<'_> {
 
     fn compare_responses(&mut self, location: &str, old: &Value, new: &Value) {
         for (status, response) in object_entries(old) {
-            let matching: Vec<_> = match new.get(status) {
+            let matching_responses: Vec<_> = match new.get(status) {
                 Some(updated) => vec![(status, updated)],
                 // The old `default` response covered every status that wasn't listed, so compare it
                 // with each newly listed status. Skip 304, which is only sent to clients that use
@@ -65,16 +65,16 @@ impl Comparison<'_> {
                     .collect(),
                 None => Vec::new(),
             };
-            if matching.is_empty() {
+            if matching_responses.is_empty() {
                 self.changes.push(format!("{location} {status} is gone"));
             }
-            for (status, updated) in matching {
+            for (status, new_response) in matching_responses {
                 let response = resolve_ref(self.released, response);
-                let updated = resolve_ref(self.current, updated);
+                let new_response = resolve_ref(self.current, new_response);
                 self.compare_content(
                     &format!("{location} {status}"),
                     response,
-                    updated,
+                    new_response,
                     Direction::Response,
                 );
             }
@@ -95,10 +95,10 @@ impl Comparison<'_> {
         for parameter in &old {
             let location = format!("{location} parameter {}", str_or_empty(&parameter["name"]));
             match find(&new, parameter) {
-                Some(updated) => self.compare_schema(
+                Some(new_parameter) => self.compare_schema(
                     &location,
                     &parameter["schema"],
-                    &updated["schema"],
+                    &new_parameter["schema"],
                     Direction::Request,
                 ),
                 None => self.changes.push(format!("{location} is gone")),
@@ -116,8 +116,8 @@ impl Comparison<'_> {
     fn compare_content(&mut self, location: &str, old: &Value, new: &Value, direction: Direction) {
         for (media_type, content) in object_entries(&old["content"]) {
             match new["content"].get(media_type) {
-                Some(updated) => {
-                    self.compare_schema(location, &content["schema"], &updated["schema"], direction)
+                Some(new_content) => {
+                    self.compare_schema(location, &content["schema"], &new_content["schema"], direction)
                 }
                 None => self.changes.push(format!("{location} as {media_type} is gone")),
             }
@@ -137,7 +137,7 @@ impl Comparison<'_> {
         for (name, field) in &old.fields {
             let location = format!("{location} .{name}");
             match new.fields.get(name) {
-                Some(updated) => self.compare_schema(&location, field, updated, direction),
+                Some(new_field) => self.compare_schema(&location, field, new_field, direction),
                 None => self.changes.push(format!("{location} is gone")),
             }
         }
@@ -166,11 +166,11 @@ impl Comparison<'_> {
         new: &FlatSchema,
         direction: Direction,
     ) {
-        let (accepted, sent) = match direction {
+        let (accepted_types, sent_types) = match direction {
             Direction::Request => (&new.types, &old.types),
             Direction::Response => (&old.types, &new.types),
         };
-        if !accepted.is_empty() && !sent.is_subset(accepted) {
+        if !accepted_types.is_empty() && !sent_types.is_subset(accepted_types) {
             self.changes.push(format!("{location} was {:?} and is {:?}", old.types, new.types));
         }
         if direction == Direction::Request && !new.enum_values.is_empty() {
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn additions_are_not_breaking() {
+    fn new_paths_fields_and_enum_values_are_not_breaking_changes() {
         let old = document(
             json!({ "type": "object", "properties": { "kind": { "enum": ["http"] } } }),
             json!({ "type": "object", "properties": { "id": { "type": "string" } } }),
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn default_response_can_be_split_by_status() {
+    fn replacing_default_response_with_explicit_statuses_is_compatible() {
         let with_responses = |responses: Value| {
             let mut document = document(json!({}), json!({}));
             document["paths"]["/monitors"]["post"]["responses"] = responses;

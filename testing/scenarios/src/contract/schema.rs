@@ -49,10 +49,10 @@ fn flatten_to_depth(document: &Value, schema: &Value, remaining_depth: usize) ->
         let alternatives: Vec<_> = array_items(alternatives).map(recurse).collect();
         // A field is only guaranteed if every object alternative requires it.
         let objects = alternatives.iter().filter(|variant| !variant.fields.is_empty());
-        let common = objects
+        let always_required = objects
             .map(|variant| variant.required.clone())
             .reduce(|common, variant| &common & &variant);
-        flat.required.extend(common.unwrap_or_default());
+        flat.required.extend(always_required.unwrap_or_default());
         alternatives.into_iter().for_each(|variant| flat.merge(variant));
     }
     flat
@@ -69,8 +69,8 @@ impl FlatSchema {
 
 /// Converts a string or an array of strings to a set.
 fn string_set(value: &Value) -> BTreeSet<String> {
-    let single = value.as_str().map(str::to_owned);
-    single
+    let single_value = value.as_str().map(str::to_owned);
+    single_value
         .into_iter()
         .chain(array_items(value).filter_map(Value::as_str).map(str::to_owned))
         .collect()
@@ -86,16 +86,16 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn merges_references_and_alternatives() {
+    fn flatten_schema_merges_ref_all_of_and_one_of() {
         let document = json!({ "schemas": {
             "Named": { "type": "object", "properties": { "name": {} }, "required": ["name"] },
         } });
-        let named = json!({ "$ref": "#/schemas/Named" });
-        let sized = json!({ "type": "object", "properties": { "size": {} }, "required": ["size"] });
-        let all_of = flatten_schema(&document, &json!({ "allOf": [named, sized] }));
+        let name_schema = json!({ "$ref": "#/schemas/Named" });
+        let size_schema = json!({ "type": "object", "properties": { "size": {} }, "required": ["size"] });
+        let all_of = flatten_schema(&document, &json!({ "allOf": [name_schema, size_schema] }));
         assert_eq!(all_of.required, ["name", "size"].map(str::to_owned).into());
         let one_of =
-            flatten_schema(&document, &json!({ "oneOf": [{ "type": "null" }, named, sized] }));
+            flatten_schema(&document, &json!({ "oneOf": [{ "type": "null" }, name_schema, size_schema] }));
         assert_eq!(one_of.fields.len(), 2);
         assert!(one_of.required.is_empty());
         assert_eq!(one_of.types, ["null", "object"].map(str::to_owned).into());

@@ -64,11 +64,11 @@ pub(super) async fn wait_for_deliveries(
     poll_until(&format!("{channel} has got {kinds:?}"), TIMEOUT, async || {
         let mut deliveries = list_items(testbed, &path).await?;
         deliveries.retain(|delivery| delivery["incident_id"] == incident);
-        let sent: Vec<_> =
+        let sent_kinds: Vec<_> =
             deliveries.iter().rev().filter_map(|delivery| delivery["kind"].as_str()).collect();
-        ensure!(kinds.starts_with(&sent), "{channel} must get {kinds:?}, but got {sent:?}");
+        ensure!(kinds.starts_with(&sent_kinds), "{channel} must get {kinds:?}, but got {sent_kinds:?}");
         let is_done =
-            sent == kinds && deliveries.iter().all(|delivery| delivery["state"] == "delivered");
+            sent_kinds == kinds && deliveries.iter().all(|delivery| delivery["state"] == "delivered");
         Ok(if is_done {
             PollStatus::Ready(())
         } else {

@@ -105,9 +105,9 @@ pub(super) async fn ping_path(testbed: &Testbed, monitor_id: &str) -> Result<Str
 /// Invites an admin and uses their API token to create a second token. Returns the admin's ID and
 /// the second token.
 async fn create_admin(testbed: &Testbed, email: &str) -> Result<(String, String)> {
-    let invited =
+    let invited_user =
         testbed.client.post("people", &json!({ "email": email, "role": "admin" })).await?;
-    let link = string_field(&invited, "invitation")?;
+    let link = string_field(&invited_user, "invitation")?;
     let (_, token) = link.split_once('#').context("a link without a token")?;
     let join_request = json!({ "token": token, "password": OWNER_CREDENTIALS.1 });
     let session = testbed.client.post("auth/join", &join_request).await?;

@@ -23,8 +23,8 @@ impl Release {
 
     /// Returns the release that uses the given storage format.
     pub fn for_format(format: u8) -> Result<Self> {
-        let found = Self::all()?.into_iter().find(|release| release.format == format);
-        found.with_context(|| format!("no release has format {format}"))
+        let matching_release = Self::all()?.into_iter().find(|release| release.format == format);
+        matching_release.with_context(|| format!("no release has format {format}"))
     }
 
     fn parse(line: &str) -> Result<Self> {

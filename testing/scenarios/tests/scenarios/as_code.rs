@@ -115,10 +115,10 @@ async fn check_apply_workflow(cli: &CliRunner, resources_dir: &Path) -> Result<(
         resources_dir.join("monitors.yaml"),
         MONITORS_YAML.split("---").nth(1).unwrap_or_default(),
     )?;
-    let pruned = cli.run_ok(&apply_with(&["--yes", "--prune"])).await?;
-    ensure!(pruned.contains("- Monitor checkout") && !pruned.contains("by-hand"), "{pruned}");
-    let remaining = cli.run_json(&["monitors", "list"]).await?;
-    ensure!(remaining["items"].as_array().is_some_and(|items| items.len() == 2), "{remaining}");
+    let prune_output = cli.run_ok(&apply_with(&["--yes", "--prune"])).await?;
+    ensure!(prune_output.contains("- Monitor checkout") && !prune_output.contains("by-hand"), "{prune_output}");
+    let remaining_monitors = cli.run_json(&["monitors", "list"]).await?;
+    ensure!(remaining_monitors["items"].as_array().is_some_and(|items| items.len() == 2), "{remaining_monitors}");
     std::fs::remove_dir_all(resources_dir)?;
     std::fs::create_dir(resources_dir)?;
     cli.expect_failure(&apply_with(&["--yes", "--prune"]), 5, &["must not be empty"]).await?;
@@ -135,15 +135,15 @@ async fn check_json_schema(cli: &CliRunner, export_dir: &Path) -> Result<()> {
         "kind: Monitor\nname: shop\ntarget: https://a.example\nintervall: 5m\n",
     )?;
 
-    let mut exported = Vec::new();
+    let mut exported_files = Vec::new();
     for kind in std::fs::read_dir(export_dir)? {
         for file in std::fs::read_dir(kind?.path())? {
-            exported.push(file?.path());
+            exported_files.push(file?.path());
         }
     }
-    ensure!(exported.len() == 4, "{exported:?}");
+    ensure!(exported_files.len() == 4, "{exported_files:?}");
 
-    for (files, is_valid) in [(exported, true), (vec![invalid_file], false)] {
+    for (files, is_valid) in [(exported_files, true), (vec![invalid_file], false)] {
         let mut check = Command::new(required_env("HYPERVERGE_TEST_PYTHON")?);
         let output = check.arg(SCHEMA_VALIDATOR).arg(&schema).args(&files).output().await?;
         let stdout = String::from_utf8_lossy(&output.stdout);

@@ -61,10 +61,10 @@ async fn check_sign_in(cli: &CliRunner, url: &str, dir: &Path) -> Result<()> {
     session["access_token"] = json!("spent");
     std::fs::write(cli.session_file(), session.to_string())?;
     cli.run_ok(&["monitors", "list"]).await?;
-    let refreshed: Value = serde_json::from_slice(&std::fs::read(cli.session_file())?)?;
+    let refreshed_session: Value = serde_json::from_slice(&std::fs::read(cli.session_file())?)?;
     ensure!(
-        refreshed["access_token"] != "spent"
-            && refreshed["refresh_token"] != session["refresh_token"]
+        refreshed_session["access_token"] != "spent"
+            && refreshed_session["refresh_token"] != session["refresh_token"]
     );
 
     // A failed sign-in must keep the existing session.
@@ -111,8 +111,8 @@ async fn check_incident_commands(cli: &CliRunner, client: &Client) -> Result<()>
         TIMEOUT,
         async || client.incidents().await,
         |incidents| {
-            let down = incidents.into_iter().find(|incident| incident.verdict == "down");
-            Ok(down.map_or_else(|| PollStatus::Pending("none".into()), PollStatus::Ready))
+            let down_incident = incidents.into_iter().find(|incident| incident.verdict == "down");
+            Ok(down_incident.map_or_else(|| PollStatus::Pending("none".into()), PollStatus::Ready))
         },
     )
     .await?;
@@ -173,7 +173,7 @@ async fn check_incident_lookup_by_name(cli: &CliRunner, client: &Client) -> Resu
         "warn": { "headers": { "X-Missing": "." } } });
     let path =
         format!("incidents?state=unresolved&monitor={}", client.create_monitor(&spec).await?);
-    let wait_for_open = async |count: usize| {
+    let wait_for_open_incidents = async |count: usize| {
         let list = async || client.get::<Page<Incident>>(&path).await;
         poll_api_until("its incidents", TIMEOUT, list, |page| {
             let ids: Vec<_> = page.items.iter().map(|item| item.id.to_string()).collect();
@@ -186,19 +186,19 @@ async fn check_incident_lookup_by_name(cli: &CliRunner, client: &Client) -> Resu
         .await
     };
 
-    let warning_ids = wait_for_open(1).await?;
+    let warning_ids = wait_for_open_incidents(1).await?;
     for command in ["timeline", "explain", "evidence", "post-mortem", "ack"] {
         cli.run_ok(&["incidents", command, "basket"]).await?;
     }
     ensure!(cli.run_json(&["incidents", "show", "basket"]).await?["id"] == warning_ids[0]);
 
     target.set_mode(TargetMode::BrokenForAll);
-    let open_ids = wait_for_open(2).await?;
+    let open_ids = wait_for_open_incidents(2).await?;
     let ack = ["incidents", "ack", "basket"];
     cli.expect_failure(&ack, 1, &["basket has 2 open incidents", &open_ids[0], &open_ids[1]])
         .await?;
     cli.run_ok(&["monitors", "pause", "basket"]).await?;
-    wait_for_open(0).await?;
+    wait_for_open_incidents(0).await?;
     cli.expect_failure(&ack, 4, &["basket has no open incident; its newest one is "]).await?;
     cli.expect_failure(&["incidents", "ack", "baskte"], 4, &["nor a monitor's name"]).await
 }
@@ -211,12 +211,12 @@ async fn check_route_creation(cli: &CliRunner, client: &Client) -> Result<()> {
     }
 
     let split_args = |line: &'static str| line.split(' ').collect::<Vec<_>>();
-    let mut create = split_args(
+    let mut create_args = split_args(
         "routes create nights --channel chat --label team=shop --severity critical \
          --escalate 10m=sms --escalate 20m=sms,call --set",
     );
-    create.push("hours=[{on: [saturday, sunday], time_zone: Europe/Berlin}]");
-    ensure!(cli.run_ok(&create).await?.contains("nights"));
+    create_args.push("hours=[{on: [saturday, sunday], time_zone: Europe/Berlin}]");
+    ensure!(cli.run_ok(&create_args).await?.contains("nights"));
 
     let route = &client.get::<Value>("routes").await?["items"][0];
     let steps = json!([{ "after": "10m", "channels": ["sms"] },
@@ -226,7 +226,7 @@ async fn check_route_creation(cli: &CliRunner, client: &Client) -> Result<()> {
     ensure!(route["match"]["severity"] == json!(["critical"]), "{route}");
     ensure!(route["hours"][0]["on"] == json!(["saturday", "sunday"]), "{route}");
 
-    cli.expect_failure(&create, 5, &["name"]).await?;
+    cli.expect_failure(&create_args, 5, &["name"]).await?;
     cli.expect_failure(&split_args("routes create days --channel chta"), 5, &["channels"]).await?;
     cli.expect_failure(
         &split_args("routes create days --channel chat --escalate sms"),

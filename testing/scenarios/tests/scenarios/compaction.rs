@@ -42,22 +42,22 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
     testbed.control_plane.kill().await?;
     insert_old_checks(&path, kills * RESULTS_PER_KILL).await?;
     let database = Database::open(&path).await?;
-    let before = database.slot_counts().await?;
+    let counts_before = database.slot_counts().await?;
 
     let mut rng = StdRng::seed_from_u64(u64::try_from(kills)?);
-    let mut killed = 0;
+    let mut completed_kills = 0;
     let mut backlog = database.compaction_backlog().await?;
     // Continue until something has been compacted, which takes longer runs on a busy machine.
-    while killed < kills || backlog.0 >= kills * RESULTS_PER_KILL {
-        ensure!(killed < kills + MAX_EXTRA_RUNS, "nothing was packed while processes were killed");
+    while completed_kills < kills || backlog.0 >= kills * RESULTS_PER_KILL {
+        ensure!(completed_kills < kills + MAX_EXTRA_RUNS, "nothing was packed while processes were killed");
         testbed.control_plane.start().await?;
         // Sleep for a random time, so that each kill interrupts compaction at a different point.
-        let extra_ms = u64::try_from(killed - kills).map_or(0, |extra| 1_000 << extra);
+        let extra_ms = u64::try_from(completed_kills - kills).map_or(0, |extra| 1_000 << extra);
         tokio::time::sleep(Duration::from_millis(rng.random_range(UPTIME_RANGE_MS) + extra_ms))
             .await;
         testbed.control_plane.kill().await?;
         expire_leases(&path).await?;
-        (killed, backlog) = (killed + 1, database.compaction_backlog().await?);
+        (completed_kills, backlog) = (completed_kills + 1, database.compaction_backlog().await?);
     }
 
     testbed.control_plane.start().await?;
@@ -71,18 +71,18 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
     .await?;
     testbed.wait_for_results(&monitor, &[REGION], REPORTING_PERIOD, TIMEOUT).await?;
 
-    let after = database.slot_counts().await?;
-    for (series, slots) in &before {
-        let lost = slots
+    let counts_after = database.slot_counts().await?;
+    for (series, slots) in &counts_before {
+        let lost_slot = slots
             .keys()
-            .find(|slot| after.get(series).and_then(|counts| counts.get(slot)) != Some(&1));
-        ensure!(lost.is_none(), "slot {lost:?} of {series:?} is not there once");
+            .find(|slot| counts_after.get(series).and_then(|counts| counts.get(slot)) != Some(&1));
+        ensure!(lost_slot.is_none(), "slot {lost_slot:?} of {series:?} is not there once");
     }
-    let generated = before.values().map(|slots| slots.len()).max().unwrap_or(0);
-    let checked =
+    let generated_count = counts_before.values().map(|slots| slots.len()).max().unwrap_or(0);
+    let verified_count =
         consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
     print_line(&format!(
-        "{killed} kills, {backlog:?} left after them, {generated} made up twice, {checked} acknowledged"
+        "{completed_kills} kills, {backlog:?} left after them, {generated_count} made up twice, {verified_count} acknowledged"
     ));
     drop(database);
     testbed.finish_after_faults().await

@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_cli::wait::{PollStatus, poll_until};
-use hyperverge_e2e::database::{ConfirmationOrder, Database};
+use hyperverge_e2e::database::{RegionConfirmation, Database};
 use hyperverge_e2e::{Testbed, TestbedConfig};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -31,14 +31,14 @@ async fn start_with_monitor() -> Result<(Testbed, String)> {
 async fn wait_for_confirmations(
     database: &Database,
     monitor: Uuid,
-) -> Result<Vec<ConfirmationOrder>> {
+) -> Result<Vec<RegionConfirmation>> {
     poll_until("a burst is settled", TIMEOUT, async || {
-        let orders = database.confirmation_orders(monitor).await?;
-        let is_settled = !orders.is_empty() && orders.iter().all(|order| order.outcome.is_some());
-        Ok(if is_settled {
-            PollStatus::Ready(orders)
+        let requests = database.region_confirmations(monitor).await?;
+        let is_finished = !requests.is_empty() && requests.iter().all(|request| request.outcome.is_some());
+        Ok(if is_finished {
+            PollStatus::Ready(requests)
         } else {
-            PollStatus::Pending(format!("{orders:?}"))
+            PollStatus::Pending(format!("{requests:?}"))
         })
     })
     .await
@@ -55,25 +55,25 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
     testbed.wait_for_notifications(&incident.id.to_string(), &["opened"], TIMEOUT).await?;
 
     let monitor = monitor.parse()?;
-    let orders = wait_for_confirmations(&database, monitor).await?;
-    let regions: Vec<_> = orders.iter().map(|order| order.region.as_str()).collect();
-    ensure!(regions == REGIONS, "one burst, and each region asked once: {orders:?}");
-    ensure!(orders.iter().all(|order| order.sent && order.failures == 2), "{orders:?}");
+    let requests = wait_for_confirmations(&database, monitor).await?;
+    let regions: Vec<_> = requests.iter().map(|request| request.region.as_str()).collect();
+    ensure!(regions == REGIONS, "one burst, and each region asked once: {requests:?}");
+    ensure!(requests.iter().all(|order| order.sent && order.failures == 2), "{requests:?}");
 
     // The verdict must come from confirmation checks, before any region has failed two scheduled
     // checks.
     let down_at = database.first_down_at(incident.id).await?.context("an event that says down")?;
-    let mut scheduled: BTreeMap<String, usize> = BTreeMap::new();
-    let mut confirmed: BTreeMap<String, usize> = BTreeMap::new();
+    let mut scheduled_failures: BTreeMap<String, usize> = BTreeMap::new();
+    let mut confirmation_failures: BTreeMap<String, usize> = BTreeMap::new();
     for check in database.checks(monitor).await? {
         if check.failed && check.received_at <= down_at {
             let counts =
-                if check.confirmation_id.is_nil() { &mut scheduled } else { &mut confirmed };
+                if check.confirmation_id.is_nil() { &mut scheduled_failures } else { &mut confirmation_failures };
             *counts.entry(check.region).or_default() += 1;
         }
     }
-    ensure!(scheduled.values().all(|slots| *slots == 1), "slots decided: {scheduled:?}");
-    ensure!(confirmed.len() >= 2, "a quorum of two was confirmed: {confirmed:?}, {scheduled:?}");
+    ensure!(scheduled_failures.values().all(|slots| *slots == 1), "slots decided: {scheduled_failures:?}");
+    ensure!(confirmation_failures.len() >= 2, "a quorum of two was confirmed: {confirmation_failures:?}, {scheduled_failures:?}");
 
     let checks = database.checks(monitor).await?;
     for region in REGIONS {
@@ -81,37 +81,37 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
             checks.iter().filter(|check| check.region == region && !check.confirmation_id.is_nil());
         let indices: Vec<_> =
             confirmations.map(|check| (check.confirmation_id, check.index, check.failed)).collect();
-        let round_id = orders[0].confirmation_id;
-        ensure!(indices == [(round_id, 1, true), (round_id, 2, true)], "{region}: {indices:?}");
+        let confirmation_id = requests[0].confirmation_id;
+        ensure!(indices == [(confirmation_id, 1, true), (confirmation_id, 2, true)], "{region}: {indices:?}");
     }
     testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn single_region_failure_stays_local_without_alert() -> Result<()> {
+async fn failure_in_one_region_opens_incident_without_alerting() -> Result<()> {
     let (testbed, monitor) = start_with_monitor().await?;
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     testbed.target.set_mode(TargetMode::BrokenFor(REGIONS[0].to_owned()));
     let is_local = |incident: &hyperverge_cli::client::Incident| incident.scope == "local";
     let incident = testbed.wait_for_incident(&monitor, "it is local", TIMEOUT, is_local).await?;
 
-    let orders = wait_for_confirmations(&database, monitor.parse()?).await?;
-    let results: Vec<_> = orders
+    let requests = wait_for_confirmations(&database, monitor.parse()?).await?;
+    let results: Vec<_> = requests
         .iter()
-        .map(|order| (order.region.as_str(), order.failures, order.successes))
+        .map(|request| (request.region.as_str(), request.failures, request.successes))
         .collect();
     let expected = [(REGIONS[0], 2, 0), (REGIONS[1], 0, 1), (REGIONS[2], 0, 1)];
-    ensure!(results == expected, "one burst, in which the others see it well: {orders:?}");
+    ensure!(results == expected, "one burst, in which the others see it well: {requests:?}");
     let state = testbed.client.monitor_regions(&monitor).await?;
     ensure!(state.verdict == "up", "{state:?}");
 
     // Wait for all notification decisions before checking that nothing was sent.
     poll_until("no page waits to be sent", TIMEOUT, async || {
-        let pending = database.count_pending_intents().await?;
-        Ok(if pending == 0 {
+        let pending_count = database.count_pending_notifications().await?;
+        Ok(if pending_count == 0 {
             PollStatus::Ready(())
         } else {
-            PollStatus::Pending(format!("{pending} wait"))
+            PollStatus::Pending(format!("{pending_count} wait"))
         })
     })
     .await?;

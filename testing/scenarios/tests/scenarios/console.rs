@@ -92,7 +92,7 @@ async fn sso_sign_in_assigns_role_from_group() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn manages_maintenance_windows_status_pages_and_posts() -> Result<()> {
+async fn console_manages_maintenance_windows_status_pages_and_posts() -> Result<()> {
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;
@@ -101,7 +101,7 @@ async fn manages_maintenance_windows_status_pages_and_posts() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn first_user_registers_and_imports() -> Result<()> {
+async fn first_user_registers_and_imports_monitors() -> Result<()> {
     let testbed =
         Testbed::start(TestbedConfig { without_owner: true, ..TestbedConfig::default() }).await?;
     let mut command = browser_script("arrival.mjs", &testbed);
@@ -111,7 +111,7 @@ async fn first_user_registers_and_imports() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn edits_routes_channels_and_regions() -> Result<()> {
+async fn console_edits_routes_channels_and_regions() -> Result<()> {
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;
@@ -122,7 +122,7 @@ async fn edits_routes_channels_and_regions() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn shared_components_show_accurate_state() -> Result<()> {
+async fn reusable_ui_components_display_current_state() -> Result<()> {
     // Use a separate installation, because another monitor in the only region would delay alerts by
     // up to 30 seconds.
     let testbed =
@@ -135,9 +135,9 @@ async fn shared_components_show_accurate_state() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn secrets_are_created_used_and_rotated() -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let allowed = format!("file:{}/", dir.path().display());
+    let allowed_source = format!("file:{}/", dir.path().display());
     let env = vec![
-        ("HYPERVERGE_SECRETS__ALLOW", allowed.leak() as &str),
+        ("HYPERVERGE_SECRETS__ALLOW", allowed_source.leak() as &str),
         ("HYPERVERGE_SECRETS__REFRESH", "1s"),
     ];
     let testbed = Testbed::start(TestbedConfig {
@@ -162,7 +162,7 @@ async fn monitor_form_preserves_fields_and_accepts_examples() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn flow_editor_previews_are_redacted_and_discarded() -> Result<()> {
+async fn flow_editor_redacts_response_previews_and_does_not_retain_them() -> Result<()> {
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;
@@ -170,11 +170,11 @@ async fn flow_editor_previews_are_redacted_and_discarded() -> Result<()> {
     ensure_success(browser_script("previews.mjs", &testbed)).await?;
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     poll_until("no preview is kept", Duration::from_secs(10), async || {
-        let stored = database.count_stored_previews().await?;
-        Ok(if stored == 0 {
+        let preview_count = database.count_stored_previews().await?;
+        Ok(if preview_count == 0 {
             PollStatus::Ready(())
         } else {
-            PollStatus::Pending(format!("{stored} are kept"))
+            PollStatus::Pending(format!("{preview_count} are kept"))
         })
     })
     .await?;
@@ -220,12 +220,12 @@ fn dashboard_describes_and_sorts_problems() -> Result<()> {
 }
 
 #[test]
-fn lists_describe_failures_and_follow_chart_zoom() -> Result<()> {
+fn console_lists_show_failure_details_and_filter_by_chart_zoom() -> Result<()> {
     crate::timeline::run_python_module(&["harness.fleet", "lists"])
 }
 
 #[test]
-fn manual_outage_updates_slo_and_report() -> Result<()> {
+fn manually_recorded_outage_updates_slo_and_report() -> Result<()> {
     crate::timeline::run_python_module(&["harness.fleet", "report_pages"])
 }
 

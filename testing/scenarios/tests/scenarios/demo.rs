@@ -35,8 +35,8 @@ async fn sigterm_stops_all_demo_processes() -> Result<()> {
     poll_until("its first agent runs", DEMO_TIMEOUT, async || {
         ensure!(demo.try_wait()?.is_none(), "it ended; {}", demo.log_tail());
         let output = std::fs::read_to_string(&log)?;
-        let running = output.contains("An agent in");
-        Ok(if running { PollStatus::Ready(()) } else { PollStatus::Pending(output) })
+        let is_agent_running = output.contains("An agent in");
+        Ok(if is_agent_running { PollStatus::Ready(()) } else { PollStatus::Pending(output) })
     })
     .await?;
 

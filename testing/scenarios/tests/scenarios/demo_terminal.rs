@@ -73,7 +73,7 @@ impl Terminal {
 
     /// Reads output until a line contains all of `patterns`.
     async fn expect(&mut self, patterns: &[&str]) -> Result<()> {
-        let reading = async {
+        let read_until_match = async {
             while let Ok(Some(line)) = self.lines.next_line().await {
                 self.screen += &format!("{line}\n");
                 if patterns.iter().all(|pattern| line.contains(pattern)) {
@@ -82,7 +82,7 @@ impl Terminal {
             }
             false
         };
-        if tokio::time::timeout(TIMEOUT, reading).await != Ok(true) {
+        if tokio::time::timeout(TIMEOUT, read_until_match).await != Ok(true) {
             bail!("no further line has {patterns:?}:\n{}", self.screen);
         }
         Ok(())

@@ -23,14 +23,14 @@ async fn detects_differences_between_regions() -> Result<()> {
     testbed.create_channels().await?;
 
     let process = testbed.agent("us-east")?.process().and_then(|process| process.id());
-    let divergent = DivergentAgents::new(vec![process.context("us-east does not run")?]);
+    let divergent_agents = DivergentAgents::new(vec![process.context("us-east does not run")?]);
     let localhost = Ipv4Addr::LOCALHOST.into();
     let dir = tempfile::tempdir()?;
     let site = Site::start(dir.path(), localhost)?;
-    let address = start_split_proxy(divergent.clone(), site.addresses)?;
-    let dns_divergent = divergent.clone();
+    let address = start_split_proxy(divergent_agents.clone(), site.addresses)?;
+    let dns_agents = divergent_agents.clone();
     let split_dns = targets::start_dns_server_with(localhost, move |from| {
-        let is_internal = dns_divergent.owns_port("udp", from.port());
+        let is_internal = dns_agents.owns_port("udp", from.port());
         vec![if is_internal { Ipv4Addr::new(10, 0, 0, 7) } else { Ipv4Addr::new(192, 0, 2, 7) }]
     })?;
     let mut offset = 0;
@@ -95,7 +95,7 @@ async fn detects_differences_between_regions() -> Result<()> {
     .await?;
     ensure!(testbed.monitor_incidents(&round_robin).await?.is_empty(), "names may answer in turn");
 
-    divergent.converge();
+    divergent_agents.converge();
     for monitor in [&certificate, &version, &body, &dns_answers] {
         testbed.wait_until_up(monitor, 3, TIMEOUT).await?;
     }

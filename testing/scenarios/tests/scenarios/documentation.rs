@@ -82,9 +82,9 @@ async fn create_fixtures(testbed: &Testbed) -> Result<()> {
     for (collection, resource) in fixtures {
         let name = resource["name"].as_str().unwrap_or_default();
         if testbed.find_id(collection, name).await.is_err() {
-            let created = testbed.client.post::<Value>(collection, &resource).await;
+            let create_result = testbed.client.post::<Value>(collection, &resource).await;
             if let Some(secret) =
-                created.with_context(|| format!("making {name}"))?["secret"].as_str()
+                create_result.with_context(|| format!("making {name}"))?["secret"].as_str()
             {
                 testbed.receiver()?.set_secret("documentation", secret)?;
             }

@@ -37,8 +37,8 @@ async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
     let min_slots = usize::try_from(DOWNTIME.as_secs())?;
     poll_until("more slots are stored than the absence had", TIMEOUT, async || {
         let slots = database.slot_counts().await?;
-        let caught_up = slots.values().filter(|slots| slots.len() > min_slots).count();
-        Ok(if caught_up == REGIONS.len() {
+        let caught_up_regions = slots.values().filter(|slots| slots.len() > min_slots).count();
+        Ok(if caught_up_regions == REGIONS.len() {
             PollStatus::Ready(())
         } else {
             PollStatus::Pending(format!("{slots:?}"))
@@ -47,10 +47,10 @@ async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
     .await?;
 
     consistency::wait_for_no_gaps(&database, REGIONS.len(), TIMEOUT).await?;
-    let missed = database.missed_slots().await?;
-    ensure!(missed.is_empty(), "the agents ran all the time, yet slots were missed: {missed:?}");
+    let missed_slots = database.missed_slots().await?;
+    ensure!(missed_slots.is_empty(), "the agents ran all the time, yet slots were missed: {missed_slots:?}");
     consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
-    consistency::verify_lane_counters(&database).await?;
+    consistency::verify_batch_numbers(&database).await?;
     drop(database);
     testbed.finish().await
 }

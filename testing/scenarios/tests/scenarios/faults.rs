@@ -61,10 +61,10 @@ async fn results_resume_after_disk_faults() -> Result<()> {
 
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     consistency::wait_for_no_gaps(&database, REGIONS.len() * monitors.len(), TIMEOUT).await?;
-    let stored = database.slot_counts();
-    let checked = consistency::verify_acknowledged_results(&testbed, stored).await?;
-    consistency::verify_lane_counters(&database).await?;
-    print_line(&format!("{checked} acknowledged results are stored once"));
+    let stored_counts = database.slot_counts();
+    let verified_count = consistency::verify_acknowledged_results(&testbed, stored_counts).await?;
+    consistency::verify_batch_numbers(&database).await?;
+    print_line(&format!("{verified_count} acknowledged results are stored once"));
     drop(database);
     testbed.finish_after_faults().await
 }
@@ -86,9 +86,9 @@ async fn results_resume_after_postgres_failover() -> Result<()> {
     servers.fail_over().await?;
     wait_for_recovery(&testbed, &monitors[0], "switched PostgreSQL").await?;
 
-    let stored = servers.slots();
-    let checked = consistency::verify_acknowledged_results(&testbed, stored).await?;
-    print_line(&format!("{checked} acknowledged results are stored once"));
+    let stored_counts = servers.slot_counts();
+    let verified_count = consistency::verify_acknowledged_results(&testbed, stored_counts).await?;
+    print_line(&format!("{verified_count} acknowledged results are stored once"));
     testbed.finish_after_faults().await
 }
 

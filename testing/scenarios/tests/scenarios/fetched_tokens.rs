@@ -77,8 +77,8 @@ fn failing_specs(target: SocketAddr, status: u16) -> [(&'static str, Value); 4] 
 
 /// Responds with a new token of the length given in the request path.
 fn issue_token(request: &str) -> String {
-    static ISSUED: AtomicUsize = AtomicUsize::new(0);
-    let number = ISSUED.fetch_add(1, Ordering::Relaxed);
+    static TOKENS_ISSUED: AtomicUsize = AtomicUsize::new(0);
+    let number = TOKENS_ISSUED.fetch_add(1, Ordering::Relaxed);
     let token = format!("{number}{}", canary_secret(number_in_path(request).unwrap_or(0)));
     json_response(
         200,

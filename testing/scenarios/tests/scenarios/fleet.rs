@@ -75,7 +75,7 @@ fn managed_postgres_supports_psql_options_and_password_rotation() -> Result<()> 
 }
 
 #[test]
-fn expanding_request_does_not_crash_control_plane() -> Result<()> {
+fn request_that_expands_to_huge_size_does_not_crash_control_plane() -> Result<()> {
     run_python_module(&["harness.fleet", "bounds"])
 }
 

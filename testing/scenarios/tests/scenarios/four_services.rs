@@ -56,8 +56,8 @@ async fn legacy_api_calls_and_dashboards_still_work() -> Result<()> {
     let list = client.call(Method::GET, "/monitors", Value::Null, 200).await?;
     ensure!(list.to_string().contains("shop"), "{list}");
     client.call(Method::PATCH, &monitor_path, json!({ "interval": 1 }), 200).await?;
-    let fetched = client.call(Method::GET, &monitor_path, Value::Null, 200).await?;
-    ensure!(fetched["name"] == "shop", "{fetched}");
+    let fetched_monitor = client.call(Method::GET, &monitor_path, Value::Null, 200).await?;
+    ensure!(fetched_monitor["name"] == "shop", "{fetched_monitor}");
 
     let region = json!({ "region": "default" });
     let token = client.call(Method::POST, "/api/v1/enrollment-tokens", region, 201).await?;
@@ -85,9 +85,9 @@ async fn legacy_api_calls_and_dashboards_still_work() -> Result<()> {
     // Without its database, the API returns HTTP 503 and the alert fires.
     prometheus.wait_for(ALERT_QUERY, <[Sample]>::is_empty).await?;
     services.drop_database().await?;
-    let ready = format!("{}/ready", services.url(0));
+    let readiness_url = format!("{}/ready", services.url(0));
     for _ in 0..100 {
-        client.http.get(&ready).send().await?;
+        client.http.get(&readiness_url).send().await?;
     }
     prometheus.wait_for(ALERT_QUERY, has_value).await?;
     prometheus.stop().await?;

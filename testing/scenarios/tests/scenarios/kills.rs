@@ -71,16 +71,16 @@ async fn random_kills_lose_no_results_or_alerts() -> Result<()> {
     for monitor in &monitors {
         testbed.wait_until_up(monitor, REGIONS.len(), SETTLE_TIMEOUT).await?;
     }
-    wait_until_settled(&database).await?;
+    wait_until_resolved_and_notified(&database).await?;
     testbed.wait_for_results(&monitors[0], &REGIONS, REPORTING_PERIOD, TIMEOUT).await?;
     consistency::wait_for_no_gaps(&database, REGIONS.len() * MONITORS.len(), SETTLE_TIMEOUT)
         .await?;
-    let checked =
+    let verified_count =
         consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
-    consistency::verify_lane_counters(&database).await?;
+    consistency::verify_batch_numbers(&database).await?;
     let alert_count = verify_alerts_delivered(&testbed, &database).await?;
     print_line(&format!(
-        "seed {seed}: {KILL_COUNT} kills, {checked} results acknowledged, {alert_count} pages"
+        "seed {seed}: {KILL_COUNT} kills, {verified_count} results acknowledged, {alert_count} pages"
     ));
     drop(database);
     testbed.finish().await
@@ -117,18 +117,18 @@ async fn kill_random_process(testbed: &mut Testbed, rng: &mut StdRng) -> Result<
 }
 
 /// Waits until no incident is open and no notification is pending.
-async fn wait_until_settled(database: &Database) -> Result<()> {
+async fn wait_until_resolved_and_notified(database: &Database) -> Result<()> {
     poll_until("every notice is out", SETTLE_TIMEOUT, async || {
-        let open: Vec<_> =
+        let open_incidents: Vec<_> =
             database.incidents().await?.into_iter().filter(|incident| !incident.resolved).collect();
-        let intents = database.count_pending_intents().await?;
+        let pending_notifications = database.count_pending_notifications().await?;
         let deliveries = database.deliveries().await?;
-        let pending: Vec<_> =
+        let pending_deliveries: Vec<_> =
             deliveries.into_iter().filter(|delivery| delivery.state == "pending").collect();
-        Ok(if open.is_empty() && intents == 0 && pending.is_empty() {
+        Ok(if open_incidents.is_empty() && pending_notifications == 0 && pending_deliveries.is_empty() {
             PollStatus::Ready(())
         } else {
-            PollStatus::Pending(format!("open {open:?}, {intents} intents, pending {pending:?}"))
+            PollStatus::Pending(format!("open {open_incidents:?}, {pending_notifications} intents, pending {pending_deliveries:?}"))
         })
     })
     .await
@@ -145,23 +145,23 @@ async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Resu
     let incidents = database.incidents().await?;
     let is_alerted_monitor =
         |incident: &&IncidentRow| incident.subject_kind == "monitor" && incident.paged;
-    let paged: Vec<_> = incidents.iter().filter(is_alerted_monitor).collect();
+    let alerted_incidents: Vec<_> = incidents.iter().filter(is_alerted_monitor).collect();
     // Each monitor had two outages, each spanning eight process kills. The outages form one or two
     // incidents, depending on which processes were killed in between.
-    ensure!(paged.len() >= MONITORS.len(), "the outages paged nobody: {incidents:?}");
+    ensure!(alerted_incidents.len() >= MONITORS.len(), "the outages paged nobody: {incidents:?}");
 
     let webhooks = testbed.receiver()?.webhooks()?;
     let emails = testbed.receiver()?.emails()?;
     verify_stable_message_ids(&webhooks, &emails)?;
-    for incident in &paged {
+    for incident in &alerted_incidents {
         verify_notified(testbed, incident, &webhooks)?;
     }
-    let repeated = webhooks.len() + emails.len() - deliveries.len();
+    let duplicate_count = webhooks.len() + emails.len() - deliveries.len();
     print_line(&format!(
-        "{} notices, {repeated} of them sent again after a kill",
+        "{} notices, {duplicate_count} of them sent again after a kill",
         deliveries.len()
     ));
-    Ok(paged.len())
+    Ok(alerted_incidents.len())
 }
 
 /// Checks that both channels received an alert and a recovery notification for `incident`, either
@@ -170,20 +170,20 @@ fn verify_notified(testbed: &Testbed, incident: &IncidentRow, webhooks: &[Webhoo
     let notified_directly =
         testbed.notification_kinds(&incident.id.to_string())?.iter().any(|kinds| !kinds.is_empty());
     let notified_id =
-        if notified_directly { incident.id } else { incident.lead.unwrap_or(incident.id) }
+        if notified_directly { incident.id } else { incident.lead_incident_id.unwrap_or(incident.id) }
             .to_string();
     let opening_included = webhooks.iter().any(|webhook| {
         webhook.incident_id() == notified_id && webhook.body["data"]["opening_included"] == true
     });
     for kinds in testbed.notification_kinds(&notified_id)? {
         let id = incident.id;
-        let first = kinds.first().map(String::as_str);
+        let first_kind = kinds.first().map(String::as_str);
         ensure!(
-            opening_included || first == Some("opened"),
+            opening_included || first_kind == Some("opened"),
             "{id} was never told, or late: {kinds:?}"
         );
-        let last = kinds.last().map(String::as_str);
-        ensure!(last == Some("resolved"), "{id} was never told to be over: {kinds:?}");
+        let last_kind = kinds.last().map(String::as_str);
+        ensure!(last_kind == Some("resolved"), "{id} was never told to be over: {kinds:?}");
     }
     Ok(())
 }
@@ -195,15 +195,15 @@ fn verify_stable_message_ids(webhooks: &[Webhook], emails: &[Email]) -> Result<(
     for webhook in webhooks {
         let event = (webhook.incident_id(), webhook.body["data"]["event_number"].as_i64());
         let id = &webhook.headers["webhook-id"];
-        let first = *ids.entry(event).or_insert(id);
-        ensure!(first == id, "{event:?} was told as {first} and as {id}");
+        let first_id = *ids.entry(event).or_insert(id);
+        ensure!(first_id == id, "{event:?} was told as {first_id} and as {id}");
     }
 
     let mut ids = BTreeMap::new();
     for email in emails {
         let id = &email.headers["message-id"];
-        let first = *ids.entry(&email.text).or_insert(id);
-        ensure!(first == id, "{} was told as {first} and as {id}", email.subject());
+        let first_id = *ids.entry(&email.text).or_insert(id);
+        ensure!(first_id == id, "{} was told as {first_id} and as {id}", email.subject());
     }
     Ok(())
 }

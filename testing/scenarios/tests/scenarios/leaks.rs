@@ -25,9 +25,9 @@ pub(crate) async fn wait_for_alerts(
     poll_until("people are notified", TIMEOUT, async || {
         let webhooks = testbed.receiver()?.webhooks()?;
         let emails = testbed.receiver()?.emails()?;
-        let arrived =
+        let is_notified =
             !webhooks.is_empty() && emails.iter().any(|email| email.subject().contains("[DOWN]"));
-        Ok(if arrived { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{emails:?}")) })
+        Ok(if is_notified { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{emails:?}")) })
     })
     .await
 }

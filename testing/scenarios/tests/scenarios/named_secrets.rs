@@ -94,8 +94,8 @@ fn secret_reference(name: &str) -> String {
 /// Creates a named secret. `field` is either `value` or `source`.
 async fn create_secret(testbed: &Testbed, name: &str, field: &str, content: Value) -> Result<()> {
     let request = json!({ "name": name, "hosts": ["127.0.0.1"], field: content });
-    let created: Value = testbed.client.post("secrets", &request).await?;
-    ensure!(!created.to_string().contains(CANARY), "{created}");
+    let response: Value = testbed.client.post("secrets", &request).await?;
+    ensure!(!response.to_string().contains(CANARY), "{response}");
     Ok(())
 }
 
@@ -104,7 +104,7 @@ async fn create_rotation_monitors(
     testbed: &Testbed,
     targets: &EchoTargets,
 ) -> Result<Vec<(String, String)>> {
-    let mut created = Vec::new();
+    let mut monitors = Vec::new();
     for name in [INLINE_SECRET, FILE_SECRET] {
         let spec = json!({
             "target": format!("http://{}", targets.echo),
@@ -113,20 +113,20 @@ async fn create_rotation_monitors(
         });
         let name = name.replace('_', "-");
         let id = testbed.create_monitor(&name, "2s", spec).await?;
-        created.push((name, id));
+        monitors.push((name, id));
     }
-    Ok(created)
+    Ok(monitors)
 }
 
 async fn wait_for_new_checks(testbed: &Testbed, monitors: &[(String, String)]) -> Result<()> {
     let now = clock::timestamp();
     for (name, id) in monitors {
         poll_until(&format!("{name} is checked again"), TIMEOUT, async || {
-            let latest: Value =
+            let latest_results: Value =
                 testbed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
             // API timestamps have a fixed width, so they can be compared as strings.
-            let is_new = latest["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
-            Ok(if is_new { PollStatus::Ready(()) } else { PollStatus::Pending(latest.to_string()) })
+            let is_new = latest_results["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
+            Ok(if is_new { PollStatus::Ready(()) } else { PollStatus::Pending(latest_results.to_string()) })
         })
         .await?;
     }

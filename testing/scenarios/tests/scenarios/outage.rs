@@ -23,12 +23,12 @@ async fn outage_is_detected_and_notified_once() -> Result<()> {
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
 
     testbed.target.set_mode(TargetMode::BrokenFor(REGIONS[0].to_owned()));
-    let local = testbed
+    let local_incident = testbed
         .wait_for_incident(&monitor, "a local incident", TIMEOUT, |incident| {
             incident.state == "open"
         })
         .await?;
-    ensure!(local.scope == "local", "one region of three is local: {local:?}");
+    ensure!(local_incident.scope == "local", "one region of three is local: {local_incident:?}");
     testbed.wait_for_results(&monitor, &REGIONS, QUIET_PERIOD, TIMEOUT).await?;
     ensure!(testbed.receiver()?.messages()?.is_empty(), "somebody was told of one region alone");
     ensure!(
@@ -37,21 +37,21 @@ async fn outage_is_detected_and_notified_once() -> Result<()> {
     );
 
     testbed.target.set_mode(TargetMode::BrokenForAll);
-    let global = testbed
+    let global_incident = testbed
         .wait_for_incident(&monitor, "it is global", TIMEOUT, |incident| incident.scope == "global")
         .await?;
-    ensure!(global.id == local.id, "it widened into another incident: {global:?}");
-    ensure!(global.verdict == "down" && global.cause.as_deref() == Some("status"), "{global:?}");
-    testbed.wait_for_notifications(&local.id.to_string(), &["opened"], TIMEOUT).await?;
+    ensure!(global_incident.id == local_incident.id, "it widened into another incident: {global_incident:?}");
+    ensure!(global_incident.verdict == "down" && global_incident.cause.as_deref() == Some("status"), "{global_incident:?}");
+    testbed.wait_for_notifications(&local_incident.id.to_string(), &["opened"], TIMEOUT).await?;
 
     testbed.target.set_mode(TargetMode::Healthy);
-    let resolved = testbed
+    let resolved_incident = testbed
         .wait_for_incident(&monitor, "it is resolved", TIMEOUT, |incident| {
             incident.state == "resolved"
         })
         .await?;
-    ensure!(resolved.id == local.id && resolved.resolved_at.is_some(), "{resolved:?}");
-    testbed.wait_for_notifications(&local.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;
+    ensure!(resolved_incident.id == local_incident.id && resolved_incident.resolved_at.is_some(), "{resolved_incident:?}");
+    testbed.wait_for_notifications(&local_incident.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
 
     // Give any extra notifications time to arrive.
@@ -61,11 +61,11 @@ async fn outage_is_detected_and_notified_once() -> Result<()> {
     ensure!(webhooks.len() == 2 && emails.len() == 2, "{webhooks:?}\n{emails:?}");
     ensure!(testbed.monitor_incidents(&monitor).await?.len() == 1, "one trouble, one incident");
     for webhook in &webhooks {
-        verify_webhook(webhook, &local.id.to_string())?;
+        verify_webhook(webhook, &local_incident.id.to_string())?;
     }
     ensure!(webhooks[0].headers["webhook-id"] != webhooks[1].headers["webhook-id"], "one id each");
     for email in &emails {
-        verify_email(email, &testbed.target.url(), &local.id.to_string())?;
+        verify_email(email, &testbed.target.url(), &local_incident.id.to_string())?;
     }
     testbed.finish().await
 }

@@ -44,8 +44,8 @@ pub(crate) struct EchoTargets {
 impl EchoTargets {
     pub(crate) fn start() -> Result<Self> {
         let localhost = Ipv4Addr::LOCALHOST.into();
-        let certified = rcgen::generate_simple_self_signed(vec!["client.example".to_owned()])?;
-        let key = certified.signing_key.serialize_pem();
+        let certified_key = rcgen::generate_simple_self_signed(vec!["client.example".to_owned()])?;
+        let key = certified_key.signing_key.serialize_pem();
         Ok(Self {
             echo: targets::start_http_echo(localhost)?,
             udp: targets::start_udp_echo(localhost)?,
@@ -62,7 +62,7 @@ impl EchoTargets {
                 format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())
             })?,
             key_line: key.lines().nth(1).context("a key")?.to_owned(),
-            tls: json!({ "certificate": certified.cert.pem(), "key": key }),
+            tls: json!({ "certificate": certified_key.cert.pem(), "key": key }),
         })
     }
 }
@@ -116,7 +116,7 @@ pub(crate) fn monitor_spec(kind: Kind, secret: &str, targets: &EchoTargets) -> O
 pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTargets) -> Value {
     let base_url = format!("http://{}", targets.echo);
     let url_secret = truncate(secret, MAX_URL_SECRET_LEN);
-    let field_value = |name: &str, form: ConfigFieldType| match (kind, name, form) {
+    let field_value = |name: &str, field_type: ConfigFieldType| match (kind, name, field_type) {
         // These fields aren't secret.
         (_, "chat_id" | "channel", _) => json!("ops"),
         (_, "topic_id", _) => json!(7),
@@ -157,15 +157,15 @@ pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTarg
     };
 
     // Alertmanager accepts either a token or a password, so choose by length to cover both.
-    let omitted: &[&str] = if secret.len() < 50 { &["token"] } else { &["username", "password"] };
+    let omitted_fields: &[&str] = if secret.len() < 50 { &["token"] } else { &["username", "password"] };
     let fields = kind
         .info()
         .fields
         .iter()
-        .filter(|(name, _)| kind != ChannelKind::Alertmanager || !omitted.contains(name));
+        .filter(|(name, _)| kind != ChannelKind::Alertmanager || !omitted_fields.contains(name));
     Value::Object(
         fields
-            .map(|(name, form)| ((*name).to_owned(), field_value(name, *form)))
+            .map(|(name, field_type)| ((*name).to_owned(), field_value(name, *field_type)))
             .collect::<Map<_, _>>(),
     )
 }

@@ -105,14 +105,14 @@ fn failing_specs(kind: Kind) -> Result<Vec<Value>> {
 pub(crate) async fn create_response_canary_monitors(
     testbed: &Testbed,
 ) -> Result<Vec<(String, String)>> {
-    let mut created = Vec::new();
+    let mut monitors = Vec::new();
     for kind in Kind::ALL {
         for (number, mut spec) in failing_specs(kind)?.into_iter().enumerate() {
             spec["kind"] = json!(kind);
             let name = format!("answer-{}-{number}", kind.as_str());
             let id = testbed.create_monitor(&name, "2s", spec).await?;
-            created.push((name, id));
+            monitors.push((name, id));
         }
     }
-    Ok(created)
+    Ok(monitors)
 }

@@ -25,17 +25,17 @@ pub(crate) async fn create_canary_monitors(
     targets: &EchoTargets,
     secrets: &[String],
 ) -> Result<Vec<(String, String)>> {
-    let mut created = Vec::new();
+    let mut monitors = Vec::new();
     for kind in Kind::ALL {
         for (number, secret) in secrets.iter().enumerate() {
             let Some(mut spec) = monitor_spec(kind, secret, targets) else { continue };
             spec["kind"] = json!(kind);
             let name = format!("{}-{number}", kind.as_str());
             let id = testbed.create_monitor(&name, "2s", spec).await?;
-            created.push((name, id));
+            monitors.push((name, id));
         }
     }
-    Ok(created)
+    Ok(monitors)
 }
 
 /// Creates a channel for each kind and secret, sends a test notification through each, and returns
@@ -51,9 +51,9 @@ pub(crate) async fn create_canary_channels(
             let name = format!("{}-{number}", kind.as_str().replace('_', "-"));
             let config = channel_config(*kind, secret, targets);
             let request = json!({ "name": name, "kind": kind, "config": config });
-            let created = testbed.client.create_channel(&request).await.context(name)?;
-            ensure!(!created.to_string().contains(CANARY), "{created}");
-            let id = created["id"].as_str().context("an id")?;
+            let channel = testbed.client.create_channel(&request).await.context(name)?;
+            ensure!(!channel.to_string().contains(CANARY), "{channel}");
+            let id = channel["id"].as_str().context("an id")?;
             send_test_notification(testbed, id).await?;
             ids.push(id.to_owned());
         }

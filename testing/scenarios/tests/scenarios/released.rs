@@ -68,8 +68,8 @@ async fn upgrades_format_4_on_postgres() -> Result<()> {
 
 async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
     let archive = Release::for_format(format)?.dir.join(archive);
-    let (mut testbed, recorded) = installation::open(&archive).await?;
-    if let Some(token) = &recorded.enrollment_token {
+    let (mut testbed, recording) = installation::open(&archive).await?;
+    if let Some(token) = &recording.enrollment_token {
         // Confirm that the search finds the token before the upgrade, so that not finding it
         // afterwards is meaningful.
         let locations = token.find_in_database(&testbed).await?;
@@ -86,22 +86,22 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
         testbed.control_plane.start().await?;
     }
 
-    compare_responses(&testbed, &recorded).await?;
-    if let Some(credentials) = &recorded.credentials {
+    compare_responses(&testbed, &recording).await?;
+    if let Some(credentials) = &recording.credentials {
         check_credentials(&testbed, credentials).await?;
     }
     let monitor = testbed.find_id("monitors", RECOVERED_MONITOR).await?;
     retarget_to_test_servers(&testbed, &monitor).await?;
 
     testbed.control_plane.terminate().await?;
-    if let Some(token) = &recorded.enrollment_token {
+    if let Some(token) = &recording.enrollment_token {
         token.extend_expiry(&testbed).await?;
     }
     testbed.control_plane.set_roles(None);
     // Enable SSO, so that an account only counts as local if it is known to have a password.
     testbed.control_plane.set_env("HYPERVERGE_OIDC__ISSUER", &testbed.target.url());
     testbed.control_plane.start().await?;
-    if recorded.credentials.is_some() {
+    if recording.credentials.is_some() {
         let users: Value = testbed.client.get("people").await?;
         ensure!(
             users["items"][0]["email"] == ADMIN_EMAIL && users["items"][0]["standing"] == "local"
@@ -113,27 +113,27 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
     }
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
     if format >= 3 {
-        installation::check_format_3(&testbed, recorded.agents_stopped_at.parse()?).await?;
+        installation::check_format_3(&testbed, recording.agents_stopped_at.parse()?).await?;
     }
     if format >= 4 {
-        let token = recorded.enrollment_token.as_ref().context("no enrolment token is recorded")?;
+        let token = recording.enrollment_token.as_ref().context("no enrolment token is recorded")?;
         installation::check_format_4(&testbed, token).await?;
     }
 
     wait_for_secret_erasure(&database).await?;
     for region in REGIONS {
-        wait_for_spooled_results(&testbed, &monitor, region, &recorded).await?;
+        wait_for_spooled_results(&testbed, &monitor, region, &recording).await?;
     }
     testbed.finish().await
 }
 
 /// Checks that the upgraded API returns the recorded responses.
-async fn compare_responses(testbed: &Testbed, recorded: &Recording) -> Result<()> {
+async fn compare_responses(testbed: &Testbed, recording: &Recording) -> Result<()> {
     let mut differences =
-        api_snapshot::find_differences(&testbed.client, &recorded.responses).await?;
+        api_snapshot::find_differences(&testbed.client, &recording.responses).await?;
     differences.retain(|diff| !EXPECTED_DIFFERENCES.lines().any(|line| line == diff.as_str()));
 
-    let age = clock::now().duration_since(recorded.agents_stopped_at.parse()?);
+    let age = clock::now().duration_since(recording.agents_stopped_at.parse()?);
     if age < AGENT_LAG_PERIOD {
         differences.retain(|diff| !diff.ends_with(r#"verdict: was "up", is "unknown""#));
     }
@@ -194,11 +194,11 @@ async fn start_with_database_in_use(
 async fn wait_for_secret_erasure(database: &Path) -> Result<()> {
     let Some(folder) = database.parent().filter(|_| database.exists()) else { return Ok(()) };
     poll_until("no file of the control plane holds a secret", TIMEOUT, async || {
-        let (_, found) = find_files_containing(folder, TOKEN)?;
-        Ok(if found.is_empty() {
+        let (_, leaking_files) = find_files_containing(folder, TOKEN)?;
+        Ok(if leaking_files.is_empty() {
             PollStatus::Ready(())
         } else {
-            PollStatus::Pending(format!("{found:?}"))
+            PollStatus::Pending(format!("{leaking_files:?}"))
         })
     })
     .await
@@ -229,21 +229,21 @@ async fn wait_for_spooled_results(
     testbed: &Testbed,
     monitor: &str,
     region: &str,
-    recorded: &Recording,
+    recording: &Recording,
 ) -> Result<()> {
     let path = format!("monitors/{monitor}/results?limit=200&region={region}");
     // API timestamps have a fixed width, so they can be compared as strings.
-    let downtime = recorded.control_plane_stopped_at.as_str()..recorded.agents_stopped_at.as_str();
+    let downtime = recording.control_plane_stopped_at.as_str()..recording.agents_stopped_at.as_str();
     poll_until(&format!("the spool of {region} is delivered"), TIMEOUT, async || {
         let results: Value = testbed.client.get(&path).await?;
         let due_times =
             results["items"].as_array().into_iter().flatten().map(|result| &result["due_at"]);
-        let delivered =
+        let delivered_count =
             due_times.filter_map(Value::as_str).filter(|due| downtime.contains(due)).count();
-        Ok(if delivered >= 3 {
+        Ok(if delivered_count >= 3 {
             PollStatus::Ready(())
         } else {
-            PollStatus::Pending(format!("{delivered} results"))
+            PollStatus::Pending(format!("{delivered_count} results"))
         })
     })
     .await

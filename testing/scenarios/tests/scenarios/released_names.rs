@@ -14,9 +14,9 @@ const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/open
 fn api_is_compatible_with_released_versions() -> Result<()> {
     let current = serde_json::from_slice(&std::fs::read(OPENAPI_FILE)?)?;
     for release in Release::all()? {
-        let recorded = installation::read_recording(&release.dir.join("sqlite.tar.gz"))?;
+        let recording = installation::read_recording(&release.dir.join("sqlite.tar.gz"))?;
         let changes =
-            contract::breaking_changes(&recorded.responses[api_snapshot::OPENAPI_PATH], &current);
+            contract::breaking_changes(&recording.responses[api_snapshot::OPENAPI_PATH], &current);
         ensure!(changes.is_empty(), "clients rely on this:\n{}", changes.join("\n"));
     }
     Ok(())
@@ -24,24 +24,24 @@ fn api_is_compatible_with_released_versions() -> Result<()> {
 
 #[test]
 fn released_commands_and_flags_still_exist() -> Result<()> {
-    let recorded = read_from_all_releases("command-line.txt")?;
-    let current = contract::describe_cli(Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?))?;
-    let removed: Vec<_> = recorded.lines().filter(|line| !current.contains(*line)).collect();
-    ensure!(removed.is_empty(), "scripts rely on this:\n{}", removed.join("\n"));
+    let released_cli = read_from_all_releases("command-line.txt")?;
+    let current_cli = contract::describe_cli(Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?))?;
+    let removed_entries: Vec<_> = released_cli.lines().filter(|line| !current_cli.contains(*line)).collect();
+    ensure!(removed_entries.is_empty(), "scripts rely on this:\n{}", removed_entries.join("\n"));
     Ok(())
 }
 
 #[test]
 fn released_metrics_keep_their_names_kinds_and_labels() -> Result<()> {
-    let recorded = read_from_all_releases("control-plane-metrics.md")?;
+    let released_metrics = read_from_all_releases("control-plane-metrics.md")?;
     let binary =
         Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge-control-plane");
     let output = Command::new(binary).arg("metrics").output().context("the table of metrics")?;
     let table = String::from_utf8(output.stdout)?;
-    let current: BTreeSet<_> = table.lines().map(without_description).collect();
-    let removed: Vec<_> =
-        recorded.lines().map(without_description).filter(|row| !current.contains(row)).collect();
-    ensure!(removed.is_empty(), "dashboards rely on this:\n{}", removed.join("\n"));
+    let current_metrics: BTreeSet<_> = table.lines().map(without_description).collect();
+    let removed_metrics: Vec<_> =
+        released_metrics.lines().map(without_description).filter(|row| !current_metrics.contains(row)).collect();
+    ensure!(removed_metrics.is_empty(), "dashboards rely on this:\n{}", removed_metrics.join("\n"));
     Ok(())
 }
 

@@ -18,7 +18,7 @@ const FAILOVER_TIMEOUT: Duration = Duration::from_secs(120);
 async fn incident_resolves_after_replica_is_killed() -> Result<()> {
     let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
-        layout: Deployment::SplitRoles,
+        deployment: Deployment::SplitRoles,
         ..TestbedConfig::default()
     };
     let mut testbed = Testbed::start(setup).await?;
@@ -34,12 +34,12 @@ async fn incident_resolves_after_replica_is_killed() -> Result<()> {
 
     testbed.gateways[0].kill().await?;
     testbed.target.set_mode(TargetMode::Healthy);
-    let resolved = testbed
+    let resolved_incident = testbed
         .wait_for_incident(&monitor, "it is resolved", FAILOVER_TIMEOUT, |incident| {
             incident.state == "resolved"
         })
         .await?;
-    ensure!(resolved.id == incident.id, "{resolved:?}");
+    ensure!(resolved_incident.id == incident.id, "{resolved_incident:?}");
     testbed
         .wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], TIMEOUT)
         .await?;

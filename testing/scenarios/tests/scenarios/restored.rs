@@ -4,7 +4,7 @@
 use anyhow::{Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_e2e::agent_log::{BatchAck, read_acks};
-use hyperverge_e2e::database::{Database, Series, advance_lane_counters};
+use hyperverge_e2e::database::{Database, Series, advance_batch_numbers};
 use hyperverge_e2e::{Testbed, TestbedConfig, print_line};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,7 +44,7 @@ async fn restore_resumes_ingest_without_sending_stale_alert() -> Result<()> {
     testbed.target.set_mode(TargetMode::Healthy);
     // Restart the control plane, because agents only learn the new batch numbers when they connect.
     ensure!(testbed.control_plane.terminate().await?, "the control plane had to be killed");
-    advance_lane_counters(&testbed.control_plane.database_path(), BATCHES_SINCE_BACKUP).await?;
+    advance_batch_numbers(&testbed.control_plane.database_path(), BATCHES_SINCE_BACKUP).await?;
     testbed.control_plane.start().await?;
     testbed.wait_for_results(&monitor, &REGIONS, REPORTING_PERIOD, TIMEOUT).await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
@@ -60,21 +60,21 @@ async fn restore_resumes_ingest_without_sending_stale_alert() -> Result<()> {
     testbed.control_plane.start().await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
     testbed.wait_for_results(&monitor, &REGIONS, QUIET_PERIOD, TIMEOUT).await?;
-    let arrived = testbed.receiver()?.messages()?;
-    ensure!(arrived.is_empty(), "somebody was alerted: {arrived:?}");
+    let messages = testbed.receiver()?.messages()?;
+    ensure!(messages.is_empty(), "somebody was alerted: {messages:?}");
 
     let database = Database::open(&testbed.control_plane.database_path()).await?;
-    let stored = database.slot_counts().await?;
-    for ((agent, batches), skip) in
+    let stored_counts = database.slot_counts().await?;
+    for ((agent, batches), acks_before_restore) in
         testbed.agents.iter().zip(acks_by_agent(&testbed)?).zip(ack_counts)
     {
         let region = agent.region();
-        let batches = &batches[skip..];
+        let batches = &batches[acks_before_restore..];
         ensure!(
             batches.iter().all(|batch| batch.number > BATCHES_SINCE_BACKUP),
             "{region} was not ahead"
         );
-        let slots = verify_slots_stored(batches, region, &stored, monitor.parse()?)?;
+        let slots = verify_slots_stored(batches, region, &stored_counts, monitor.parse()?)?;
         print_line(&format!(
             "{region}: {} batches with {slots} checks after the restore",
             batches.len()
@@ -93,7 +93,7 @@ fn acks_by_agent(testbed: &Testbed) -> Result<Vec<Vec<BatchAck>>> {
 fn verify_slots_stored(
     batches: &[BatchAck],
     region: &str,
-    stored: &BTreeMap<Series, BTreeMap<i64, i64>>,
+    stored_counts: &BTreeMap<Series, BTreeMap<i64, i64>>,
     monitor: Uuid,
 ) -> Result<usize> {
     let slots: BTreeSet<i64> =
@@ -102,9 +102,9 @@ fn verify_slots_stored(
         anyhow::bail!("{region} delivered nothing after the restore");
     };
     let series = Series { monitor, region: region.to_owned(), revision: 1 };
-    let stored = stored.get(&series).cloned().unwrap_or_default();
+    let series_counts = stored_counts.get(&series).cloned().unwrap_or_default();
     for slot in *first..=*last {
-        ensure!(stored.get(&slot) == Some(&1), "{region} lost slot {slot} of {first}..{last}");
+        ensure!(series_counts.get(&slot) == Some(&1), "{region} lost slot {slot} of {first}..{last}");
     }
     Ok(slots.len())
 }

@@ -22,7 +22,7 @@ const DOWNTIME: Duration = Duration::from_secs(35);
 const OBSERVATION_PERIOD: Duration = Duration::from_secs(40);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn offline_region_is_unknown_without_monitor_alert() -> Result<()> {
+async fn offline_region_shows_unknown_state_and_sends_no_monitor_alert() -> Result<()> {
     let regions = [KILLED_REGION, STOPPED_REGION].into_iter().chain(REGIONS).collect();
     let control_plane_env = vec![("HYPERVERGE_LIVENESS__GRACE", "5s")];
     let mut testbed =

@@ -56,12 +56,12 @@ fn failing_token_server_sends_one_critical_alert() -> Result<()> {
 }
 
 #[test]
-fn discovery_tracks_target_list_changes() -> Result<()> {
+fn service_discovery_follows_target_list_changes() -> Result<()> {
     run_python_module(&["harness.features.discovery", &required_env("HYPERVERGE_TEST_BIN_DIR")?])
 }
 
 #[test]
-fn quantiles_and_events_match_generated_checks() -> Result<()> {
+fn region_latency_quantiles_and_events_match_synthetic_data() -> Result<()> {
     run_python_module(&[
         "harness.benchmarks.regions",
         &required_env("HYPERVERGE_TEST_BIN_DIR")?,
@@ -70,7 +70,7 @@ fn quantiles_and_events_match_generated_checks() -> Result<()> {
 }
 
 #[test]
-fn report_matches_generated_checks() -> Result<()> {
+fn uptime_report_matches_synthetic_check_data() -> Result<()> {
     run_python_module(&[
         "harness.benchmarks.report_speed",
         &required_env("HYPERVERGE_TEST_BIN_DIR")?,

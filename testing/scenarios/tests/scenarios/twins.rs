@@ -69,7 +69,7 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
     };
     let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
-        layout: Deployment::TwoReplicas,
+        deployment: Deployment::TwoReplicas,
         // Delay the alert until all regions have failed, because a region that fails later would
         // widen the outage.
         control_plane_env: vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "4s")],
@@ -89,10 +89,10 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
         testbed.wait_until_up(monitor, REGIONS.len(), TIMEOUT).await?;
     }
 
-    let mut before = Checkpoint::default();
+    let mut checkpoint = Checkpoint::default();
     for run in 1..=runs {
-        before =
-            run_outage(&testbed, &monitors, &before).await.with_context(|| format!("run {run}"))?;
+        checkpoint =
+            run_outage(&testbed, &monitors, &checkpoint).await.with_context(|| format!("run {run}"))?;
     }
     ensure_both_replicas_ingested(&testbed).await?;
     print_line(&format!("{runs} outages of {MONITOR_COUNT} monitors: one group and one page each"));
@@ -102,36 +102,36 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
 async fn run_outage(
     testbed: &Testbed,
     monitors: &[String],
-    before: &Checkpoint,
+    checkpoint: &Checkpoint,
 ) -> Result<Checkpoint> {
     testbed.target.set_mode(TargetMode::BrokenForAll);
-    wait_for_incidents(testbed, monitors, before, "down", |incident| incident.verdict == "down")
+    wait_for_incidents(testbed, monitors, checkpoint, "down", |incident| incident.verdict == "down")
         .await?;
-    wait_for_notifications(testbed, before, &["opened"]).await?;
+    wait_for_notifications(testbed, checkpoint, &["opened"]).await?;
 
     testbed.target.set_mode(TargetMode::Healthy);
-    let incidents = wait_for_incidents(testbed, monitors, before, "over", |incident| {
+    let incidents = wait_for_incidents(testbed, monitors, checkpoint, "over", |incident| {
         incident.state == "resolved"
     })
     .await?;
-    let lead = wait_for_notifications(testbed, before, &["opened", "resolved"]).await?;
+    let notified_incident_id = wait_for_notifications(testbed, checkpoint, &["opened", "resolved"]).await?;
 
-    let group = wait_for_resolved_group(testbed, before).await?;
-    ensure!(group.lead == lead && group.paged, "told about {lead}, of {group:?}");
+    let group = wait_for_resolved_group(testbed, checkpoint).await?;
+    ensure!(group.lead == notified_incident_id && group.paged, "told about {notified_incident_id}, of {group:?}");
     for incident in &incidents {
         let group_id = incident.group.as_ref().map(|group| group.id.as_str());
         ensure!(group_id == Some(group.id.as_str()), "{incident:?} is not of {group:?}");
     }
 
-    let mut after = Checkpoint {
+    let mut next_checkpoint = Checkpoint {
         incidents: incidents.into_iter().map(|incident| incident.id).collect(),
         groups: BTreeSet::from([group.id]),
         webhook_count: testbed.receiver()?.webhooks()?.len(),
         email_count: testbed.receiver()?.emails()?.len(),
     };
-    after.incidents.extend(before.incidents.iter().cloned());
-    after.groups.extend(before.groups.iter().cloned());
-    Ok(after)
+    next_checkpoint.incidents.extend(checkpoint.incidents.iter().cloned());
+    next_checkpoint.groups.extend(checkpoint.groups.iter().cloned());
+    Ok(next_checkpoint)
 }
 
 /// Waits until each monitor has a new incident that satisfies `predicate`. Fails immediately if a
@@ -139,7 +139,7 @@ async fn run_outage(
 async fn wait_for_incidents(
     testbed: &Testbed,
     monitors: &[String],
-    before: &Checkpoint,
+    checkpoint: &Checkpoint,
     description: &str,
     predicate: impl Fn(&Incident) -> bool,
 ) -> Result<Vec<Incident>> {
@@ -148,7 +148,7 @@ async fn wait_for_incidents(
     poll_api_until(&format!("every monitor's incident is {description}"), TIMEOUT, fetch, |page| {
         let mut by_monitor: BTreeMap<String, Incident> = BTreeMap::new();
         for incident in page.items {
-            if incident.subject.kind != "monitor" || before.incidents.contains(&incident.id) {
+            if incident.subject.kind != "monitor" || checkpoint.incidents.contains(&incident.id) {
                 continue;
             }
             if let Some(other) = by_monitor.insert(incident.subject.id.clone(), incident.clone()) {
@@ -156,13 +156,13 @@ async fn wait_for_incidents(
             }
         }
 
-        let matching = by_monitor.values().filter(|incident| predicate(incident)).count();
+        let matching_count = by_monitor.values().filter(|incident| predicate(incident)).count();
         let is_complete =
-            matching == monitors.len() && monitors.iter().all(|id| by_monitor.contains_key(id));
+            matching_count == monitors.len() && monitors.iter().all(|id| by_monitor.contains_key(id));
         Ok(if is_complete {
             PollStatus::Ready(by_monitor.into_values().collect())
         } else {
-            PollStatus::Pending(format!("{matching} of {}", by_monitor.len()))
+            PollStatus::Pending(format!("{matching_count} of {}", by_monitor.len()))
         })
     })
     .await
@@ -172,17 +172,17 @@ async fn wait_for_incidents(
 /// for the same incident. Returns that incident's ID.
 async fn wait_for_notifications(
     testbed: &Testbed,
-    before: &Checkpoint,
+    checkpoint: &Checkpoint,
     kinds: &[&str],
 ) -> Result<String> {
     poll_until(&format!("each channel was told {kinds:?}"), TIMEOUT, async || {
-        let webhooks = testbed.receiver()?.webhooks()?.split_off(before.webhook_count);
-        let emails = testbed.receiver()?.emails()?.split_off(before.email_count);
+        let webhooks = testbed.receiver()?.webhooks()?.split_off(checkpoint.webhook_count);
+        let emails = testbed.receiver()?.emails()?.split_off(checkpoint.email_count);
         let webhook_kinds: Vec<&str> = webhooks.iter().map(|webhook| webhook.kind()).collect();
         let mut email_kinds: Vec<&str> = emails.iter().map(|email| email.kind()).collect();
         // After five emails in five minutes, users get summaries instead, so only check the
         // webhooks.
-        if before.email_count + kinds.len() > EMAIL_BURST_LIMIT {
+        if checkpoint.email_count + kinds.len() > EMAIL_BURST_LIMIT {
             email_kinds.clone_from(&webhook_kinds);
         }
         for received in [&webhook_kinds, &email_kinds] {
@@ -193,11 +193,11 @@ async fn wait_for_notifications(
             );
         }
 
-        let leads: BTreeSet<&str> = webhooks.iter().map(|webhook| webhook.incident_id()).collect();
-        ensure!(leads.len() <= 1, "one outage was told through {leads:?}");
+        let incident_ids: BTreeSet<&str> = webhooks.iter().map(|webhook| webhook.incident_id()).collect();
+        ensure!(incident_ids.len() <= 1, "one outage was told through {incident_ids:?}");
         let is_complete = webhook_kinds.len() == kinds.len() && email_kinds.len() == kinds.len();
-        Ok(match leads.first() {
-            Some(lead) if is_complete => PollStatus::Ready((*lead).to_owned()),
+        Ok(match incident_ids.first() {
+            Some(incident_id) if is_complete => PollStatus::Ready((*incident_id).to_owned()),
             _ => PollStatus::Pending(format!("{webhook_kinds:?}, {email_kinds:?}")),
         })
     })
@@ -205,12 +205,12 @@ async fn wait_for_notifications(
 }
 
 /// Waits until the outage's only group is resolved and contains every monitor.
-async fn wait_for_resolved_group(testbed: &Testbed, before: &Checkpoint) -> Result<Group> {
+async fn wait_for_resolved_group(testbed: &Testbed, checkpoint: &Checkpoint) -> Result<Group> {
     let path = format!("groups?limit={PAGE_SIZE}");
     let fetch = async || testbed.client.get::<Page<Group>>(&path).await;
     poll_api_until("one group is over", TIMEOUT, fetch, |page| {
         let mut new_groups: Vec<Group> =
-            page.items.into_iter().filter(|group| !before.groups.contains(&group.id)).collect();
+            page.items.into_iter().filter(|group| !checkpoint.groups.contains(&group.id)).collect();
         ensure!(new_groups.len() <= 1, "one outage, {} groups: {new_groups:?}", new_groups.len());
         let is_complete =
             |group: &Group| group.state == "resolved" && group.member_count == MONITOR_COUNT;

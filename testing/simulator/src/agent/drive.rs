@@ -2,7 +2,7 @@
 
 use super::process::Process;
 use super::spool::SealContext;
-use super::{Action, Agent, AgentSet, Boot, Check, Disk, DownlinkMessage, UplinkMessage};
+use super::{Action, Agent, AgentAssignments, Boot, Check, Disk, DownlinkMessage, UplinkMessage};
 use crate::world::topology::{MonitorIndex, Topology};
 use crate::world::truth::CheckResponse;
 use hyperverge_agent_core::Lane;
@@ -18,7 +18,7 @@ mod result_row;
 /// How often the clock offset is saved to disk.
 const PERSIST_INTERVAL_MS: i64 = 30_000;
 /// How long an assignment set stays valid.
-const SET_LIFETIME_MS: i64 = 24 * 3_600_000;
+const ASSIGNMENTS_LIFETIME_MS: i64 = 24 * 3_600_000;
 
 /// The host state that a process can access while handling an event, and the actions it emits.
 struct HostContext<'a> {
@@ -48,7 +48,7 @@ impl Agent {
             let clocks = process.now(host.boot, host.now);
             let row = to_result_row(topology, check, response);
             let length = prost::Message::encoded_len(&row);
-            process.batcher.handle_row(row, length, check.undated, clocks.boot_ms);
+            process.batcher.handle_row(row, length, check.uses_boot_clock, clocks.boot_ms);
             if process.schedule.is_urgent(ticket, response.outcome) {
                 process.batcher.mark_urgent(clocks.boot_ms);
             }
@@ -110,16 +110,16 @@ impl Agent {
             now,
             actions: Vec::new(),
         };
-        if !process.started {
-            process.started = true;
-            if let Some(set) = host.disk.set.clone() {
-                process.apply_set(&set, &mut host);
+        if !process.has_loaded_assignments {
+            process.has_loaded_assignments = true;
+            if let Some(set) = host.disk.assignments.clone() {
+                process.apply_assignments(&set, &mut host);
             }
         }
 
         handler(process, &mut host);
-        let wake = process.next_wake(host.boot, now);
-        (host.actions, Some(wake))
+        let wake_at = process.next_wake(host.boot, now);
+        (host.actions, Some(wake_at))
     }
 }
 
@@ -135,8 +135,8 @@ impl Process {
             self.drain_schedule_effects(host);
         }
 
-        self.seal_if_due(host);
-        if clocks.boot_ms - self.persisted_ms >= PERSIST_INTERVAL_MS {
+        self.seal_batches_if_due(host);
+        if clocks.boot_ms - self.offset_saved_at_ms >= PERSIST_INTERVAL_MS {
             self.persist_clock_offset(host);
         }
 
@@ -146,46 +146,46 @@ impl Process {
 
     fn drain_schedule_effects(&mut self, host: &mut HostContext<'_>) {
         let boot_ms = host.boot.uptime_ms(host.now);
-        let dated = self.clock.is_synced();
+        let is_clock_synced = self.clock.is_synced();
         while let Some(effect) = self.schedule.poll_effect() {
             match effect {
-                Effect::Start(due) => {
-                    let started = self.clock.control_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
+                Effect::Start(due_check) => {
+                    let started_us = self.clock.to_control_plane_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
                     let check = Check {
-                        monitor: due.check,
-                        revision: due.revision,
-                        slot: due.slot,
-                        confirmation: due.confirmation,
-                        due_ms: due.due_ms,
-                        started_us: started,
-                        undated: !dated,
+                        monitor: due_check.check,
+                        revision: due_check.revision,
+                        slot: due_check.slot,
+                        confirmation: due_check.confirmation,
+                        due_ms: due_check.due_ms,
+                        started_us,
+                        uses_boot_clock: !is_clock_synced,
                     };
-                    host.actions.push(Action::Probe { ticket: due.ticket, check });
+                    host.actions.push(Action::Probe { ticket: due_check.ticket, check });
                 }
                 // Only report missed checks once the clock is synchronised, because the control
                 // plane can't interpret times relative to the agent's boot.
-                Effect::Missed(missed) if dated => self.batcher.handle_missed(missed, boot_ms),
+                Effect::Missed(missed) if is_clock_synced => self.batcher.handle_missed(missed, boot_ms),
                 Effect::Missed(_) => {}
             }
         }
     }
 
-    fn seal_if_due(&mut self, host: &mut HostContext<'_>) {
+    fn seal_batches_if_due(&mut self, host: &mut HostContext<'_>) {
         let clocks = self.now(host.boot, host.now);
         if clocks.boot_ms < self.batcher.next_seal_ms() {
             return;
         }
 
-        let dated = self.clock.is_synced();
-        let complete_through = self.schedule.complete_through(clocks.control_ms).filter(|_| dated);
+        let is_clock_synced = self.clock.is_synced();
+        let complete_through = self.schedule.complete_through(clocks.control_ms).filter(|_| is_clock_synced);
         let context = SealContext {
             boot_id: host.boot.id,
-            set_version: self.set_version,
-            now_ms: dated.then_some(clocks.control_ms),
-            established: self.session.is_established(),
+            assignments_version: self.assignments_version,
+            now_ms: is_clock_synced.then_some(clocks.control_ms),
+            is_session_established: self.session.is_established(),
         };
 
-        let mut requeued: Vec<MissedRange> = Vec::new();
+        let mut requeued_ranges: Vec<MissedRange> = Vec::new();
         let mut dropped_batch = false;
         for mut draft in self.batcher.take(complete_through, clocks.boot_ms) {
             // As in the real spool, don't claim that results are complete once a batch has been
@@ -193,20 +193,20 @@ impl Process {
             if dropped_batch {
                 draft.complete_through_ms = None;
             }
-            let (sealed, gaps) = host.disk.seal(draft, &context);
-            requeued.extend(gaps);
-            match sealed {
-                Some((lane, number)) => self.session.handle_sealed(lane, number),
+            let (sealed_batch, gaps) = host.disk.seal(draft, &context);
+            requeued_ranges.extend(gaps);
+            match sealed_batch {
+                Some((lane, number)) => self.session.enqueue_batch(lane, number),
                 None => dropped_batch = true,
             }
         }
-        requeued.into_iter().for_each(|missed| self.batcher.handle_missed(missed, clocks.boot_ms));
+        requeued_ranges.into_iter().for_each(|missed| self.batcher.handle_missed(missed, clocks.boot_ms));
     }
 
     fn persist_clock_offset(&mut self, host: &mut HostContext<'_>) {
         let boot_ms = host.boot.uptime_ms(host.now);
-        self.persisted_ms = boot_ms;
-        host.disk.offset = self.clock.to_saved(host.boot.id, boot_ms * 1_000);
+        self.offset_saved_at_ms = boot_ms;
+        host.disk.clock_offset = self.clock.to_saved(host.boot.id, boot_ms * 1_000);
     }
 
     /// Performs the effects requested by the session.
@@ -215,8 +215,8 @@ impl Process {
         while let Some(effect) = self.session.poll_effect(boot_ms, true) {
             match effect {
                 Asked::SendHello { boot_ms } => {
-                    let set_version = self.set_version;
-                    host.actions.push(Action::Send(UplinkMessage::Hello { boot_ms, set_version }));
+                    let assignments_version = self.assignments_version;
+                    host.actions.push(Action::Send(UplinkMessage::Hello { boot_ms, assignments_version }));
                 }
                 Asked::SendHeartbeat { boot_ms } => {
                     host.actions.push(Action::Send(UplinkMessage::Heartbeat { boot_ms }));
@@ -230,16 +230,16 @@ impl Process {
                 Asked::ClockSample { sent_boot_ms, control_ms } => {
                     self.handle_clock_sample(sent_boot_ms, control_ms, host)
                 }
-                Asked::Reconcile { live, backlog } => {
-                    let reconciled = host.disk.reconcile(Lane::Live, live)
-                        && host.disk.reconcile(Lane::Backlog, backlog);
+                Asked::Reconcile { next_live_number, next_backlog_number } => {
+                    let reconciled = host.disk.reconcile(Lane::Live, next_live_number)
+                        && host.disk.reconcile(Lane::Backlog, next_backlog_number);
                     if reconciled {
                         self.session.handle_reconciled(boot_ms);
                     }
                 }
-                Asked::Established { .. } => self.reconnects.handle_established(boot_ms),
+                Asked::Established { .. } => self.reconnect_backoff.handle_established(boot_ms),
                 Asked::Acknowledged { lane, number, .. } => {
-                    self.reconnects.handle_acknowledged();
+                    self.reconnect_backoff.handle_acknowledged();
                     let batch = host.disk.take_acknowledged(lane, number);
                     host.actions.extend(batch.map(|batch| Action::Acknowledged { lane, batch }));
                 }
@@ -256,7 +256,7 @@ impl Process {
         let boot_ms = host.boot.uptime_ms(host.now);
         self.connection = None;
         self.session.handle_disconnected();
-        self.reconnects.handle_disconnected(boot_ms);
+        self.reconnect_backoff.handle_disconnected(boot_ms);
         host.actions.push(Action::Connect { delay_ms: -1 });
     }
 
@@ -268,12 +268,12 @@ impl Process {
             DownlinkMessage::BatchAcknowledged(acknowledged) => {
                 self.session.handle_acknowledged(acknowledged)
             }
-            DownlinkMessage::Rejected(refusal) => self.session.handle_rejection(refusal, boot_ms),
+            DownlinkMessage::Rejected(rejection) => self.session.handle_rejection(rejection, boot_ms),
             DownlinkMessage::AssignmentSet(set) => {
-                if set.version > self.set_version {
-                    host.disk.set = Some(set.clone());
-                    self.set_version = set.version;
-                    self.apply_set(set, host);
+                if set.version > self.assignments_version {
+                    host.disk.assignments = Some(set.clone());
+                    self.assignments_version = set.version;
+                    self.apply_assignments(set, host);
                 }
             }
             // A rejected confirmation request can be ignored, because the scheduled checks still
@@ -299,9 +299,9 @@ impl Process {
 
         match old_offset {
             None => {
-                self.schedule.reset(self.resume.clone());
-                if let Some(set) = host.disk.set.clone() {
-                    self.apply_set(&set, host);
+                self.schedule.reset(self.resume_state.clone());
+                if let Some(set) = host.disk.assignments.clone() {
+                    self.apply_assignments(&set, host);
                 }
                 self.persist_clock_offset(host);
             }
@@ -316,16 +316,16 @@ impl Process {
     }
 
     /// Replaces the scheduled assignments with those in `set`.
-    fn apply_set(&mut self, set: &Arc<AgentSet>, host: &mut HostContext<'_>) {
-        let dated = self.clock.is_synced();
+    fn apply_assignments(&mut self, set: &Arc<AgentAssignments>, host: &mut HostContext<'_>) {
+        let is_clock_synced = self.clock.is_synced();
         let clocks = self.now(host.boot, host.now);
-        let assigned: Vec<AssignedMonitor<MonitorIndex>> = set
+        let assigned_monitors: Vec<AssignedMonitor<MonitorIndex>> = set
             .assignments
             .iter()
             .map(|entry| {
                 let monitor = &host.topology.monitors[entry.monitor];
                 let phase = entry.anchor_ms.rem_euclid(entry.interval_ms);
-                let (anchor_ms, first_slot) = if dated {
+                let (anchor_ms, first_slot) = if is_clock_synced {
                     (entry.anchor_ms, entry.first_slot)
                 } else {
                     (phase, (clocks.boot_ms - phase).div_euclid(entry.interval_ms) + 1)
@@ -338,13 +338,13 @@ impl Process {
                     first_slot,
                     target: monitor.monitor.host.as_str().into(),
                     check: entry.monitor,
-                    first_due_ms: if dated { entry.first_due_ms } else { None },
+                    first_due_ms: if is_clock_synced { entry.first_due_ms } else { None },
                 }
             })
             .collect();
 
-        let issued = if dated { set.issued_at } else { i64::MIN };
-        self.schedule.set_assignments(assigned, issued, clocks.boot_ms + SET_LIFETIME_MS, clocks);
+        let issued_at = if is_clock_synced { set.issued_at } else { i64::MIN };
+        self.schedule.set_assignments(assigned_monitors, issued_at, clocks.boot_ms + ASSIGNMENTS_LIFETIME_MS, clocks);
         self.drain_schedule_effects(host);
     }
 }

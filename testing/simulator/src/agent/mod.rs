@@ -21,18 +21,18 @@ pub use spool::Disk;
 
 /// The monitors assigned to one agent, as stored by the control plane.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AgentSet {
+pub struct AgentAssignments {
     pub version: i64,
     /// The version at which the list of assignments last changed.
     pub content_version: i64,
     /// When the assignments were issued, in milliseconds of control plane time.
     pub issued_at: i64,
-    pub assignments: Vec<SetEntry>,
+    pub assignments: Vec<AssignmentEntry>,
 }
 
 /// The schedule of one monitor that is assigned to an agent.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SetEntry {
+pub struct AssignmentEntry {
     pub monitor: MonitorIndex,
     pub revision: i64,
     pub anchor_ms: i64,
@@ -45,7 +45,7 @@ pub struct SetEntry {
 /// A message from an agent to the control plane.
 #[derive(Debug, Clone)]
 pub enum UplinkMessage {
-    Hello { boot_ms: i64, set_version: i64 },
+    Hello { boot_ms: i64, assignments_version: i64 },
     Heartbeat { boot_ms: i64 },
     Batch(Arc<ResultBatch>),
 }
@@ -57,7 +57,7 @@ pub enum DownlinkMessage {
     HeartbeatReply(HeartbeatReply),
     BatchAcknowledged(BatchAcknowledged),
     Rejected(Refusal),
-    AssignmentSet(Arc<AgentSet>),
+    AssignmentSet(Arc<AgentAssignments>),
     ConfirmationRequest(ConfirmationRound),
     /// The connection was closed.
     Closed,
@@ -97,7 +97,7 @@ pub struct Check {
     /// Start time in microseconds, using the agent's estimate of control plane time, or the time
     /// since boot if `uses_boot_clock` is set.
     pub started_us: i64,
-    pub undated: bool,
+    pub uses_boot_clock: bool,
 }
 
 /// A simulated agent and its host.
@@ -170,5 +170,5 @@ fn new_boot(agent: AgentIndex, number: u64, now: i64) -> Boot {
 
 /// Returns the clock offset saved on disk, which a new process can reuse within the same boot.
 pub(super) fn saved_offset(disk: &Disk) -> Option<&SavedOffset> {
-    disk.offset.as_ref()
+    disk.clock_offset.as_ref()
 }

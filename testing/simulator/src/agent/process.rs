@@ -20,14 +20,14 @@ pub struct Process {
     pub(super) batcher: Batcher,
     pub(super) clock: ControlClock,
     pub(super) session: Session,
-    pub(super) set_version: i64,
-    pub(super) persisted_ms: i64,
+    pub(super) assignments_version: i64,
+    pub(super) offset_saved_at_ms: i64,
     /// The previous process's progress, which the schedule resumes from once the clock is
     /// synchronised.
-    pub(super) resume: ResumeState,
+    pub(super) resume_state: ResumeState,
     /// Whether the assignment set on disk, if any, has been applied since startup.
-    pub(super) started: bool,
-    pub reconnects: ReconnectBackoff,
+    pub(super) has_loaded_assignments: bool,
+    pub reconnect_backoff: ReconnectBackoff,
     /// The ID of the current connection, if any.
     pub connection: Option<u64>,
     /// The scheduled wakeup time. Wakeups for any other time are stale and ignored.
@@ -37,20 +37,20 @@ pub struct Process {
 impl Process {
     pub(super) fn new(disk: &Disk, boot: Boot, now: i64) -> Self {
         let clock = ControlClock::resume(saved_offset(disk), &boot.id);
-        let resume = disk.resume();
-        let initial_resume =
-            if clock.is_synced() { resume.clone() } else { ResumeState::default() };
+        let resume_state = disk.resume_state();
+        let initial_state =
+            if clock.is_synced() { resume_state.clone() } else { ResumeState::default() };
         let pending_batches = |lane| disk.spool.unacked_numbers(lane).collect::<Vec<_>>();
         Self {
-            schedule: Schedule::new(CONCURRENCY_LIMITS, initial_resume),
+            schedule: Schedule::new(CONCURRENCY_LIMITS, initial_state),
             batcher: Batcher::new(boot.uptime_ms(now)),
             clock,
             session: Session::new(pending_batches(Lane::Live), pending_batches(Lane::Backlog)),
-            set_version: disk.set.as_ref().map_or(0, |set| set.version),
-            persisted_ms: boot.uptime_ms(now),
-            resume,
-            started: false,
-            reconnects: ReconnectBackoff::default(),
+            assignments_version: disk.assignments.as_ref().map_or(0, |set| set.version),
+            offset_saved_at_ms: boot.uptime_ms(now),
+            resume_state,
+            has_loaded_assignments: false,
+            reconnect_backoff: ReconnectBackoff::default(),
             connection: None,
             wake_at: None,
         }
@@ -60,18 +60,18 @@ impl Process {
     /// time is used for both.
     pub(super) fn now(&self, boot: Boot, now: i64) -> Now {
         let boot_ms = boot.uptime_ms(now);
-        let control_us = self.clock.control_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
+        let control_us = self.clock.to_control_plane_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
         Now { control_ms: control_us.div_euclid(1_000), boot_ms }
     }
 
     /// Returns the virtual time of the process's next wakeup.
     pub(super) fn next_wake(&self, boot: Boot, now: i64) -> i64 {
         let clocks = self.now(boot, now);
-        let due = self.schedule.next_wakeup().map_or(i64::MAX, |due| due - clocks.control_ms);
+        let check_delay = self.schedule.next_wakeup().map_or(i64::MAX, |check_delay| check_delay - clocks.control_ms);
         let seal_delay = self.batcher.next_seal_ms().saturating_sub(clocks.boot_ms);
         let session_delay =
             self.session.next_wakeup(clocks.boot_ms).map_or(i64::MAX, |wake| wake - clocks.boot_ms);
-        now + due.min(seal_delay).min(session_delay).clamp(1, TICK_MS)
+        now + check_delay.min(seal_delay).min(session_delay).clamp(1, TICK_MS)
     }
 }
 

@@ -1,7 +1,7 @@
 //! An agent's simulated disk, which stores sealed batches, the latest assignment set and the clock
 //! offset.
 
-use super::AgentSet;
+use super::AgentAssignments;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::clock::SavedOffset;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 /// The production agent's default spool limits.
-const SPOOL_LIMITS: SpoolLimits = SpoolLimits { bytes: 256 << 20, age_ms: 7 * 24 * 3_600_000 };
+const SPOOL_LIMITS: SpoolLimits = SpoolLimits { max_bytes: 256 << 20, max_age_ms: 7 * 24 * 3_600_000 };
 /// Number of batches in each segment file.
 const BATCHES_PER_SEGMENT: u64 = 64;
 
@@ -29,8 +29,8 @@ pub struct Disk {
     /// which all results are known to be in the spool.
     batches_past_watermark: Vec<Arc<ResultBatch>>,
     sealed_count: u64,
-    pub set: Option<Arc<AgentSet>>,
-    pub offset: Option<SavedOffset>,
+    pub assignments: Option<Arc<AgentAssignments>>,
+    pub clock_offset: Option<SavedOffset>,
 }
 
 impl Disk {
@@ -40,23 +40,23 @@ impl Disk {
             batches: BTreeMap::new(),
             batches_past_watermark: Vec::new(),
             sealed_count: 0,
-            set: None,
-            offset: None,
+            assignments: None,
+            clock_offset: None,
         }
     }
 
     /// Returns which scheduled checks were already reported before the agent restarted.
-    pub(super) fn resume(&self) -> ResumeState {
+    pub(super) fn resume_state(&self) -> ResumeState {
         let complete_through = self.spool.complete_through_ms();
-        let mut resume =
+        let mut state =
             ResumeState { complete_through_ms: complete_through, ..ResumeState::default() };
         for row in self.batches_past_watermark.iter().flat_map(|batch| &batch.rows) {
             if Some(row.due_us / 1_000) > complete_through && row.burst_id.is_empty() {
                 let monitor = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
-                resume.reported_slots.insert((monitor, row.revision, row.slot));
+                state.reported_slots.insert((monitor, row.revision, row.slot));
             }
         }
-        resume
+        state
     }
 
     /// Assigns a batch number to `draft` and stores it. If the spool is full, returns the dropped
@@ -68,7 +68,7 @@ impl Disk {
     ) -> (Option<(Lane, u64)>, Vec<MissedRange>) {
         let bytes = draft.rows_bytes;
         let admission = self.spool.admit(bytes as u64, context.now_ms.unwrap_or(0));
-        let mut missed = draft.missed;
+        let mut missed_ranges = draft.missed_ranges;
         let mut gaps = Vec::new();
         let rows = match admission {
             Admission::All => draft.rows,
@@ -76,12 +76,12 @@ impl Disk {
                 apply_admission(draft.rows, admission, &mut gaps)
             }
         };
-        missed.extend(gaps);
+        missed_ranges.extend(gaps);
         if admission == Admission::Nothing {
-            return (None, missed);
+            return (None, missed_ranges);
         }
 
-        let lane = self.spool.choose_lane(context.established, draft.complete_through_ms.is_some());
+        let lane = self.spool.choose_lane(context.is_session_established, draft.complete_through_ms.is_some());
         let number = self.spool.next_number(lane);
         let complete_through = draft.complete_through_ms;
         let batch = ResultBatch {
@@ -89,12 +89,12 @@ impl Disk {
             boot_id: Vec::from(context.boot_id).into(),
             lane: lane.to_wire().into(),
             number,
-            set_version: context.set_version.unsigned_abs(),
+            set_version: context.assignments_version.unsigned_abs(),
             complete_through_ms: complete_through
                 .and_then(|watermark| self.spool.complete_through(lane, watermark)),
             rows,
-            missed: missed.iter().map(to_wire).collect(),
-            undated: draft.undated,
+            missed: missed_ranges.iter().map(to_wire).collect(),
+            undated: draft.clock_unsynced,
             redacted: true,
         };
         self.store_batch(lane, number, Arc::new(batch), bytes as u64, complete_through, context);
@@ -113,23 +113,23 @@ impl Disk {
         complete_through_ms: Option<i64>,
         context: &SealContext,
     ) {
-        let latest_due = batch.rows.iter().map(|row| row.due_us / 1_000).max();
-        let sealed = SealedBatch {
+        let latest_due_ms = batch.rows.iter().map(|row| row.due_us / 1_000).max();
+        let sealed_batch = SealedBatch {
             lane,
             number,
             segment: 1 + self.sealed_count / BATCHES_PER_SEGMENT,
             offset: 0,
             bytes: bytes + 64,
             rows: u32::try_from(batch.rows.len()).unwrap_or(u32::MAX),
-            sealed_ms: context.now_ms.unwrap_or(0),
-            max_due_ms: if batch.undated { i64::MIN } else { latest_due.unwrap_or(i64::MIN) },
+            sealed_at_ms: context.now_ms.unwrap_or(0),
+            max_due_ms: if batch.undated { i64::MIN } else { latest_due_ms.unwrap_or(i64::MIN) },
             complete_through_ms,
         };
 
         self.sealed_count += 1;
-        self.spool.handle_sealed(sealed, false);
-        self.spool.handle_complete_through(complete_through_ms, sealed.sealed_ms);
-        if sealed.max_due_ms > i64::MIN {
+        self.spool.insert_batch(sealed_batch, false);
+        self.spool.handle_complete_through(complete_through_ms, sealed_batch.sealed_at_ms);
+        if sealed_batch.max_due_ms > i64::MIN {
             self.batches_past_watermark.push(batch.clone());
         }
 
@@ -153,10 +153,10 @@ impl Disk {
 
     /// Aligns the batch numbering of one spool queue (`lane`) with the number that the control
     /// plane expects next. Returns `true` if no batches were lost.
-    pub(super) fn reconcile(&mut self, lane: Lane, expected: Option<u64>) -> bool {
-        let Some(expected) = expected else { return true };
+    pub(super) fn reconcile(&mut self, lane: Lane, expected_number: Option<u64>) -> bool {
+        let Some(expected_number) = expected_number else { return true };
         matches!(
-            self.spool.reconcile(lane, expected),
+            self.spool.reconcile(lane, expected_number),
             ReconcileOutcome::InSync | ReconcileOutcome::SkippedAhead { .. }
         )
     }
@@ -166,18 +166,18 @@ impl Disk {
 #[derive(Debug)]
 pub(super) struct SealContext {
     pub(super) boot_id: [u8; 16],
-    pub(super) set_version: i64,
+    pub(super) assignments_version: i64,
     /// The current control plane time, or `None` until the clock is synchronised.
     pub(super) now_ms: Option<i64>,
-    pub(super) established: bool,
+    pub(super) is_session_established: bool,
 }
 
 fn to_wire(missed: &MissedRange) -> MissedSlots {
     MissedSlots {
         monitor_id: Vec::from(missed.monitor.into_bytes()).into(),
         revision: missed.revision,
-        first_slot: missed.first,
-        last_slot: missed.last,
+        first_slot: missed.first_slot,
+        last_slot: missed.last_slot,
         reason: missed.reason.to_wire().into(),
     }
 }

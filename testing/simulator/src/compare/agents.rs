@@ -56,14 +56,14 @@ impl FaultGenerator<'_> {
         let mut faults = vec![self.fault(kind, duration_ms, json!({ "regions": faulty_regions }))];
 
         if self.random.chance(0.25) {
-            let others =
+            let other_regions =
                 self.fleet.region_names.iter().filter(|region| !faulty_regions.contains(region));
-            let partitioned: Vec<&String> = others.skip(1).collect();
-            if !partitioned.is_empty() {
+            let partitioned_regions: Vec<&String> = other_regions.skip(1).collect();
+            if !partitioned_regions.is_empty() {
                 faults.push(self.fault(
                     "partition",
                     duration_ms,
-                    json!({ "regions": partitioned }),
+                    json!({ "regions": partitioned_regions }),
                 ));
             }
         }

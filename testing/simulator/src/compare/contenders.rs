@@ -33,7 +33,7 @@ pub(super) struct ContenderRun {
     /// Describes which of HyperVerge's check results the alerting system was given, or `None` if it
     /// ran its own probes.
     pub(super) observation_source: Option<&'static str>,
-    pub(super) pages: Vec<SentAlert>,
+    pub(super) alerts: Vec<SentAlert>,
     /// Number of probes that the alerting system ran or whose results it used.
     pub(super) probes: u64,
 }
@@ -50,13 +50,13 @@ const ONEUPTIME_RETRIES: RetryPolicy =
 pub(super) fn run_hyperverge(case: &Case) -> (World, ContenderRun, Vec<ContenderRun>) {
     let mut world =
         World::new(&case.scenario, Options { seed: case.scenario.seed, alerting_enabled: true });
-    let watchers = AttachedRules::attach(&mut world);
+    let attached_rules = AttachedRules::attach(&mut world);
     world.run();
     let name = "HyperVerge".to_owned();
-    let pages = hyperverge_alerts(&world);
+    let alerts = hyperverge_alerts(&world);
     let probes = world.counts.checks;
-    let shared_probe_runs = watchers.outcomes(&world);
-    (world, ContenderRun { name, observation_source: None, pages, probes }, shared_probe_runs)
+    let shared_probe_runs = attached_rules.outcomes(&world);
+    (world, ContenderRun { name, observation_source: None, alerts, probes }, shared_probe_runs)
 }
 
 fn single_location_rules() -> Vec<Box<dyn Rule>> {
@@ -130,7 +130,7 @@ fn collect_runs(world: &World) -> Vec<ContenderRun> {
     let to_run = |(index, rule): (usize, &dyn Rule)| ContenderRun {
         name: rule.name().to_owned(),
         observation_source: None,
-        pages: rule_alerts(world, index),
+        alerts: rule_alerts(world, index),
         probes: world.counts.checks,
     };
     rules.map(to_run).collect()

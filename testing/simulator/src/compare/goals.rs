@@ -14,7 +14,8 @@ pub struct MissedGoal {
     #[serde(rename = "what")]
     pub description: &'static str,
     /// Number of alerts involved, or 0 if the alert was missing.
-    pub pages: u64,
+    #[serde(rename = "pages")]
+pub alert_count: u64,
 }
 
 /// Returns the goals that HyperVerge missed in one case. HyperVerge's score must be first in
@@ -27,13 +28,13 @@ pub(super) fn missed_goals(
 ) -> Vec<MissedGoal> {
     let Some(RuleScore { score, .. }) = scores.first() else { return Vec::new() };
     let alert_required = label.expectation == AlertExpectation::Required;
-    let rules = [
+    let goal_checks = [
         (alert_required && score.correct_alerts == 0, "no alert", 0),
         (alert_required && score.is_late(), "first alert too late", score.correct_alerts),
         (score.correct_alerts > 1, "more than one alert", score.correct_alerts),
         (score.false_alerts > 0, "wrong alert", score.false_alerts),
     ];
     let kind = case.kind.name();
-    let missed = rules.into_iter().filter(|(missed, _, _)| *missed);
-    missed.map(|(_, description, pages)| MissedGoal { number, kind, description, pages }).collect()
+    let missed = goal_checks.into_iter().filter(|(missed, _, _)| *missed);
+    missed.map(|(_, description, alert_count)| MissedGoal { number, kind, description, alert_count }).collect()
 }

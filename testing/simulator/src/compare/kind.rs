@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 /// A category of generated fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    GlobalImmediate,
+    GlobalFastFailure,
     GlobalHanging,
     Regional,
     Provider,
@@ -26,15 +26,15 @@ pub enum Kind {
     Slow,
     Flapping,
     Certificate,
-    Partial,
+    PartialOutage,
     ControlPlane,
-    Blip,
+    BriefOutage,
 }
 
 impl Kind {
     /// All fault kinds, in the order that cases cycle through them.
     pub const ALL: [Self; 16] = [
-        Self::GlobalImmediate,
+        Self::GlobalFastFailure,
         Self::GlobalHanging,
         Self::Regional,
         Self::Provider,
@@ -47,15 +47,15 @@ impl Kind {
         Self::Slow,
         Self::Flapping,
         Self::Certificate,
-        Self::Partial,
+        Self::PartialOutage,
         Self::ControlPlane,
-        Self::Blip,
+        Self::BriefOutage,
     ];
 
     /// Returns the name shown in result tables.
     pub fn name(self) -> &'static str {
         match self {
-            Self::GlobalImmediate => "global, fails at once",
+            Self::GlobalFastFailure => "global, fails at once",
             Self::GlobalHanging => "global, hangs",
             Self::Regional => "regional",
             Self::Provider => "one provider",
@@ -68,9 +68,9 @@ impl Kind {
             Self::Slow => "slow",
             Self::Flapping => "flapping",
             Self::Certificate => "certificate",
-            Self::Partial => "partial",
+            Self::PartialOutage => "partial",
             Self::ControlPlane => "control plane lost",
-            Self::Blip => "blip",
+            Self::BriefOutage => "blip",
         }
     }
 
@@ -116,7 +116,7 @@ pub(super) fn generate_faults(
 ) -> Vec<Value> {
     let generator = FaultGenerator { fleet, start_ms, random };
     match kind {
-        Kind::GlobalImmediate => generator.global_immediate(),
+        Kind::GlobalFastFailure => generator.global_fast_failure(),
         Kind::GlobalHanging => generator.global_hanging(),
         Kind::Regional => generator.regional(),
         Kind::Provider => generator.provider(),
@@ -128,9 +128,9 @@ pub(super) fn generate_faults(
         Kind::Slow => generator.slow(),
         Kind::Flapping => generator.flapping(),
         Kind::Certificate => generator.certificate(),
-        Kind::Partial => generator.partial(),
+        Kind::PartialOutage => generator.partial(),
         Kind::ControlPlane => generator.control_plane(),
-        Kind::Blip => generator.blip(),
+        Kind::BriefOutage => generator.blip(),
     }
 }
 
@@ -192,7 +192,7 @@ impl FaultGenerator<'_> {
         picked
     }
 
-    fn global_immediate(mut self) -> Vec<Value> {
+    fn global_fast_failure(mut self) -> Vec<Value> {
         let kind = self.pick_kind(&IMMEDIATE_FAILURE_KINDS);
         let duration_ms = self.pick_duration_ms();
         let monitors = self.pick_monitors(1);
@@ -233,14 +233,14 @@ impl FaultGenerator<'_> {
     }
 
     fn flapping(mut self) -> Vec<Value> {
-        let down = format!("{}ms", self.random.between(5_000, 120_000));
-        let up = format!("{}ms", self.random.between(5_000, 120_000));
+        let down_duration = format!("{}ms", self.random.between(5_000, 120_000));
+        let up_duration = format!("{}ms", self.random.between(5_000, 120_000));
         let duration_ms = self.random.between(240_000, 900_000);
         let monitors = self.pick_monitors(1);
         vec![self.fault(
             "flap",
             duration_ms,
-            json!({ "monitors": monitors, "down": down, "up": up }),
+            json!({ "monitors": monitors, "down": down_duration, "up": up_duration }),
         )]
     }
 

@@ -39,11 +39,11 @@ pub enum AlertExpectation {
 pub struct Label {
     pub expectation: AlertExpectation,
     /// Monitors whose targets actually fail in a quorum of regions.
-    pub failing: Vec<MonitorIndex>,
+    pub failing_monitors: Vec<MonitorIndex>,
     /// When the fault starts, in milliseconds since the start of the run.
-    pub from: i64,
+    pub start_ms: i64,
     /// When the fault ends, in milliseconds since the start of the run.
-    pub until: i64,
+    pub end_ms: i64,
     /// How soon the alert should arrive. Only set if the scenario has a single fault, with a
     /// failure rate of 100%.
     pub target_delay: Option<TargetDelay>,
@@ -69,69 +69,69 @@ pub struct TargetDelay {
 
 /// Computes the ground truth for the faults in `world`.
 pub(super) fn from_world(world: &World) -> Label {
-    let extents = &world.truth.effects;
-    let from = extents.iter().map(|extent| extent.from).min().unwrap_or(0);
-    let until = extents.iter().map(|extent| extent.until).max().unwrap_or(0);
+    let effects = &world.truth.effects;
+    let start_ms = effects.iter().map(|effect| effect.start_ms).min().unwrap_or(0);
+    let end_ms = effects.iter().map(|effect| effect.end_ms).max().unwrap_or(0);
     let no_alert = Label {
         expectation: AlertExpectation::Forbidden,
-        failing: Vec::new(),
-        from,
-        until,
+        failing_monitors: Vec::new(),
+        start_ms,
+        end_ms,
         target_delay: None,
         fails_immediately: true,
     };
-    let Some(extent) = extents.iter().find(|extent| extent.kind.component() == Component::Target)
+    let Some(effect) = effects.iter().find(|effect| effect.kind.component() == Component::Target)
     else {
         return no_alert;
     };
 
     let reaches_quorum = |monitor: &MonitorIndex| {
         let config = &world.topology.monitors[*monitor];
-        extent.failure == FailureLevel::Down
-            && count_failing_regions(extent, config) >= config.quorum
+        effect.failure == FailureLevel::Down
+            && count_failing_regions(effect, config) >= config.quorum
     };
-    let failing: Vec<MonitorIndex> =
-        extent.monitors.iter().copied().filter(reaches_quorum).collect();
-    let expectations = failing
+    let failing_monitors: Vec<MonitorIndex> =
+        effect.monitors.iter().copied().filter(reaches_quorum).collect();
+    let expectations = failing_monitors
         .iter()
-        .map(|monitor| alert_expectation(world, extent, &world.topology.monitors[*monitor]));
+        .map(|monitor| alert_expectation(world, effect, &world.topology.monitors[*monitor]));
     let Some(expectation) = expectations.min() else {
-        return Label { from: extent.from, ..no_alert };
+        return Label { start_ms: effect.start_ms, ..no_alert };
     };
 
-    let is_only_total_fault = extents.len() == 1 && extent.failure_rate >= 1.0;
-    let targets = failing
+    let is_single_full_outage = effects.len() == 1 && effect.failure_rate >= 1.0;
+    let targets = failing_monitors
         .iter()
-        .map(|monitor| target_delay(world, extent, &world.topology.monitors[*monitor]));
+        .map(|monitor| target_delay(world, effect, &world.topology.monitors[*monitor]));
     // An alert for any affected monitor covers them all, so use the shortest target delay.
-    let soonest = targets.reduce(|a, b| TargetDelay {
+    let shortest_delay = targets.reduce(|a, b| TargetDelay {
         failing_regions_ms: a.failing_regions_ms.min(b.failing_regions_ms),
         all_regions_ms: a.all_regions_ms.min(b.all_regions_ms),
     });
 
     Label {
         expectation,
-        target_delay: if is_only_total_fault { soonest } else { None },
-        fails_immediately: failing
+        target_delay: if is_single_full_outage { shortest_delay } else { None },
+        fails_immediately: failing_monitors
             .iter()
-            .all(|monitor| time_to_fail_ms(world, extent, &world.topology.monitors[*monitor]) == 0),
-        failing,
-        from: extent.from,
-        until: extent.until,
+            .all(|monitor| time_to_fail_ms(world, effect, &world.topology.monitors[*monitor]) == 0),
+        failing_monitors,
+        start_ms: effect.start_ms,
+        end_ms: effect.end_ms,
     }
 }
 
 /// Returns the number of the monitor's regions that the fault affects.
-fn count_failing_regions(extent: &FaultEffect, monitor: &MonitorConfig) -> usize {
-    monitor.regions.iter().filter(|region| extent.regions.contains(region)).count()
+fn count_failing_regions(effect: &FaultEffect, monitor: &MonitorConfig) -> usize {
+    monitor.regions.iter().filter(|region| effect.regions.contains(region)).count()
 }
 
-fn target_delay(world: &World, extent: &FaultEffect, monitor: &MonitorConfig) -> TargetDelay {
+fn target_delay(world: &World, effect: &FaultEffect, monitor: &MonitorConfig) -> TargetDelay {
     let fixed_delay =
-        ALERT_OVERHEAD_MS + required_failures(monitor) * time_to_fail_ms(world, extent, monitor);
+        ALERT_OVERHEAD_MS + required_failures(monitor) * time_to_fail_ms(world, effect, monitor);
     let stagger = |regions: usize| monitor.interval / i64::try_from(regions).unwrap_or(1).max(1);
     TargetDelay {
-        failing_regions_ms: stagger(count_failing_regions(extent, monitor)) + fixed_delay,
+        failing_regions_ms: stagger(count_failing_regions(effect, monitor)) + fixed_delay,
         all_regions_ms: stagger(monitor.regions.len()) + fixed_delay,
     }
 }
@@ -141,9 +141,9 @@ fn required_failures(monitor: &MonitorConfig) -> i64 {
 }
 
 /// Returns how long a check takes to fail during the fault.
-fn time_to_fail_ms(world: &World, extent: &FaultEffect, monitor: &MonitorConfig) -> i64 {
-    let latency = world.scenario.faults[extent.fault_index].latency.map_or(0, to_millis);
-    match extent.kind {
+fn time_to_fail_ms(world: &World, effect: &FaultEffect, monitor: &MonitorConfig) -> i64 {
+    let latency = world.scenario.faults[effect.fault_index].latency.map_or(0, to_millis);
+    match effect.kind {
         FaultKind::Hang => monitor.timeout,
         FaultKind::Slow => latency.min(monitor.timeout),
         _ => 0,
@@ -152,20 +152,20 @@ fn time_to_fail_ms(world: &World, extent: &FaultEffect, monitor: &MonitorConfig)
 
 fn alert_expectation(
     world: &World,
-    extent: &FaultEffect,
+    effect: &FaultEffect,
     monitor: &MonitorConfig,
 ) -> AlertExpectation {
-    let fault = &world.scenario.faults[extent.fault_index];
-    let total_ms = extent.until - extent.from;
+    let fault = &world.scenario.faults[effect.fault_index];
+    let total_ms = effect.end_ms - effect.start_ms;
     let outage_ms = fault.down.map_or(total_ms, |down| to_millis(down).min(total_ms));
     let confirmation_ms = required_failures(monitor)
-        * (time_to_fail_ms(world, extent, monitor) + CONFIRMATION_GAP_MS);
+        * (time_to_fail_ms(world, effect, monitor) + CONFIRMATION_GAP_MS);
 
-    if outage_ms <= MAX_BLIP_MS || extent.failure_rate <= MAX_BACKGROUND_FAILURE_RATE {
+    if outage_ms <= MAX_BLIP_MS || effect.failure_rate <= MAX_BACKGROUND_FAILURE_RATE {
         AlertExpectation::Forbidden
-    } else if extent.failure_rate < 1.0 {
+    } else if effect.failure_rate < 1.0 {
         let is_long = outage_ms > MIN_PARTIAL_OUTAGE_INTERVALS * monitor.interval;
-        if extent.failure_rate >= SEVERE_FAILURE_RATE && is_long {
+        if effect.failure_rate >= SEVERE_FAILURE_RATE && is_long {
             AlertExpectation::Required
         } else {
             AlertExpectation::Optional

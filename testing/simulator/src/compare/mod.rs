@@ -51,23 +51,25 @@ pub struct Comparison {
     #[serde(rename = "burst_probes")]
     pub confirmation_probes: u64,
     /// Results for each alerting system when it runs its own probes, with HyperVerge first.
-    pub standings: Vec<RuleSummary>,
+    #[serde(rename = "standings")]
+pub rule_summaries: Vec<RuleSummary>,
     /// Results for the other alerting systems when they are given HyperVerge's check results,
     /// including confirmation checks.
     #[serde(rename = "shown")]
-    pub shared_probe_standings: Vec<RuleSummary>,
+    pub shared_probe_summaries: Vec<RuleSummary>,
     /// The cases in which HyperVerge missed a goal.
-    pub misses: Vec<MissedGoal>,
+    #[serde(rename = "misses")]
+pub missed_goals: Vec<MissedGoal>,
 }
 
 impl Comparison {
     /// Returns `true` if HyperVerge missed a required alert, or sent a false alert because of
     /// faulty agents that were too few to form a quorum.
     pub fn has_missed_goal(&self) -> bool {
-        let hyperverge = self.standings.first();
-        hyperverge.is_some_and(|standing| {
-            standing.total.detected < standing.total.alert_required
-                || standing.agent_fault_alerts > 0
+        let hyperverge = self.rule_summaries.first();
+        hyperverge.is_some_and(|rule_summary| {
+            rule_summary.total.detected < rule_summary.total.alert_required
+                || rule_summary.agent_fault_alerts > 0
         })
     }
 }
@@ -104,11 +106,11 @@ pub fn run(seed: u64, faults: u64, contenders: ContenderSet) -> Result<Compariso
                     if number >= faults {
                         return;
                     }
-                    let scored =
+                    let scored_case =
                         Case::generate(seed, number).and_then(|case| score_case(case, contenders));
                     match results.lock() {
-                        Ok(mut guard) => guard.push((number, scored)),
-                        Err(poisoned) => poisoned.into_inner().push((number, scored)),
+                        Ok(mut guard) => guard.push((number, scored_case)),
+                        Err(poisoned) => poisoned.into_inner().push((number, scored_case)),
                     }
                 }
             });
@@ -135,14 +137,14 @@ fn score_case(case: Case, contenders: ContenderSet) -> Result<ScoredCase, Scenar
     let score_run = |contender: ContenderRun| RuleScore {
         name: contender.name,
         input_description: contender.observation_source,
-        score: score(&contender.pages, &label),
+        score: score(&contender.alerts, &label),
         probes: contender.probes,
     };
-    let others = match contenders {
+    let competitor_runs = match contenders {
         ContenderSet::All => run_competitors(&case, scheduled_fraction)?,
         ContenderSet::HyperVergeOnly => Vec::new(),
     };
-    let scores = std::iter::once(hyperverge).chain(others).map(score_run).collect();
+    let scores = std::iter::once(hyperverge).chain(competitor_runs).map(score_run).collect();
     let shared_probe_scores = shared_probe_runs.into_iter().map(score_run).collect();
     Ok(ScoredCase {
         scores,
@@ -159,9 +161,9 @@ fn summarise(seed: u64, cases: &[ScoredCase]) -> Comparison {
         seeds: (cases.len() as u64).div_ceil(CAMPAIGN_SIZE),
         faults: cases.len() as u64,
         confirmation_probes: cases.iter().map(|case| case.confirmation_probes).sum(),
-        standings: compute_standings(cases, |case| &case.scores),
-        shared_probe_standings: compute_standings(cases, |case| &case.shared_probe_scores),
-        misses: cases
+        rule_summaries: summarise_rules(cases, |case| &case.scores),
+        shared_probe_summaries: summarise_rules(cases, |case| &case.shared_probe_scores),
+        missed_goals: cases
             .iter()
             .flat_map(|scored| {
                 goals::missed_goals(scored.case.number, &scored.case, &scored.label, &scored.scores)
@@ -170,22 +172,22 @@ fn summarise(seed: u64, cases: &[ScoredCase]) -> Comparison {
     }
 }
 
-fn compute_standings(
+fn summarise_rules(
     cases: &[ScoredCase],
     select_scores: impl Fn(&ScoredCase) -> &Vec<RuleScore>,
 ) -> Vec<RuleSummary> {
-    let first = cases.first().map(|case| select_scores(case).iter().map(RuleSummary::new));
-    let mut standings: Vec<RuleSummary> = first.into_iter().flatten().collect();
+    let empty_summaries = cases.first().map(|case| select_scores(case).iter().map(RuleSummary::new));
+    let mut summaries: Vec<RuleSummary> = empty_summaries.into_iter().flatten().collect();
 
     let complete_campaigns = cases.len() as u64 / CAMPAIGN_SIZE;
     for (result, number) in cases.iter().zip(0..) {
         let campaign =
             Some(number / CAMPAIGN_SIZE).filter(|campaign| *campaign < complete_campaigns);
         let campaign = campaign.and_then(|campaign| usize::try_from(campaign).ok());
-        for (standing, scored) in standings.iter_mut().zip(select_scores(result)) {
-            standing.add(result.case.kind, &result.label, scored, campaign);
+        for (rule_summary, rule_score) in summaries.iter_mut().zip(select_scores(result)) {
+            rule_summary.add(result.case.kind, &result.label, rule_score, campaign);
         }
     }
-    standings.iter_mut().for_each(RuleSummary::finish);
-    standings
+    summaries.iter_mut().for_each(RuleSummary::finish);
+    summaries
 }

@@ -43,12 +43,12 @@ pub(super) struct SentAlert {
 /// Returns HyperVerge's notifications about monitors.
 pub(super) fn hyperverge_alerts(world: &World) -> Vec<SentAlert> {
     let incidents = &world.control.db.incidents;
-    let notified = world.event_log.iter().filter_map(|line| match &line.event {
-        ControlEvent::Notified(sent) => Some((line.at, sent)),
+    let notifications = world.event_log.iter().filter_map(|entry| match &entry.event {
+        ControlEvent::Notified(sent) => Some((entry.at, sent)),
         _ => None,
     });
 
-    let alerts = notified.map(|(sent_at, sent)| {
+    let alerts = notifications.map(|(sent_at, sent)| {
         let subjects = sent.members.iter().filter_map(|id| incidents.get(id));
         let monitor_index = |(kind, index)| (kind == SubjectKind::Monitor).then_some(index);
         let is_opening = sent.kind == NoticeKind::Opened || sent.opening_included;
@@ -65,15 +65,15 @@ pub(super) fn hyperverge_alerts(world: &World) -> Vec<SentAlert> {
 
 /// Returns the notifications of the alternative rule with the given index.
 pub(super) fn rule_alerts(world: &World, rule: usize) -> Vec<SentAlert> {
-    let lines = world.rule_log.iter().filter(|line| line.rule == rule);
-    let to_alert = |line: &crate::world::RuleLogEntry| SentAlert {
-        sent_at: line.at,
-        opens_outage: line.alert.kind == NoticeKind::Opened,
+    let entries = world.rule_log.iter().filter(|entry| entry.rule == rule);
+    let to_alert = |entry: &crate::world::RuleLogEntry| SentAlert {
+        sent_at: entry.at,
+        opens_outage: entry.alert.kind == NoticeKind::Opened,
         is_warning: false,
-        monitors: line.alert.monitors.clone(),
-        group_wait_ms: line.alert.group_wait_ms,
+        monitors: entry.alert.monitors.clone(),
+        group_wait_ms: entry.alert.group_wait_ms,
     };
-    lines.map(to_alert).collect()
+    entries.map(to_alert).collect()
 }
 
 /// An alerting system's score for one fault scenario.
@@ -85,7 +85,7 @@ pub struct Score {
     /// were sent long after it ended.
     pub false_alerts: u64,
     /// Total number of notifications of all kinds.
-    pub notices: u64,
+    pub notification_count: u64,
     /// Number of notifications that warn about a monitor that isn't down in a quorum of regions.
     pub warnings: u64,
     /// Time from the start of the fault to the first correct alert, in milliseconds, excluding the
@@ -117,10 +117,10 @@ impl SentAlert {
 
     fn matches_fault(&self, label: &Label) -> bool {
         let includes_failing_monitor =
-            self.monitors.iter().any(|monitor| label.failing.contains(monitor));
+            self.monitors.iter().any(|monitor| label.failing_monitors.contains(monitor));
         includes_failing_monitor
-            && self.sent_at >= label.from
-            && self.detected_at() <= label.until + STALE_AFTER_MS
+            && self.sent_at >= label.start_ms
+            && self.detected_at() <= label.end_ms + STALE_AFTER_MS
     }
 }
 
@@ -128,7 +128,7 @@ impl SentAlert {
 pub(super) fn score(alerts: &[SentAlert], label: &Label) -> Score {
     let mut score = Score::default();
     for alert in alerts {
-        score.notices += 1;
+        score.notification_count += 1;
         score.warnings += u64::from(alert.is_warning);
         if !alert.opens_outage {
             continue;
@@ -139,7 +139,7 @@ pub(super) fn score(alerts: &[SentAlert], label: &Label) -> Score {
         }
 
         score.correct_alerts += 1;
-        let delay = (alert.detected_at() - label.from).max(0);
+        let delay = (alert.detected_at() - label.start_ms).max(0);
         if score.correct_alerts == 1 && delay <= MAX_DETECTION_DELAY_MS {
             score.delay = Some(delay);
             score.group_wait_ms = alert.group_wait_ms;
@@ -163,13 +163,13 @@ mod tests {
     }
 
     fn label(expectation: AlertExpectation) -> Label {
-        let failing =
+        let failing_monitors =
             if expectation == AlertExpectation::Forbidden { Vec::new() } else { vec![1, 2] };
         Label {
             expectation,
-            failing,
-            from: 10_000,
-            until: 60_000,
+            failing_monitors,
+            start_ms: 10_000,
+            end_ms: 60_000,
             target_delay: None,
             fails_immediately: true,
         }
@@ -180,12 +180,12 @@ mod tests {
         let alerts =
             [alert(9_000, &[1]), alert(21_000, &[2, 3]), alert(22_000, &[3]), alert(30_000, &[1])];
         let score = score(&alerts, &label(AlertExpectation::Required));
-        assert_eq!((score.correct_alerts, score.false_alerts, score.notices), (2, 2, 4));
+        assert_eq!((score.correct_alerts, score.false_alerts, score.notification_count), (2, 2, 4));
         assert_eq!((score.delay, score.group_wait_ms), (Some(6_000), 5_000));
     }
 
     #[test]
-    fn outage_alert_is_false_when_none_expected() {
+    fn unexpected_outage_alert_is_scored_as_false_positive() {
         let result = score(&[alert(21_000, &[1])], &label(AlertExpectation::Forbidden));
         assert_eq!((result.correct_alerts, result.false_alerts), (0, 1));
         let mut resolved = alert(21_000, &[1]);
@@ -194,46 +194,46 @@ mod tests {
     }
 
     #[test]
-    fn warning_counts_as_neither_correct_nor_false() {
+    fn warning_is_not_scored_as_true_or_false_positive() {
         let warning = SentAlert { opens_outage: false, is_warning: true, ..alert(21_000, &[1]) };
         for expectation in [AlertExpectation::Required, AlertExpectation::Forbidden] {
             let result = score(std::slice::from_ref(&warning), &label(expectation));
-            assert_eq!((result.notices, result.warnings), (1, 1));
+            assert_eq!((result.notification_count, result.warnings), (1, 1));
             assert_eq!((result.correct_alerts, result.false_alerts, result.delay), (0, 0, None));
         }
     }
 
     #[test]
-    fn alert_long_after_recovery_is_false() {
-        let in_time = alert(60_000 + STALE_AFTER_MS + 5_000, &[1]);
-        let mut stale = in_time.clone();
-        stale.sent_at += 1;
+    fn alert_long_after_recovery_is_scored_as_false_positive() {
+        let timely_alert = alert(60_000 + STALE_AFTER_MS + 5_000, &[1]);
+        let mut stale_alert = timely_alert.clone();
+        stale_alert.sent_at += 1;
         let score_one = |sent| score(&[sent], &label(AlertExpectation::Required));
         assert_eq!(
-            (score_one(in_time.clone()).correct_alerts, score_one(in_time).false_alerts),
+            (score_one(timely_alert.clone()).correct_alerts, score_one(timely_alert).false_alerts),
             (1, 0)
         );
         assert_eq!(
-            (score_one(stale.clone()).correct_alerts, score_one(stale.clone()).false_alerts),
+            (score_one(stale_alert.clone()).correct_alerts, score_one(stale_alert.clone()).false_alerts),
             (0, 1)
         );
-        assert!(!score_one(stale).is_detected());
+        assert!(!score_one(stale_alert).is_detected());
     }
 
     #[test]
     fn late_first_alert_leaves_fault_undetected() {
-        let long_fault = Label { until: 900_000, ..label(AlertExpectation::Required) };
-        let at_deadline = alert(10_000 + MAX_DETECTION_DELAY_MS + 5_000, &[1]);
-        let mut late = at_deadline.clone();
-        late.sent_at += 1;
+        let long_fault = Label { end_ms: 900_000, ..label(AlertExpectation::Required) };
+        let alert_at_deadline = alert(10_000 + MAX_DETECTION_DELAY_MS + 5_000, &[1]);
+        let mut late_alert = alert_at_deadline.clone();
+        late_alert.sent_at += 1;
         assert_eq!(
-            score(std::slice::from_ref(&at_deadline), &long_fault).delay,
+            score(std::slice::from_ref(&alert_at_deadline), &long_fault).delay,
             Some(MAX_DETECTION_DELAY_MS)
         );
-        let result = score(&[late.clone(), alert(500_000, &[2])], &long_fault);
+        let result = score(&[late_alert.clone(), alert(500_000, &[2])], &long_fault);
         assert_eq!((result.correct_alerts, result.false_alerts, result.delay), (2, 0, None));
         assert!(result.is_late() && !result.is_detected());
-        let early = score(&[alert(21_000, &[1]), late], &long_fault);
-        assert_eq!((early.correct_alerts, early.delay), (2, Some(6_000)), "told again, but found");
+        let timely_score = score(&[alert(21_000, &[1]), late_alert], &long_fault);
+        assert_eq!((timely_score.correct_alerts, timely_score.delay), (2, Some(6_000)), "told again, but found");
     }
 }

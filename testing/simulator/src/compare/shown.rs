@@ -33,15 +33,15 @@ impl Rule for CountingRule {
         result: &StoredResult,
         fleet: &Fleet<'_>,
         now: i64,
-        pages: &mut Vec<RuleAlert>,
+        alerts: &mut Vec<RuleAlert>,
     ) {
         let used = u64::from(self.result_filter.is_failure(result, fleet, now).is_some());
         self.results_used.set(self.results_used.get() + used);
-        self.rule.observe(result, fleet, now, pages);
+        self.rule.observe(result, fleet, now, alerts);
     }
 
-    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RuleAlert>) {
-        self.rule.tick(fleet, now, pages);
+    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, alerts: &mut Vec<RuleAlert>) {
+        self.rule.tick(fleet, now, alerts);
     }
 }
 
@@ -69,11 +69,11 @@ impl AttachedRules {
             world.rules().iter().enumerate().zip(&self.0)
         {
             let name = rule.name().to_owned();
-            let pages = rule_alerts(world, index);
+            let alerts = rule_alerts(world, index);
             outcomes.push(ContenderRun {
                 name,
                 observation_source: Some(input_description),
-                pages,
+                alerts,
                 probes: results_used.get(),
             });
         }

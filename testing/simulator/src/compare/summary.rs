@@ -74,7 +74,8 @@ pub struct Tally {
     #[serde(rename = "right")]
     pub correct_alerts: u64,
     /// Total number of notifications of any kind, across all faults.
-    pub notices: u64,
+    #[serde(rename = "notices")]
+pub notification_count: u64,
     /// Number of notifications that are warnings about monitors not confirmed down by a quorum.
     pub warnings: u64,
     /// Sorted delays from the start of a fault to its alert, in milliseconds, excluding the group
@@ -83,7 +84,8 @@ pub struct Tally {
     pub delays: Vec<i64>,
     #[serde(skip)]
     pub group_waits: Vec<i64>,
-    pub punctuality: Timeliness,
+    #[serde(rename = "punctuality")]
+pub timeliness: Timeliness,
     pub delay_median_ms: Option<i64>,
     pub delay_p95_ms: Option<i64>,
     pub wait_median_ms: Option<i64>,
@@ -162,7 +164,7 @@ impl Tally {
 
         self.faults_with_false_alerts += u64::from(score.false_alerts > 0);
         self.false_alerts += score.false_alerts;
-        self.notices += score.notices;
+        self.notification_count += score.notification_count;
         self.warnings += score.warnings;
     }
 
@@ -171,13 +173,13 @@ impl Tally {
         self.correct_alerts += score.correct_alerts;
         self.delays.push(delay);
         self.group_waits.push(score.group_wait_ms);
-        self.punctuality.add(label, score);
+        self.timeliness.add(label, score);
     }
 
     fn finish(&mut self) {
         self.delays.sort_unstable();
         self.group_waits.sort_unstable();
-        self.punctuality.finish();
+        self.timeliness.finish();
         self.delay_median_ms = quantile(&self.delays, 50);
         self.delay_p95_ms = quantile(&self.delays, 95);
         self.wait_median_ms = quantile(&self.group_waits, 50);

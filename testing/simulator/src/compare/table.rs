@@ -13,22 +13,22 @@ pub fn render_tables(comparison: &Comparison) -> String {
 }
 
 fn write_tables(text: &mut String, comparison: &Comparison) -> Result {
-    let Some(baseline) = comparison.standings.first() else { return Ok(()) };
+    let Some(baseline) = comparison.rule_summaries.first() else { return Ok(()) };
     write_introduction(text, comparison, baseline)?;
-    write_main_table(text, baseline, &comparison.standings)?;
+    write_main_table(text, baseline, &comparison.rule_summaries)?;
 
     writeln!(
         text,
         "\nThe other rules get HyperVerge's results, including confirmation checks. \
          *Checks* counts the results that each rule used.\n"
     )?;
-    write_main_table(text, baseline, &comparison.shared_probe_standings)?;
+    write_main_table(text, baseline, &comparison.shared_probe_summaries)?;
 
     writeln!(
         text,
         "\nEach cell shows detected faults/due faults, then faults with a wrong alert/all faults.\n"
     )?;
-    write_table_by_kind(text, &comparison.standings, |tally| {
+    write_table_by_kind(text, &comparison.rule_summaries, |tally| {
         let total = tally.alert_required + tally.alert_forbidden + tally.alert_optional;
         format!(
             "{}/{} · {}/{total}",
@@ -37,7 +37,7 @@ fn write_tables(text: &mut String, comparison: &Comparison) -> Result {
     })?;
 
     writeln!(text, "\nEach cell shows the median delay, then the alerts per detected fault.\n")?;
-    write_table_by_kind(text, &comparison.standings, |tally| {
+    write_table_by_kind(text, &comparison.rule_summaries, |tally| {
         format!(
             "{} · {}",
             format_seconds(tally.delay_median_ms),
@@ -45,7 +45,7 @@ fn write_tables(text: &mut String, comparison: &Comparison) -> Result {
         )
     })?;
 
-    table_goals::write(text, baseline, &comparison.misses)
+    table_goals::write(text, baseline, &comparison.missed_goals)
 }
 
 fn write_introduction(
@@ -94,7 +94,7 @@ const COLUMNS: [Column; 14] = [
     ("p95 delay", |rule, _| format_with_range(rule, |tally| tally.delay_p95_ms, format_seconds)),
     ("group wait", |rule, _| format_seconds(rule.total.wait_median_ms)),
     ("alerts/fault", |rule, _| format_with_range(rule, Tally::alerts_per_fault, format_number)),
-    ("notifications", |rule, _| rule.total.notices.to_string()),
+    ("notifications", |rule, _| rule.total.notification_count.to_string()),
     ("warnings", |rule, _| rule.total.warnings.to_string()),
     ("too late", |rule, _| rule.total.detected_late.to_string()),
     ("wrong alerts", |rule, _| rule.total.false_alerts.to_string()),

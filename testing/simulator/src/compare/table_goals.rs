@@ -37,8 +37,8 @@ fn write_goals(text: &mut String, summary: &RuleSummary) -> Result {
         format!(
             "{} of {} ({})",
             stats.within_target,
-            stats.pages,
-            format_ratio(stats.within_target, stats.pages)
+            stats.alert_count,
+            format_ratio(stats.within_target, stats.alert_count)
         )
     };
     let rows = [
@@ -59,11 +59,11 @@ fn write_goals(text: &mut String, summary: &RuleSummary) -> Result {
         ),
         (
             "within the delay goal, if checks fail at once",
-            format_within_goal(&total.punctuality.immediate),
+            format_within_goal(&total.timeliness.fast_failures),
         ),
         (
             "within the delay goal, if checks fail slowly",
-            format_within_goal(&total.punctuality.hanging),
+            format_within_goal(&total.timeliness.slow_failures),
         ),
     ];
     rows.into_iter().try_for_each(|(goal, result)| writeln!(text, "| {goal} | {result} |"))
@@ -95,15 +95,15 @@ fn write_delays(text: &mut String, summary: &RuleSummary) -> Result {
                 Some((
                     failure_mode,
                     kind,
-                    select_stats(summary, kind).filter(|stats| stats.pages > 0)?,
+                    select_stats(summary, kind).filter(|stats| stats.alert_count > 0)?,
                 ))
             })
         };
     let fast_rows = rows_for("at once", |summary, kind| {
-        delay_stats(summary, kind).map(|punctuality| &punctuality.immediate)
+        delay_stats(summary, kind).map(|timeliness| &timeliness.fast_failures)
     });
     let slow_rows = rows_for("slowly", |summary, kind| {
-        delay_stats(summary, kind).map(|punctuality| &punctuality.hanging)
+        delay_stats(summary, kind).map(|timeliness| &timeliness.slow_failures)
     });
 
     for (failure_mode, kind, stats) in fast_rows.chain(slow_rows) {
@@ -111,7 +111,7 @@ fn write_delays(text: &mut String, summary: &RuleSummary) -> Result {
             text,
             "| {failure_mode} | {} | {} | {} | {} | {} | {} |",
             kind.map_or("all", Kind::name),
-            stats.pages,
+            stats.alert_count,
             format_seconds(stats.median_ms),
             format_seconds(stats.p95_ms),
             stats.within_target,
@@ -130,15 +130,15 @@ fn delay_stats(
         Some(kind) => summary.by_kind.get(kind.name())?,
         None => &summary.total,
     };
-    Some(&tally.punctuality)
+    Some(&tally.timeliness)
 }
 
 fn write_missed_goals(text: &mut String, misses: &[MissedGoal]) -> Result {
-    let mut grouped: BTreeMap<(&str, &str), Vec<&MissedGoal>> = BTreeMap::new();
+    let mut grouped_misses: BTreeMap<(&str, &str), Vec<&MissedGoal>> = BTreeMap::new();
     for miss in misses {
-        grouped.entry((miss.kind, miss.description)).or_default().push(miss);
+        grouped_misses.entry((miss.kind, miss.description)).or_default().push(miss);
     }
-    if grouped.is_empty() {
+    if grouped_misses.is_empty() {
         return Ok(());
     }
 
@@ -147,14 +147,14 @@ fn write_missed_goals(text: &mut String, misses: &[MissedGoal]) -> Result {
         "\nHyperVerge missed a goal for these faults. `--show N` prints the scenario of fault N.\n"
     )?;
     writeln!(text, "| kind | problem | faults | alerts | fault numbers |\n|---|---|---|---|---|")?;
-    for ((kind, problem), misses) in grouped {
-        let pages: u64 = misses.iter().map(|miss| miss.pages).sum();
-        let listed: Vec<String> =
+    for ((kind, problem), misses) in grouped_misses {
+        let alert_count: u64 = misses.iter().map(|miss| miss.alert_count).sum();
+        let fault_numbers: Vec<String> =
             misses.iter().take(MAX_LISTED_FAULTS).map(|miss| miss.number.to_string()).collect();
         let ellipsis = if misses.len() > MAX_LISTED_FAULTS { ", …" } else { "" };
         let faults = misses.len();
-        let listed = listed.join(", ");
-        writeln!(text, "| {kind} | {problem} | {faults} | {pages} | {listed}{ellipsis} |")?;
+        let fault_numbers = fault_numbers.join(", ");
+        writeln!(text, "| {kind} | {problem} | {faults} | {alert_count} | {fault_numbers}{ellipsis} |")?;
     }
     Ok(())
 }

@@ -7,10 +7,10 @@ use crate::compare::kind::Kind;
 const FAULT_COUNT: u64 = 80;
 
 #[test]
-fn small_campaign_meets_all_goals() {
+fn generated_faults_meet_alert_accuracy_goals() {
     let comparison = run(1, FAULT_COUNT, ContenderSet::HyperVergeOnly).unwrap();
-    let summary = &comparison.standings[0];
-    let misses = &comparison.misses;
+    let summary = &comparison.rule_summaries[0];
+    let misses = &comparison.missed_goals;
     assert!(summary.total.alert_required > FAULT_COUNT / 4, "{} due", summary.total.alert_required);
     assert!(
         summary.total.alert_forbidden > FAULT_COUNT / 5,
@@ -42,7 +42,7 @@ fn small_campaign_meets_all_goals() {
 }
 
 fn is_recurring(kind: &str) -> bool {
-    [Kind::Flapping, Kind::Partial].map(Kind::name).contains(&kind)
+    [Kind::Flapping, Kind::PartialOutage].map(Kind::name).contains(&kind)
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn case_generation_is_deterministic() {
 }
 
 #[test]
-fn case_numbers_past_campaign_size_use_next_seed() {
+fn case_generation_moves_to_next_seed_after_per_seed_limit() {
     let text = |seed, number| Case::generate(seed, number).unwrap().scenario.to_toml();
     assert_eq!(text(7, CAMPAIGN_SIZE + 3), text(8, 3));
     assert_ne!(text(7, CAMPAIGN_SIZE + 3), text(7, 3));
@@ -66,7 +66,7 @@ fn cases(kind: Kind) -> impl Iterator<Item = Case> {
 }
 
 #[test]
-fn quorum_cases_break_enough_agents_to_reach_quorum() {
+fn generated_multi_agent_faults_affect_quorum_of_regions() {
     let quorum_kinds = Kind::ALL.into_iter().filter(|kind| kind.affects_agent_quorum());
     let mut saw_partly_healthy_region = false;
     for case in quorum_kinds.flat_map(cases) {
@@ -82,10 +82,10 @@ fn quorum_cases_break_enough_agents_to_reach_quorum() {
             && world.topology.agents.len() > 1
             && faulty_agents.len() < world.topology.agents.len();
         if case.kind == Kind::TwoAgents {
-            let start_times = world.truth.effects.iter().map(|effect| effect.from);
-            let first = start_times.clone().min().unwrap();
-            let last = start_times.max().unwrap();
-            assert!(last - first <= 20_000, "not at nearly the same time");
+            let start_times = world.truth.effects.iter().map(|effect| effect.start_ms);
+            let first_start = start_times.clone().min().unwrap();
+            let last_start = start_times.max().unwrap();
+            assert!(last_start - first_start <= 20_000, "not at nearly the same time");
             assert_eq!(world.topology.regions.len(), 3);
         }
     }
@@ -93,15 +93,15 @@ fn quorum_cases_break_enough_agents_to_reach_quorum() {
 }
 
 #[test]
-fn single_region_variant_lowers_quorum_to_one() {
+fn probing_from_one_region_lowers_quorum_to_one() {
     let mut two_vote_cases = 0;
     for case in cases(Kind::SmallQuorum) {
         let first_region = case.scenario.regions[0].name.clone();
-        let probing = |_: &_| case::ProbeConfig {
+        let probe_config = |_: &_| case::ProbeConfig {
             interval_ms: 10_000,
             single_region: Some(first_region.clone()),
         };
-        let single_region = case.with_intervals(probing).unwrap();
+        let single_region = case.with_intervals(probe_config).unwrap();
         assert_eq!(single_region.monitors[0].spec.policy.quorum.votes(1), 1);
         two_vote_cases += u32::from(case.scenario.monitors[0].spec.policy.quorum.votes(3) == 2);
     }
@@ -109,29 +109,29 @@ fn single_region_variant_lowers_quorum_to_one() {
 }
 
 #[test]
-fn attached_rules_count_only_results_they_use() {
+fn competing_alert_rules_count_only_check_results_they_evaluate() {
     let number = 0;
     let case = Case::generate(1, number).unwrap();
-    let (world, baseline, attached) = run_hyperverge(&case);
-    let results_used = |name: &str| attached.iter().find(|rule| rule.name == name).unwrap().probes;
+    let (world, baseline, competitor_runs) = run_hyperverge(&case);
+    let results_used = |name: &str| competitor_runs.iter().find(|rule| rule.name == name).unwrap().probes;
     let regions = world.topology.regions.len() as u64;
 
     assert_eq!(results_used("Uptime Kuma"), results_used("Gatus"));
-    let extrapolated = results_used("Uptime Kuma") * regions;
-    assert!(extrapolated > baseline.probes * 8 / 10, "{extrapolated} of {}", baseline.probes);
-    assert!(extrapolated < baseline.probes * 12 / 10, "{extrapolated} of {}", baseline.probes);
+    let estimated_total = results_used("Uptime Kuma") * regions;
+    assert!(estimated_total > baseline.probes * 8 / 10, "{estimated_total} of {}", baseline.probes);
+    assert!(estimated_total < baseline.probes * 12 / 10, "{estimated_total} of {}", baseline.probes);
     assert!(results_used("openstatus") > baseline.probes * 9 / 10);
     assert!(results_used("openstatus") <= baseline.probes);
-    assert!(attached.iter().all(|rule| rule.observation_source.is_some()));
+    assert!(competitor_runs.iter().all(|rule| rule.observation_source.is_some()));
     assert_eq!(baseline.observation_source, None);
 }
 
 fn scored_case(number: u64, score: scoring::Score) -> ScoredCase {
     let label = Label {
         expectation: label::AlertExpectation::Required,
-        failing: vec![0],
-        from: 0,
-        until: 60_000,
+        failing_monitors: vec![0],
+        start_ms: 0,
+        end_ms: 60_000,
         target_delay: Some(label::TargetDelay {
             failing_regions_ms: 10_000,
             all_regions_ms: 8_000,
@@ -157,7 +157,7 @@ fn scored_case(number: u64, score: scoring::Score) -> ScoredCase {
 fn table_shows_range_across_seeds() {
     let detected_after = |delay| scoring::Score {
         correct_alerts: 1,
-        notices: 1,
+        notification_count: 1,
         delay: Some(delay),
         ..Default::default()
     };
@@ -179,7 +179,7 @@ fn table_shows_range_across_seeds() {
 
     let with_partial_campaign = summarise(1, &cases);
     assert_eq!(
-        with_partial_campaign.standings[0].campaigns.len(),
+        with_partial_campaign.rule_summaries[0].campaigns.len(),
         2,
         "one fault of the third shows no chance"
     );
@@ -192,7 +192,7 @@ fn table_shows_range_across_seeds() {
 }
 
 #[test]
-fn table_shows_slow_failure_delays_by_kind() {
+fn results_table_shows_alert_delay_per_fault_kind() {
     let score =
         |delay| scoring::Score { correct_alerts: 1, delay: Some(delay), ..Default::default() };
     let cases: Vec<ScoredCase> = [(0, 9_000), (1, 8_000), (17, 13_000)]
@@ -212,7 +212,7 @@ fn table_shows_slow_failure_delays_by_kind() {
 }
 
 #[test]
-fn delay_goal_depends_on_failing_region_count() {
+fn target_alert_delay_depends_on_failing_region_count() {
     let script = |extra: &str| format!("kind = \"refuse\"\nmonitors = [\"shop\"]\n{extra}");
     let delay_goal = |faults: &str| {
         label_for_faults(&format!("[[faults]]\nat = \"60s\"\nfor = \"5m\"\n{faults}")).target_delay
@@ -245,25 +245,25 @@ fn label_for_faults(faults: &str) -> Label {
 }
 
 #[test]
-fn labels_are_derived_from_fault_definitions() {
+fn expected_alert_depends_on_fault_duration_and_scope() {
     use label::AlertExpectation::{Forbidden, Optional, Required};
-    let refused = |extra: &str| {
+    let label_for_refused_connections = |extra: &str| {
         label_for_faults(&format!(
             "[[faults]]\nkind = \"refuse\"\nat = \"60s\"\nmonitors = [\"shop\"]\n{extra}"
         ))
     };
-    assert_eq!(refused("for = \"33s\"").expectation, Required);
+    assert_eq!(label_for_refused_connections("for = \"33s\"").expectation, Required);
     assert_eq!(
-        refused("for = \"32s\"").expectation,
+        label_for_refused_connections("for = \"32s\"").expectation,
         Optional,
         "as long as the interval and two checks"
     );
-    assert_eq!(refused("for = \"3s\"").expectation, Forbidden);
-    assert_eq!(refused("for = \"5m\"\nregions = [\"a\"]").expectation, Forbidden);
-    assert_eq!(refused("for = \"5m\"\nregions = [\"a\", \"b\"]").expectation, Required);
-    assert_eq!(refused("for = \"5m\"\nshare = 0.05").expectation, Forbidden);
-    assert_eq!(refused("for = \"5m\"\nshare = 0.5").expectation, Optional);
-    assert_eq!(refused("for = \"5m\"\nshare = 0.8").expectation, Required);
+    assert_eq!(label_for_refused_connections("for = \"3s\"").expectation, Forbidden);
+    assert_eq!(label_for_refused_connections("for = \"5m\"\nregions = [\"a\"]").expectation, Forbidden);
+    assert_eq!(label_for_refused_connections("for = \"5m\"\nregions = [\"a\", \"b\"]").expectation, Required);
+    assert_eq!(label_for_refused_connections("for = \"5m\"\nshare = 0.05").expectation, Forbidden);
+    assert_eq!(label_for_refused_connections("for = \"5m\"\nshare = 0.5").expectation, Optional);
+    assert_eq!(label_for_refused_connections("for = \"5m\"\nshare = 0.8").expectation, Required);
 
     let label_for = |kind: &str, extra: &str| {
         label_for_faults(&format!(

@@ -10,7 +10,8 @@ use serde::Serialize;
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct DelayStats {
     /// Number of alerts that have a target delay.
-    pub pages: usize,
+    #[serde(rename = "pages")]
+pub alert_count: usize,
     /// Number of alerts that met their target.
     #[serde(rename = "within")]
     pub within_target: usize,
@@ -28,7 +29,7 @@ pub struct DelayStats {
 impl DelayStats {
     fn add(&mut self, delay: i64, label: &Label) {
         let Some(target) = label.target_delay else { return };
-        self.pages += 1;
+        self.alert_count += 1;
         self.within_target += usize::from(delay <= target.failing_regions_ms);
         self.within_strict_target += usize::from(delay <= target.all_regions_ms);
         self.excess_delays.push(delay - target.failing_regions_ms);
@@ -46,20 +47,21 @@ impl DelayStats {
 pub struct Timeliness {
     /// Faults in which checks fail immediately.
     #[serde(rename = "at_once")]
-    pub immediate: DelayStats,
+    pub fast_failures: DelayStats,
     /// Faults in which checks fail after a timeout or a slow response.
-    pub hanging: DelayStats,
+    #[serde(rename = "hanging")]
+pub slow_failures: DelayStats,
 }
 
 impl Timeliness {
     pub(super) fn add(&mut self, label: &Label, score: &Score) {
         let Some(delay) = score.delay else { return };
-        let stats = if label.fails_immediately { &mut self.immediate } else { &mut self.hanging };
+        let stats = if label.fails_immediately { &mut self.fast_failures } else { &mut self.slow_failures };
         stats.add(delay, label);
     }
 
     pub(super) fn finish(&mut self) {
-        self.immediate.finish();
-        self.hanging.finish();
+        self.fast_failures.finish();
+        self.slow_failures.finish();
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn reconcile(
     let snapshot = load_snapshot(db, topology, &incidents, now);
     let changes = reconcile_alerts(snapshot, recipients, "https://hyperverge.example.com", now);
 
-    for row in changes.sent {
+    for row in changes.sent_alerts {
         db.sent_alerts.put(
             (uuid_to_number(row.incident_id), uuid_to_number(row.key.channel_id) as usize),
             row,
@@ -44,9 +44,9 @@ pub(super) fn reconcile(
     changes.notes.iter().for_each(|note| append_to_timeline(db, note, now));
     changes.groups.into_iter().for_each(|group| db.groups.put(uuid_to_number(group.id), group));
 
-    let marked: Vec<_> = incidents.iter().filter(|id| db.alert_marks.contains(id)).collect();
-    marked.into_iter().for_each(|id| db.alert_marks.remove(id));
-    changes.due.into_iter().for_each(|(id, at)| db.alert_marks.put(uuid_to_number(id), at));
+    let scheduled_ids: Vec<_> = incidents.iter().filter(|id| db.alert_marks.contains(id)).collect();
+    scheduled_ids.into_iter().for_each(|id| db.alert_marks.remove(id));
+    changes.next_reconcile_at.into_iter().for_each(|(id, at)| db.alert_marks.put(uuid_to_number(id), at));
 
     let mut messages_by_event: BTreeMap<_, Vec<AlertMessage>> = BTreeMap::new();
     for message in changes.messages {
@@ -61,24 +61,24 @@ pub(super) fn reconcile(
     events.extend(
         messages_by_event
             .values()
-            .filter_map(|messages| build_sent_notice(db, messages, delays))
+            .filter_map(|messages| combine_messages(db, messages, delays))
             .map(ControlEvent::Notified),
     );
 }
 
 /// Extends `ids` with all incidents that are linked to them by a group or an alert.
 fn with_related_incidents(db: &Database, mut ids: BTreeSet<IncidentId>) -> BTreeSet<IncidentId> {
-    let grouped = db
+    let group_links = db
         .incidents
         .iter()
         .filter_map(|(id, row)| Some((*id, db.groups.get(&row.group?)?.lead_incident_id)));
-    let alerted = db
+    let alert_links = db
         .sent_alerts
         .iter()
         .filter(|(_, row)| !row.is_ended)
         .map(|((id, _), row)| (*id, row.key.lead));
     let links: Vec<_> =
-        grouped.chain(alerted).map(|(id, lead)| [id, uuid_to_number(lead)]).collect();
+        group_links.chain(alert_links).map(|(id, leader_id)| [id, uuid_to_number(leader_id)]).collect();
 
     loop {
         let count = ids.len();
@@ -102,16 +102,16 @@ fn load_snapshot(
     let mut snapshot = AlertSnapshot { announced_since: Some(now), ..AlertSnapshot::default() };
     for (id, row) in ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?))) {
         snapshot.paging.incidents.insert(number_to_uuid(id), row.to_incident(topology, id));
-        let facts = |monitor: usize| {
+        let load_facts = |monitor: usize| {
             (
                 topology.monitors[monitor].id,
                 paging::load_monitor_facts(db, topology, monitor, false, now),
             )
         };
-        snapshot.paging.monitors.extend(paging::incident_monitor(row).map(facts));
-        snapshot.sent.extend(db.sent_alerts.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
-        snapshot.pending.extend(
-            db.pending_intents_for(id).next().map(|_| number_to_uuid::<ids::IncidentId>(id)),
+        snapshot.paging.monitors.extend(paging::incident_monitor(row).map(load_facts));
+        snapshot.sent_alerts.extend(db.sent_alerts.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
+        snapshot.pending_incidents.extend(
+            db.pending_notifications_for(id).next().map(|_| number_to_uuid::<ids::IncidentId>(id)),
         );
     }
 
@@ -124,13 +124,13 @@ fn load_snapshot(
         .filter(|(key, _)| is_loaded(key.lead))
         .map(|(key, entry)| (*key, *entry))
         .collect();
-    snapshot.paging.affected = paging::affected_monitors(db, topology, ids);
+    snapshot.paging.affected_monitors = paging::affected_monitors(db, topology, ids);
     snapshot.paging.suppressions.clone_from(&topology.suppressions);
     snapshot
 }
 
 /// Combines the messages for one incident event into a `SentNotice`.
-fn build_sent_notice(
+fn combine_messages(
     db: &Database,
     messages: &[AlertMessage],
     delays: &BTreeMap<IncidentId, i64>,
@@ -143,7 +143,7 @@ fn build_sent_notice(
         channels.contains(channel) && row.key.lead == notice.incident_id
     });
     let members: BTreeSet<IncidentId> = sent_alerts.map(|((id, _), _)| *id).collect();
-    let newly_announced: BTreeSet<IncidentId> = messages
+    let new_incidents: BTreeSet<IncidentId> = messages
         .iter()
         .flat_map(|message| &message.new_incidents)
         .map(|id| uuid_to_number(*id))
@@ -153,7 +153,7 @@ fn build_sent_notice(
         kind: notice.kind,
         incident,
         members: members.into_iter().collect(),
-        newly_announced: newly_announced.into_iter().collect(),
+        newly_announced: new_incidents.into_iter().collect(),
         group: notice.group.as_ref().map(|group| uuid_to_number(group.id)),
         channels,
         summary: match (&notice.group, notice.kind) {

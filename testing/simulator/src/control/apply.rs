@@ -17,12 +17,12 @@ pub(super) fn apply(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> BTreeMap<IncidentId, i64> {
-    let sends = changes
+    let announcement_keys = changes
         .plan
         .announcements
         .iter()
-        .map(|send| (uuid_to_number(send.incident_id), send.event_number));
-    let delays = sends.filter_map(|key| Some((key.0, db.intents.get(&key)?.delay_ms))).collect();
+        .map(|announcement| (uuid_to_number(announcement.incident_id), announcement.event_number));
+    let delays = announcement_keys.filter_map(|key| Some((key.0, db.intents.get(&key)?.delay_ms))).collect();
 
     for incident in &changes.removed_from_group {
         update_incident(db, uuid_to_number(*incident), |row| row.group = None);
@@ -31,16 +31,16 @@ pub(super) fn apply(
         let id = uuid_to_number(group.id);
         let is_low_priority = group.quiet;
         db.groups.put(id, group.clone());
-        let lead = uuid_to_number(group.lead_incident_id);
+        let leader_id = uuid_to_number(group.lead_incident_id);
         events.push(ControlEvent::GroupFormed {
             id,
             cause: group.cause.clone(),
-            lead,
+            lead_incident: leader_id,
             is_low_priority,
         });
         events.push(ControlEvent::GroupJoined {
             group: id,
-            incident: lead,
+            incident: leader_id,
             role: GroupRole::Leader,
         });
     }
@@ -53,7 +53,7 @@ pub(super) fn apply(
         }
     }
 
-    for (incident, announcement) in &changes.announced {
+    for (incident, announcement) in &changes.announcements {
         update_incident(db, uuid_to_number(*incident), |row| {
             row.announcement = Some(*announcement);
             row.paged |= announcement.finding == Finding::Down;
@@ -63,13 +63,13 @@ pub(super) fn apply(
         db.groups.put(uuid_to_number(id), group);
     }
 
-    for suppressed in changes.suppressed {
+    for suppressed in changes.suppressed_notifications {
         let incident = uuid_to_number(suppressed.incident_id);
         let kind = suppressed.kind;
         let reason = suppressed.explanation;
         events.push(ControlEvent::Suppressed { incident, kind, reason });
     }
-    for postponed in changes.postponed {
+    for postponed in changes.postponed_notifications {
         let key = (uuid_to_number(postponed.incident_id), postponed.event_number);
         let Some(intent) = db.intents.get(&key).cloned() else { continue };
         let due_at = postponed.due_at;
@@ -87,14 +87,14 @@ pub(super) fn apply(
         append_to_timeline(db, note, now);
     }
 
-    for settled in changes.settled {
+    for settled in changes.processed_notifications {
         let key = (uuid_to_number(settled.incident_id), settled.event_number);
         let Some(intent) = db.intents.get(&key).cloned() else { continue };
         let incident = key.0;
         let event = key.1;
         let kind = intent.kind;
         let outcome = Some(settled.outcome);
-        events.push(ControlEvent::IntentChanged {
+        events.push(ControlEvent::NotificationRequestChanged {
             incident,
             event,
             kind,
@@ -125,17 +125,17 @@ fn emit_group_joins(
     events: &mut Vec<ControlEvent>,
 ) {
     use hyperverge_control_core::paging::GroupRef;
-    let listed: Vec<_> = plan.new_groups.iter().flat_map(|form| form.suppressed_joins()).collect();
-    for join in listed.iter().chain(&plan.joins) {
+    let suppressed_members: Vec<_> = plan.new_groups.iter().flat_map(|new_group| new_group.dependant_memberships()).collect();
+    for join in suppressed_members.iter().chain(&plan.joins) {
         let group = match join.group {
             GroupRef::Existing(id) => Some(id),
-            GroupRef::LedBy(lead) => new_groups.get(&lead).map(|group| group.id),
+            GroupRef::LedBy(leader_id) => new_groups.get(&leader_id).map(|group| group.id),
         };
         let Some(group) = group.map(uuid_to_number) else { continue };
         let incident = uuid_to_number(join.incident_id);
         let role = match (
             join.suppressed,
-            db.pending_intents_for(incident).any(|(_, intent)| !intent.is_low_priority),
+            db.pending_notifications_for(incident).any(|(_, intent)| !intent.is_low_priority),
         ) {
             (true, _) => GroupRole::ListedOnly,
             (false, true) => GroupRole::Notified,

@@ -8,7 +8,7 @@ use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
-use hyperverge_control_core::incident::{ClosureReason, close_unrecovered as end_incident};
+use hyperverge_control_core::incident::{IncidentCloseReason, close_unrecovered as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -35,12 +35,12 @@ pub(super) fn update_monitor(
     let revision = Revision { number, spec, created_at: now, deleted: new_spec.is_none() };
     db.revisions.put((monitor, number), revision);
 
-    let ending = match new_spec {
-        None => Some(ClosureReason::Deleted),
-        Some(new_spec) => ClosureReason::from_spec_change(old_spec, new_spec),
+    let close_reason = match new_spec {
+        None => Some(IncidentCloseReason::Deleted),
+        Some(new_spec) => IncidentCloseReason::from_spec_change(old_spec, new_spec),
     };
-    if let Some(ending) = ending {
-        reset_monitor(db, topology, monitor, ending, events, now);
+    if let Some(close_reason) = close_reason {
+        reset_monitor(db, topology, monitor, close_reason, events, now);
     }
     if new_spec.is_none() {
         db.monitor_states.remove(&monitor);
@@ -52,7 +52,7 @@ pub(super) fn update_monitor(
 fn reset_monitor(
     db: &mut Database,
     topology: &Topology,
-    monitor: MonitorIndex, ending: ClosureReason,
+    monitor: MonitorIndex, close_reason: IncidentCloseReason,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
@@ -60,12 +60,12 @@ fn reset_monitor(
     let mut recovered_at = None;
     if let Some(state) = db.monitor_states.lock(&monitor).cloned() {
         recovered_at = state.recovered_at;
-        let from = state.verdict;
-        let to = Verdict::Unknown;
+        let old_verdict = state.verdict;
+        let new_verdict = Verdict::Unknown;
         let scope = None;
-        let next = MonitorState {
+        let new_state = MonitorState {
             generation: state.generation + 1,
-            verdict: to,
+            verdict: new_verdict,
             scope,
             since: now,
             settle_until: None,
@@ -73,13 +73,13 @@ fn reset_monitor(
             recheck: None,
             ..state
         };
-        db.monitor_states.put(monitor, next);
-        if from != to {
+        db.monitor_states.put(monitor, new_state);
+        if old_verdict != new_verdict {
             let evaluation = Box::new(evaluate(Vec::new(), spec.policy.quorum));
             events.push(ControlEvent::VerdictChanged {
                 monitor,
-                from,
-                to,
+                from: old_verdict,
+                to: new_verdict,
                 scope,
                 since: now.as_millis(),
                 evaluation,
@@ -89,11 +89,11 @@ fn reset_monitor(
 
     (0..topology.regions.len()).for_each(|region| db.region_states.remove(&(monitor, region)));
     db.recent_checks.remove(&monitor);
-    confirmations::close_open_round(db, monitor, now);
+    confirmations::finish_latest_confirmation(db, monitor, now);
 
     let subject = (SubjectKind::Monitor, monitor);
-    while let Some((incident, open)) = lock_open_incident(db, subject) {
-        let Some(change) = end_incident(&spec.name, &spec.labels, &open, ending, now) else {
+    while let Some((incident, open_incident)) = lock_open_incident(db, subject) {
+        let Some(change) = end_incident(&spec.name, &spec.labels, &open_incident, close_reason, now) else {
             break;
         };
         store_change(db, subject, Some(incident), (change, recovered_at.take()), events, now);

@@ -6,12 +6,12 @@ use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::ControlEvent;
 use super::{alerts, apply, paging, trust};
 use crate::world::topology::Topology;
-use hyperverge_control_core::paging::{DecisionContext, MAX_INTENT_DELAY, changes_from_plan, plan};
+use hyperverge_control_core::paging::{DecisionContext, MAX_NOTIFICATION_DELAY, changes_from_plan, plan};
 use hyperverge_control_core::time::Timestamp;
 
 /// Returns `true` if a notification is due or a group is ready to be resolved.
 pub(super) fn has_work(db: &Database, now: Timestamp) -> bool {
-    let is_due = |at: Timestamp| at <= now || at > now + MAX_INTENT_DELAY;
+    let is_due = |at: Timestamp| at <= now || at > now + MAX_NOTIFICATION_DELAY;
     db.pending_intents
         .iter()
         .any(|(key, ())| db.intents.get(key).is_some_and(|intent| is_due(intent.due_at)))
@@ -44,16 +44,16 @@ pub(super) fn run_once(
     let existing_groups = existing_groups.filter(|_| !plan.new_groups.is_empty()).collect();
     let context =
         DecisionContext { recipients, previous_groups: existing_groups, include_evidence: false };
-    let mut next = db.next_group;
+    let mut last_id = db.next_group;
     let mut new_id = || {
-        next += 1;
-        number_to_uuid(next)
+        last_id += 1;
+        number_to_uuid(last_id)
     };
     let changes = changes_from_plan(&snapshot, &input, plan, context, &mut new_id, now);
-    db.next_group = next;
+    db.next_group = last_id;
 
-    let marked = db.alert_marks.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id);
-    let to_reconcile = marked
+    let due_incidents = db.alert_marks.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id);
+    let to_reconcile = due_incidents
         .chain(changes.to_reconcile.values().flatten().map(|id| uuid_to_number(*id)))
         .collect();
     let delays = apply::apply(db, changes, events, now);

@@ -2,7 +2,7 @@
 //! by topology index instead of by ID.
 
 use super::table::{RedoLog, Table};
-use crate::agent::AgentSet;
+use crate::agent::AgentAssignments;
 use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
@@ -48,7 +48,7 @@ pub struct AssignmentRow {
     pub last_slot: Option<i64>,
     pub assigned_at: Timestamp,
     pub ended_at: Option<Timestamp>,
-    pub predecessor_through: Option<Timestamp>,
+    pub previous_agent_watermark: Option<Timestamp>,
 }
 
 /// Row counts for a stored batch.
@@ -116,11 +116,11 @@ pub struct ConfirmationRow {
     pub revision: i64,
     /// The agent whose failed check triggered the confirmation, or `None` for a recheck without a
     /// new failure.
-    pub origin: Option<AgentIndex>,
-    pub failures: u32,
+    pub origin_agent: Option<AgentIndex>,
+    pub max_failures: u32,
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
-    pub settled: bool,
+    pub is_finished: bool,
 }
 
 /// The confirmation request sent to one region's agent, and its results so far.
@@ -141,7 +141,7 @@ pub type LeaseHolder = (usize, u64);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseRow {
     pub holder: LeaseHolder,
-    pub fence: i64,
+    pub fencing_token: i64,
     pub expires_at: Timestamp,
 }
 
@@ -206,7 +206,7 @@ tables! {
     ended_assignments: (MonitorIndex, RegionIndex) => AssignmentRow,
     /// All current and past assignments for each agent and monitor.
     assignment_history: (AgentIndex, MonitorIndex) => Vec<AssignmentRow>,
-    assignment_sets: AgentIndex => Arc<AgentSet>,
+    assignment_sets: AgentIndex => Arc<AgentAssignments>,
     /// All revisions of each monitor, keyed by revision number.
     revisions: (MonitorIndex, i64) => Revision,
     /// Start time of each region's first successful or failed check. This is never reset, because
@@ -248,7 +248,7 @@ impl Database {
     }
 
     /// Returns an incident's pending notification requests with their event numbers.
-    pub fn pending_intents_for(
+    pub fn pending_notifications_for(
         &self,
         incident: IncidentId,
     ) -> impl Iterator<Item = (i64, &IntentRow)> {
@@ -266,15 +266,15 @@ impl Database {
         ttl: TimeDelta,
         now: Timestamp,
     ) -> Option<i64> {
-        let existing = self.leases.lock(&name).cloned();
-        let fence = match existing {
-            Some(lease) if lease.holder == holder => lease.fence,
+        let existing_lease = self.leases.lock(&name).cloned();
+        let fencing_token = match existing_lease {
+            Some(lease) if lease.holder == holder => lease.fencing_token,
             Some(lease) if lease.expires_at > now => return None,
-            Some(lease) => lease.fence + 1,
+            Some(lease) => lease.fencing_token + 1,
             None => 1,
         };
-        self.leases.put(name, LeaseRow { holder, fence, expires_at: now + ttl });
-        Some(fence)
+        self.leases.put(name, LeaseRow { holder, fencing_token, expires_at: now + ttl });
+        Some(fencing_token)
     }
 
     /// Returns `true` if `holder` still holds the lease with the given fencing token.
@@ -287,7 +287,7 @@ impl Database {
     ) -> bool {
         let lease = self.leases.lock(&name);
         lease.is_some_and(|lease| {
-            (lease.holder, lease.fence) == (holder, fence) && lease.expires_at > now
+            (lease.holder, lease.fencing_token) == (holder, fence) && lease.expires_at > now
         })
     }
 }

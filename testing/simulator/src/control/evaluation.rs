@@ -84,18 +84,18 @@ pub(super) fn load_monitor(
     monitor: MonitorIndex,
 ) -> MonitorWithRegions {
     let config = &topology.monitors[monitor];
-    let ability = |region: &RegionIndex| VoteEligibility {
+    let eligibility = |region: &RegionIndex| VoteEligibility {
         able_at: db.first_check_at.get(&(monitor, *region)).copied(),
         assigned_at: db.assignments.get(&(monitor, *region)).map(|current| current.assigned_at),
         // Simulated agents never reject checks and are never revoked.
         ..VoteEligibility::default()
     };
-    let no_votes = vote_exclusions(&config.regions.iter().map(ability).collect::<Vec<_>>());
-    let regions = config.regions.iter().zip(no_votes);
+    let exclusions = vote_exclusions(&config.regions.iter().map(eligibility).collect::<Vec<_>>());
+    let regions = config.regions.iter().zip(exclusions);
     let last_edit =
         db.revisions.get(&(monitor, config.revision)).filter(|revision| revision.number > 1);
     let mut regions: Vec<MonitorRegion> = regions
-        .map(|(region, no_vote)| load_region(db, topology, monitor, *region, no_vote))
+        .map(|(region, exclusion)| load_region(db, topology, monitor, *region, exclusion))
         .collect();
     let recent_checks = db.recent_checks.get(&monitor).cloned().unwrap_or_default();
     recent_checks.apply_to(&mut regions);
@@ -117,16 +117,16 @@ fn load_region(
     vote_exclusion: Option<VoteExclusion>,
 ) -> MonitorRegion {
     let revision = topology.monitors[monitor].revision;
-    let current =
+    let current_assignment =
         db.assignments.get(&(monitor, region)).filter(|assignment| assignment.revision == revision);
     MonitorRegion {
         region: topology.regions[region].name.clone(),
         region_id: Some(topology.regions[region].id),
-        assignment: current.map(|current| RegionAssignment {
+        assignment: current_assignment.map(|current| RegionAssignment {
             revision: current.revision,
             first_slot: current.first_slot,
             slots: current.slots,
-            predecessor_complete_through: current.predecessor_through,
+            predecessor_complete_through: current.previous_agent_watermark,
             complete_through: db.complete_through.get(&current.agent).copied(),
             distrusted: db.distrusted.get(&current.agent).is_some(),
         }),
@@ -159,19 +159,19 @@ fn apply_changes(
         .into_iter()
         .for_each(|recent| db.recent_checks.put(monitor, recent));
 
-    let previous = &snapshot.state;
-    if let (Some(next), Some(input)) = (changes.state.take(), &changes.input) {
-        if (next.verdict, next.scope) != (previous.verdict, previous.scope) {
+    let previous_state = &snapshot.state;
+    if let (Some(new_state), Some(input)) = (changes.state.take(), &changes.input) {
+        if (new_state.verdict, new_state.scope) != (previous_state.verdict, previous_state.scope) {
             events.push(ControlEvent::VerdictChanged {
                 monitor,
-                from: previous.verdict,
-                to: next.verdict,
-                scope: next.scope,
-                since: next.since.as_millis(),
+                from: previous_state.verdict,
+                to: new_state.verdict,
+                scope: new_state.scope,
+                since: new_state.since.as_millis(),
                 evaluation: Box::new(input.evaluation.clone()),
             });
         }
-        db.monitor_states.put(monitor, next);
+        db.monitor_states.put(monitor, new_state);
     }
 
     if let Some(change) = changes.change.take() {

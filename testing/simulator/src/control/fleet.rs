@@ -6,7 +6,7 @@ use super::database::{AssignmentRow, Database};
 use super::evaluation;
 use super::incidents::apply_condition;
 use super::note::ControlEvent;
-use crate::agent::{AgentSet, SetEntry};
+use crate::agent::{AgentAssignments, AssignmentEntry};
 use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::assignment::{
     self, CurrentAssignment, EndedAssignment, Health, Monitor, NewAssignment, Plan, Region,
@@ -78,20 +78,20 @@ pub(super) fn update_liveness(
     for region in &plan.offline_regions {
         let Some(index) = topology.region_by_id.get(&region.region_id).copied() else { continue };
         let subject = (SubjectKind::Region, index);
-        let offline = fleet::region_offline(
+        let offline_condition = fleet::region_offline(
             &topology.regions[index].name,
             region,
             TimeDelta::from_millis(topology.group_wait_ms),
             now,
         );
         // Don't replace an incident that the region already has because of faulty agents.
-        apply_condition(db, subject, |open| open.is_none().then_some(offline), events, now);
+        apply_condition(db, subject, |open_incident| open_incident.is_none().then_some(offline_condition), events, now);
     }
     for region in &plan.recovered_regions {
         let Some(index) = topology.region_by_id.get(region).copied() else { continue };
         let id_and_name = (*region, topology.regions[index].name.as_str());
-        let recovery = |open: Option<&OpenIncident>| {
-            Some(fleet::resolve_offline_region(&input, id_and_name, open?, now))
+        let recovery = |open_incident: Option<&OpenIncident>| {
+            Some(fleet::resolve_offline_region(&input, id_and_name, open_incident?, now))
         };
         apply_condition(db, (SubjectKind::Region, index), recovery, events, now);
     }
@@ -111,15 +111,15 @@ fn update_long_offline_incidents(
         plan.escalated_regions.iter().filter_map(|id| topology.region_by_id.get(id).copied())
     {
         let name = &topology.regions[region].name;
-        let offline =
-            |open: Option<&OpenIncident>| Some(fleet::region_still_offline(name, open?, now));
-        apply_condition(db, (SubjectKind::Region, region), offline, events, now);
+        let offline_condition =
+            |open_incident: Option<&OpenIncident>| Some(fleet::region_still_offline(name, open_incident?, now));
+        apply_condition(db, (SubjectKind::Region, region), offline_condition, events, now);
     }
 
     let agent_index = |id: &String| topology.agents.iter().position(|agent| agent.name == *id);
     for (name, last_seen_at) in &plan.offline_agents {
         let Some(agent) = agent_index(name) else { continue };
-        let offline = fleet::agent_offline(
+        let offline_condition = fleet::agent_offline(
             name,
             &topology.regions[topology.agents[agent].region].name,
             *last_seen_at,
@@ -128,15 +128,15 @@ fn update_long_offline_incidents(
         apply_condition(
             db,
             (SubjectKind::Agent, agent),
-            |open| open.is_none().then_some(offline),
+            |open_incident| open_incident.is_none().then_some(offline_condition),
             events,
             now,
         );
     }
-    for name in &plan.back_online {
+    for name in &plan.recovered_agents {
         let Some(agent) = agent_index(name) else { continue };
-        let recovery = |open: Option<&OpenIncident>| {
-            Some(fleet::resolve_offline_agent(input, name, name, open?, now))
+        let recovery = |open_incident: Option<&OpenIncident>| {
+            Some(fleet::resolve_offline_agent(input, name, name, open_incident?, now))
         };
         apply_condition(db, (SubjectKind::Agent, agent), recovery, events, now);
     }
@@ -161,11 +161,11 @@ pub(super) fn evaluate_stale_monitors(
 
     let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
     let is_lagging = |agent: &AgentIndex| {
-        db.complete_through.get(agent).is_none_or(|through| !fresh_range.contains(through))
+        db.complete_through.get(agent).is_none_or(|watermark| !fresh_range.contains(watermark))
     };
     if (0..topology.agents.len()).any(|agent| is_lagging(&agent)) {
-        let lagging = db.assignments.iter().filter(|(_, row)| is_lagging(&row.agent));
-        candidates.extend(lagging.map(|((monitor, _), _)| *monitor));
+        let lagging_assignments = db.assignments.iter().filter(|(_, row)| is_lagging(&row.agent));
+        candidates.extend(lagging_assignments.map(|((monitor, _), _)| *monitor));
     }
 
     let start = cursor.map_or(0, |monitor| monitor + 1);
@@ -173,8 +173,8 @@ pub(super) fn evaluate_stale_monitors(
     let evaluate = |monitor: &MonitorIndex| {
         evaluation::evaluate_and_recheck(db, topology, *monitor, events, now)
     };
-    let evaluated: Vec<_> = page.iter().filter_map(evaluate).collect();
-    super::confirmations::request_confirmations(db, topology, &evaluated, events, now);
+    let evaluations: Vec<_> = page.iter().filter_map(evaluate).collect();
+    super::confirmations::request_confirmations(db, topology, &evaluations, events, now);
     if page.len() == PAGE_SIZE { page.last().copied() } else { None }
 }
 
@@ -187,13 +187,13 @@ pub(super) fn plan_assignments(
 ) {
     let plan = assignment::plan(&load_planner_input(db, topology), now);
     apply_plan(db, topology, &plan, now);
-    let changed = plan.affected_agents();
+    let changed_agents = plan.affected_agents();
     for agent in 0..topology.agents.len() {
         let needs_renewal = db
             .assignment_sets
             .get(&agent)
             .is_some_and(|set| now - Timestamp::from_millis(set.issued_at) >= RENEW_AFTER);
-        if needs_renewal || changed.contains(topology.agents[agent].name.as_str()) {
+        if needs_renewal || changed_agents.contains(topology.agents[agent].name.as_str()) {
             issue_assignment_set(db, agent, now);
             events.push(ControlEvent::AssignmentsChanged(agent));
         }
@@ -238,7 +238,7 @@ fn load_planner_input(db: &Database, topology: &Topology) -> assignment::Planner
                 revision: row.revision,
                 first_slot: row.first_slot,
                 slots: row.slots,
-                predecessor_complete_through: row.predecessor_through,
+                predecessor_complete_through: row.previous_agent_watermark,
             })
             .collect(),
         ended: db
@@ -262,23 +262,23 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
     for end in &plan.to_end {
         let Some(key) = assignment_key(topology, end.monitor_id, end.region_id) else { continue };
         let Some(row) = db.assignments.lock(&key).cloned() else { continue };
-        let ended = AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
+        let ended_assignment = AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
         let mut history =
-            db.assignment_history.get(&(ended.agent, key.0)).cloned().unwrap_or_default();
+            db.assignment_history.get(&(ended_assignment.agent, key.0)).cloned().unwrap_or_default();
         if let Some(span) = history.iter_mut().find(|span| span.last_slot.is_none()) {
-            span.clone_from(&ended);
+            span.clone_from(&ended_assignment);
         }
-        db.assignment_history.put((ended.agent, key.0), history);
-        db.ended_assignments.put(key, ended);
+        db.assignment_history.put((ended_assignment.agent, key.0), history);
+        db.ended_assignments.put(key, ended_assignment);
         db.assignments.remove(&key);
     }
 
-    for assign in &plan.to_start {
-        let Some(key) = assignment_key(topology, assign.monitor_id, assign.region_id) else {
+    for new_assignment in &plan.to_start {
+        let Some(key) = assignment_key(topology, new_assignment.monitor_id, new_assignment.region_id) else {
             continue;
         };
         db.assignments.lock(&key);
-        let Some(row) = assignment_row(topology, assign, now) else { continue };
+        let Some(row) = assignment_row(topology, new_assignment, now) else { continue };
         let mut history =
             db.assignment_history.get(&(row.agent, key.0)).cloned().unwrap_or_default();
         history.push(row.clone());
@@ -297,25 +297,25 @@ fn assignment_key(
 
 fn assignment_row(
     topology: &Topology,
-    assign: &NewAssignment,
+    new_assignment: &NewAssignment,
     now: Timestamp,
 ) -> Option<AssignmentRow> {
     Some(AssignmentRow {
-        agent: topology.agents.iter().position(|agent| agent.name == assign.agent_id)?,
-        revision: assign.revision,
-        first_slot: assign.first_slot,
-        slots: assign.slots,
+        agent: topology.agents.iter().position(|agent| agent.name == new_assignment.agent_id)?,
+        revision: new_assignment.revision,
+        first_slot: new_assignment.first_slot,
+        slots: new_assignment.slots,
         last_slot: None,
         assigned_at: now,
         ended_at: None,
-        predecessor_through: assign.predecessor_complete_through,
+        previous_agent_watermark: new_assignment.predecessor_complete_through,
     })
 }
 
 fn issue_assignment_set(db: &mut Database, agent: AgentIndex, now: Timestamp) {
-    let current = db.assignments.iter().filter(|(_, row)| row.agent == agent);
-    let assignments: Vec<SetEntry> = current
-        .map(|((monitor, _), row)| SetEntry {
+    let agent_assignments = db.assignments.iter().filter(|(_, row)| row.agent == agent);
+    let assignments: Vec<AssignmentEntry> = agent_assignments
+        .map(|((monitor, _), row)| AssignmentEntry {
             monitor: *monitor,
             revision: row.revision,
             anchor_ms: row.slots.anchor_ms.as_millis(),
@@ -325,12 +325,12 @@ fn issue_assignment_set(db: &mut Database, agent: AgentIndex, now: Timestamp) {
         })
         .collect();
 
-    let last = db.assignment_sets.get(&agent);
-    let version = last.map_or(0, |last| last.version + 1).max(now.as_millis());
-    let unchanged = last.filter(|last| last.assignments == assignments);
-    let content_version = unchanged.map_or(version, |last| last.content_version);
+    let previous_set = db.assignment_sets.get(&agent);
+    let version = previous_set.map_or(0, |last| last.version + 1).max(now.as_millis());
+    let unchanged_set = previous_set.filter(|last| last.assignments == assignments);
+    let content_version = unchanged_set.map_or(version, |last| last.content_version);
     db.assignment_sets.put(
         agent,
-        Arc::new(AgentSet { version, content_version, issued_at: now.as_millis(), assignments }),
+        Arc::new(AgentAssignments { version, content_version, issued_at: now.as_millis(), assignments }),
     );
 }

@@ -64,7 +64,7 @@ fn load_assignments(
         slots: row.slots,
         assigned_at: row.assigned_at,
         ended_at: row.ended_at,
-        predecessor_through: row.predecessor_through,
+        predecessor_through: row.previous_agent_watermark,
     });
     let mut assignments: Vec<PastAssignment> = assignments.collect();
     assignments.sort_by_key(|assignment| assignment.assigned_at);

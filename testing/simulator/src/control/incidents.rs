@@ -58,8 +58,8 @@ pub(super) fn find_subject(topology: &Topology, kind: SubjectKind, id: &str) -> 
 pub(super) fn platform_incidents(
     db: &Database,
 ) -> impl Iterator<Item = (Subject, Option<&String>)> {
-    let open = db.open_incidents.iter().filter(|((kind, _), _)| *kind != SubjectKind::Monitor);
-    open.map(|(subject, id)| (*subject, db.incidents.get(id).and_then(|row| row.cause.as_ref())))
+    let open_incidents = db.open_incidents.iter().filter(|((kind, _), _)| *kind != SubjectKind::Monitor);
+    open_incidents.map(|(subject, id)| (*subject, db.incidents.get(id).and_then(|row| row.cause.as_ref())))
 }
 
 /// Locks and returns the subject's open incident, with the state needed to update it.
@@ -69,13 +69,13 @@ pub(super) fn lock_open_incident(
 ) -> Option<(IncidentId, OpenIncident)> {
     let id = *db.open_incidents.lock(&subject)?;
     let row = db.incidents.lock(&id)?.clone();
-    let mut pending = db.pending_intents_for(id).map(|(_, intent)| intent);
-    let opening =
-        pending.find(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
+    let mut pending_notifications = db.pending_notifications_for(id).map(|(_, intent)| intent);
+    let opening_notification =
+        pending_notifications.find(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
     let phase =
-        OutagePhase::new(row.paged, opening.map(|intent| intent.suppression_reason.is_some()));
+        OutagePhase::new(row.paged, opening_notification.map(|intent| intent.suppression_reason.is_some()));
 
-    let open = OpenIncident {
+    let open_incident = OpenIncident {
         verdict: row.verdict,
         scope: row.scope,
         cause: row.cause,
@@ -90,7 +90,7 @@ pub(super) fn lock_open_incident(
         has_open_warning: db.suspended_warnings.contains(&subject),
         details: row.details,
     };
-    Some((id, open))
+    Some((id, open_incident))
 }
 
 /// Opens, updates or resolves the subject's incident to match the health state that `condition`
@@ -102,9 +102,9 @@ pub(super) fn apply_condition(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let (id, open) = lock_open_incident(db, subject).unzip();
-    let change = condition(open.as_ref())
-        .and_then(|condition| incident::reconcile(open.as_ref(), condition, now));
+    let (id, open_incident) = lock_open_incident(db, subject).unzip();
+    let change = condition(open_incident.as_ref())
+        .and_then(|condition| incident::reconcile(open_incident.as_ref(), condition, now));
     if let Some(change) = change {
         store_change(db, subject, id, (change, None), events, now);
     }
@@ -124,8 +124,8 @@ pub(super) fn store_change(
         db.suspended_warnings.put(subject, warning);
     }
     let incident = incident.filter(|_| change.kind() != EventKind::Opened);
-    let existing = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
-    let (id, mut row) = existing.unwrap_or_else(|| {
+    let existing_incident = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
+    let (id, mut row) = existing_incident.unwrap_or_else(|| {
         db.next_incident += 1;
         (db.next_incident, IncidentRow::new(subject, &change, now))
     });
@@ -172,7 +172,7 @@ pub(super) fn store_change(
         db.intents.put((id, row.last_event), intent);
         db.pending_intents.put((id, row.last_event), ());
         let event = row.last_event;
-        events.push(ControlEvent::IntentChanged {
+        events.push(ControlEvent::NotificationRequestChanged {
             incident: id,
             event,
             kind: request.kind,

@@ -63,7 +63,7 @@ fn store_batch(
     let agent = pending.agent;
     let batch = &pending.batch;
     let lane = batch_lane(batch);
-    let expected = db.lanes.lock(&(agent, lane)).copied().unwrap_or(1);
+    let expected_number = db.lanes.lock(&(agent, lane)).copied().unwrap_or(1);
     let acknowledge = |row: BatchRow| {
         BatchResponse::Acknowledged(BatchAcknowledged {
             lane: batch.lane,
@@ -74,19 +74,19 @@ fn store_batch(
         })
     };
 
-    if batch.number < expected {
-        let existing = db.batches.get(&(agent, lane, batch.number)).copied();
+    if batch.number < expected_number {
+        let stored_counts = db.batches.get(&(agent, lane, batch.number)).copied();
         let rows = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX);
         return acknowledge(
-            existing.unwrap_or(BatchRow { duplicates: rows, ..BatchRow::default() }),
+            stored_counts.unwrap_or(BatchRow { duplicates: rows, ..BatchRow::default() }),
         );
     }
-    if batch.number > expected {
+    if batch.number > expected_number {
         return BatchResponse::Rejected(Refusal {
             code: RefusalCode::WrongNumber.into(),
             lane: batch.lane,
             number: batch.number,
-            expected_number: expected,
+            expected_number,
             ..Refusal::default()
         });
     }
@@ -99,7 +99,7 @@ fn store_batch(
     }
 
     db.batches.put((agent, lane, batch.number), row);
-    db.lanes.put((agent, lane), expected + 1);
+    db.lanes.put((agent, lane), expected_number + 1);
     let BatchRow { rejected, outdated, .. } = row;
     events.push(ControlEvent::BatchCommitted {
         agent,
@@ -116,8 +116,8 @@ fn store_batch(
 /// An older batch must not advance the agent's completeness watermark, because that would imply
 /// success for newly assigned monitors that haven't been checked yet.
 fn uses_current_assignment_set(db: &Database, agent: AgentIndex, batch: &ResultBatch) -> bool {
-    let current = db.assignment_sets.get(&agent).map(|set| set.content_version);
-    current.is_none_or(|current| batch.set_version.cast_signed() >= current)
+    let current_version = db.assignment_sets.get(&agent).map(|set| set.content_version);
+    current_version.is_none_or(|current| batch.set_version.cast_signed() >= current)
 }
 
 /// Advances the time up to which the agent has reported all results, capped at `max_watermark`.
@@ -128,10 +128,10 @@ fn advance_watermark(
     db: &mut Database,
     agent: AgentIndex,
     watermark: Timestamp,
-    latest: Timestamp,
+    max_watermark: Timestamp,
 ) {
-    let watermark = watermark.min(latest);
-    if db.complete_through.get(&agent).is_none_or(|stored| *stored < watermark || *stored > latest)
+    let watermark = watermark.min(max_watermark);
+    if db.complete_through.get(&agent).is_none_or(|stored| *stored < watermark || *stored > max_watermark)
     {
         db.complete_through.put(agent, watermark);
     }
@@ -152,7 +152,7 @@ fn store_rows(
     let monitor_index = |id: &MonitorId| topology.monitor_by_id.get(id).copied();
 
     let mut counts = BatchRow::default();
-    let mut accepted = Vec::with_capacity(batch.rows.len());
+    let mut accepted_rows = Vec::with_capacity(batch.rows.len());
     for row in &batch.rows {
         let validated = validator
             .validate_row(row)
@@ -163,7 +163,7 @@ fn store_rows(
             continue;
         };
         record_first_check(db, (monitor, region), report.as_ref());
-        accepted.push((
+        accepted_rows.push((
             to_stored_result(monitor, agent, region, &row, outcome, !batch.undated),
             report.clone(),
         ));
@@ -182,7 +182,7 @@ fn store_rows(
 
     // Load the previous checks now, before the new rows replace them as the latest.
     reports.load_previous_checks(db, region);
-    for ((mut result, confirmation), report) in accepted {
+    for ((mut result, confirmation), report) in accepted_rows {
         let index = result.confirmation.map_or(0, |(_, index)| index);
         let key = (result.monitor, region, result.revision, result.slot, confirmation, index);
         if db.results.put_if_absent(key, report) {
@@ -236,7 +236,7 @@ fn build_validator(
     let monitors: BTreeSet<MonitorIndex> = monitor_ids
         .filter_map(|id| topology.monitor_by_id.get(&MonitorId::from_slice(id).ok()?).copied())
         .collect();
-    let assigned = monitors.into_iter().flat_map(|monitor| {
+    let assigned_slots = monitors.into_iter().flat_map(|monitor| {
         let rows = db.assignment_history.get(&(agent, monitor)).into_iter().flatten();
         rows.map(move |row| AssignedSlots {
             monitor_id: topology.monitors[monitor].id,
@@ -250,8 +250,8 @@ fn build_validator(
     let boot = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let boot = batch.undated.then_some(boot);
     RowValidator::new(
-        assigned,
-        confirmations::orders_for_batch(db, topology, agent, batch),
+        assigned_slots,
+        confirmations::requests_for_batch(db, topology, agent, batch),
         boot,
         now,
     )
@@ -287,13 +287,13 @@ fn to_stored_result(
 
 /// Updates the latest check for the result's monitor and region. Returns `true` if the result is
 /// newer than all stored results.
-fn update_latest_check(db: &mut Database, result: &StoredResult, undated: bool) -> bool {
+fn update_latest_check(db: &mut Database, result: &StoredResult, lacks_timestamp: bool) -> bool {
     let key = (result.monitor, result.region);
     let previous = db.latest_checks.get(&key).filter(|(revision, _)| *revision == result.revision);
     let previous = previous.map(|(_, latest)| *latest);
     let is_newer = previous
         .is_none_or(|previous| previous.started_at < Timestamp::from_millis(result.started_at));
-    if undated {
+    if lacks_timestamp {
         return is_newer;
     }
 

@@ -143,9 +143,9 @@ impl ControlPlane {
 
     /// Picks a random replica that can accept a new session.
     pub fn pick_replica(&mut self, now: i64) -> Option<usize> {
-        let running: Vec<usize> = (0..self.replicas.len())
+        let running_replicas: Vec<usize> = (0..self.replicas.len())
             .filter(|index| self.replicas[*index].is_running(now))
             .collect();
-        self.random.choose(&running).copied()
+        self.random.choose(&running_replicas).copied()
     }
 }

@@ -125,7 +125,7 @@ pub enum ControlEvent {
         reasons: Vec<String>,
     },
     /// A notification request was queued or, if `outcome` is set, completed.
-    IntentChanged {
+    NotificationRequestChanged {
         incident: IncidentId,
         event: i64,
         kind: NoticeKind,
@@ -148,13 +148,13 @@ pub enum ControlEvent {
         agent: AgentIndex,
         reason: SkipReason,
     },
-    OrdersSigned,
+    ConfirmationsSigned,
     AgentDistrusted(AgentIndex),
     AgentTrusted(AgentIndex),
     GroupFormed {
         id: u64,
         cause: Cause,
-        lead: IncidentId,
+        lead_incident: IncidentId,
         /// Whether the group's monitors fail in too few regions to reach the quorum.
         is_low_priority: bool,
     },

@@ -10,7 +10,7 @@ use hyperverge_control_core::ids::{GroupId, MonitorId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     AffectedMonitors, AlertDeliveryStatus, Cause, ChannelTarget, Input, LastOutage, MonitorFacts,
-    MonitorPopulation, PagingSnapshot, ParentFacts, PendingIntent, QueuedIntent,
+    MonitorPopulation, PagingSnapshot, ParentFacts, PendingNotification, QueuedNotification,
     RECENT_WARNING_WINDOW, RecipientResolver, StoredGroup, causes_to_count, count_population,
     is_certificate_related,
 };
@@ -21,8 +21,8 @@ use std::sync::Arc;
 
 /// Returns the unresolved groups.
 pub(super) fn open_groups(db: &Database) -> impl Iterator<Item = (u64, &StoredGroup)> {
-    let open = db.groups.iter().filter(|(_, group)| group.resolved_at.is_none());
-    open.map(|(id, group)| (*id, group))
+    let unresolved_groups = db.groups.iter().filter(|(_, group)| group.resolved_at.is_none());
+    unresolved_groups.map(|(id, group)| (*id, group))
 }
 
 /// Returns `true` if no unresolved member is keeping the group open.
@@ -35,12 +35,12 @@ fn unresolved_members<'a>(
     id: u64,
     group: &'a StoredGroup,
 ) -> impl Iterator<Item = &'a IncidentRow> {
-    let open = db
+    let open_incidents = db
         .open_incidents
         .iter()
         .chain(db.suspended_warnings.iter())
         .filter_map(|(_, id)| db.incidents.get(id));
-    open.filter(move |row| row.group == Some(id) && (row.paged || group.quiet))
+    open_incidents.filter(move |row| row.group == Some(id) && (row.paged || group.quiet))
 }
 
 pub(super) fn incident_monitor(row: &IncidentRow) -> Option<MonitorIndex> {
@@ -49,10 +49,10 @@ pub(super) fn incident_monitor(row: &IncidentRow) -> Option<MonitorIndex> {
 
 /// Loads the incidents that are down or have pending notifications, and their related state.
 pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) -> PagingSnapshot {
-    let pending: BTreeSet<IncidentId> =
+    let pending_ids: BTreeSet<IncidentId> =
         db.pending_intents.iter().map(|((incident, _), ())| *incident).collect();
-    let open = db.open_incidents.iter().map(|(_, id)| *id);
-    let down = open.filter(|id| {
+    let open_ids = db.open_incidents.iter().map(|(_, id)| *id);
+    let failing_ids = open_ids.filter(|id| {
         let is_recent_warning = |row: &IncidentRow| {
             row.verdict == Verdict::Degraded && row.started_at > now - RECENT_WARNING_WINDOW
         };
@@ -66,9 +66,9 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
             (number_to_uuid(id), (group.clone(), u32::try_from(count).unwrap_or(u32::MAX)))
         })
         .collect();
-    let leads = groups.values().map(|(group, _)| uuid_to_number(group.lead_incident_id));
+    let group_leader_ids = groups.values().map(|(group, _)| uuid_to_number(group.lead_incident_id));
     let incident_ids: BTreeSet<IncidentId> =
-        pending.iter().copied().chain(down).chain(leads).collect();
+        pending_ids.iter().copied().chain(failing_ids).chain(group_leader_ids).collect();
     let rows = || incident_ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
 
     let intents = db.pending_intents.iter().filter_map(|((incident, event), ())| {
@@ -76,16 +76,16 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         let kind = intent.kind;
         let due_at = intent.due_at;
         let is_low_priority = intent.is_low_priority;
-        Some(QueuedIntent {
+        Some(QueuedNotification {
             incident_id: number_to_uuid(*incident),
-            pending: PendingIntent { event_number: *event, kind, due_at, is_low_priority },
+            pending: PendingNotification { event_number: *event, kind, due_at, is_low_priority },
             suppression_reason: intent.suppression_reason.clone(),
         })
     });
 
     let monitors = rows().filter_map(|(id, row)| {
         let monitor = incident_monitor(row)?;
-        let facts = load_monitor_facts(db, topology, monitor, pending.contains(&id), now);
+        let facts = load_monitor_facts(db, topology, monitor, pending_ids.contains(&id), now);
         Some((topology.monitors[monitor].id, facts))
     });
     let mut monitors: BTreeMap<MonitorId, MonitorFacts> = monitors.collect();
@@ -103,7 +103,7 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
     let is_single_region_outage =
         |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
     let has_single_region_outage =
-        pending.iter().filter_map(|id| db.incidents.get(id)).any(is_single_region_outage);
+        pending_ids.iter().filter_map(|id| db.incidents.get(id)).any(is_single_region_outage);
     PagingSnapshot {
         parents: parents.collect(),
         delivery_statuses: rows()
@@ -115,12 +115,12 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
             BTreeMap::new()
         },
         offline_regions: offline_regions(db, topology),
-        affected: affected_monitors(db, topology, &pending),
+        affected_monitors: affected_monitors(db, topology, &pending_ids),
         objectives: BTreeMap::new(),
         upgraded_at: None,
         fully_suppressed: BTreeSet::new(),
         suppressions: topology.suppressions.clone(),
-        intents: intents.collect(),
+        pending_notifications: intents.collect(),
         incidents,
         monitors,
         groups,
@@ -147,7 +147,7 @@ pub(super) fn load_monitor_facts(
     db: &Database,
     topology: &Topology,
     monitor: MonitorIndex,
-    has_pending_intent: bool,
+    has_pending_notification: bool,
     now: Timestamp,
 ) -> MonitorFacts {
     let stored_verdict = || db.monitor_states.get(&monitor).map(|state| state.verdict);
@@ -156,7 +156,7 @@ pub(super) fn load_monitor_facts(
         spec: Arc::clone(&topology.monitors[monitor].spec),
         // Recompute the verdict if a notification is pending, because the stored verdict may be
         // stale.
-        verdict: if has_pending_intent {
+        verdict: if has_pending_notification {
             evaluation::load_monitor(db, topology, monitor).current_verdict(now)
         } else {
             stored_verdict().unwrap_or(Verdict::Unknown)
@@ -169,7 +169,7 @@ pub(super) fn load_monitor_facts(
             .recent_checks
             .get(&monitor)
             .is_some_and(|recent| recent.is_rate_suspected()),
-        failed_at: has_pending_intent
+        failed_at: has_pending_notification
             .then(|| evaluation::load_monitor(db, topology, monitor).quorum_failed_at(now))
             .flatten(),
         addresses: [topology.monitors[monitor].monitor.address.clone()].into(),
@@ -190,7 +190,7 @@ fn load_parent_facts(
         verdict: state.verdict,
         since: state.since,
         confirmation: confirmation
-            .map(|confirmation| confirmations::summarise_round(confirmation, now)),
+            .map(|confirmation| confirmations::summarise_confirmation(confirmation, now)),
         last_outage: last_outage(db, monitor),
         last_healthy_at: evaluation::load_monitor(db, topology, monitor).last_healthy_at(now),
     })
@@ -203,14 +203,14 @@ fn last_outage(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
     outages.peek()?;
 
     let mut is_down = false;
-    let mut has_open = false;
+    let mut has_open_incident = false;
     let mut resolved_at = None;
     for row in outages {
-        has_open |= row.resolved_at.is_none();
+        has_open_incident |= row.resolved_at.is_none();
         is_down |= row.resolved_at.is_none() && row.verdict == Verdict::Down;
         resolved_at = resolved_at.max(row.resolved_at);
     }
-    Some(LastOutage { is_ongoing: is_down, resolved_at: if has_open { None } else { resolved_at } })
+    Some(LastOutage { is_ongoing: is_down, resolved_at: if has_open_incident { None } else { resolved_at } })
 }
 
 /// Counts the monitors that share each possible common cause of the candidate incidents.
@@ -229,10 +229,10 @@ pub(super) fn count_monitors_by_cause(
     let monitors = || topology.monitors.iter().enumerate();
     let regions = monitors().map(|(index, monitor)| {
         let regions = monitor.regions.iter();
-        let assigned = regions.filter(|region| db.assignments.contains(&(index, **region)));
-        (monitor.id, assigned.map(|region| topology.regions[*region].name.clone()).collect())
+        let assigned_regions = regions.filter(|region| db.assignments.contains(&(index, **region)));
+        (monitor.id, assigned_regions.map(|region| topology.regions[*region].name.clone()).collect())
     });
-    let neighbours = MonitorPopulation {
+    let population = MonitorPopulation {
         sample_weight: None,
         last_healthy_at: trust::load_fleet(db, topology).last_healthy_by_monitor(now),
         addresses: monitors()
@@ -240,8 +240,8 @@ pub(super) fn count_monitors_by_cause(
             .collect(),
         regions: regions.collect(),
     };
-    let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
-    count_population(&causes, &neighbours, &failing)
+    let failing_monitors = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
+    count_population(&causes, &population, &failing_monitors)
 }
 
 pub(super) fn recipient_resolver(topology: &Topology) -> RecipientResolver {
@@ -269,9 +269,9 @@ fn delivery_status(db: &Database, incident: IncidentId) -> AlertDeliveryStatus {
 }
 
 fn offline_regions(db: &Database, topology: &Topology) -> BTreeSet<String> {
-    let offline = platform_incidents(db)
+    let offline_incidents = platform_incidents(db)
         .filter(|(_, cause)| cause.is_some_and(|cause| cause == AGENT_OFFLINE));
-    let regions = offline.filter(|((kind, _), _)| *kind == SubjectKind::Region);
+    let regions = offline_incidents.filter(|((kind, _), _)| *kind == SubjectKind::Region);
     regions.map(|((_, region), _)| topology.regions[region].name.clone()).collect()
 }
 
@@ -282,7 +282,7 @@ pub(super) fn affected_monitors(
     incident_ids: &BTreeSet<IncidentId>,
 ) -> BTreeMap<ids::IncidentId, AffectedMonitors> {
     let rows = incident_ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
-    let offline = rows.filter(|(_, row)| {
+    let offline_incidents = rows.filter(|(_, row)| {
         incident_monitor(row).is_none()
             && row.scope == Scope::Global
             && row.cause.as_deref() == Some(AGENT_OFFLINE)
@@ -296,5 +296,5 @@ pub(super) fn affected_monitors(
         });
         (number_to_uuid(id), AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
-    offline.map(to_entry).collect()
+    offline_incidents.map(to_entry).collect()
 }

@@ -36,10 +36,10 @@ pub struct Replica {
 pub struct Session {
     pub connection: u64,
     /// Version of the latest assignment set sent to the agent.
-    pub set_version: i64,
+    pub assignments_version: i64,
     pub has_pending_heartbeat: bool,
     /// IDs of the confirmation requests already sent to the agent.
-    pub sent_orders: BTreeSet<u64>,
+    pub sent_confirmations: BTreeSet<u64>,
     /// Virtual time of the last message from the agent.
     pub last_seen_at: i64,
 }
@@ -71,9 +71,9 @@ impl Replica {
         *self = Self { is_up: false, epoch: self.epoch + 1, ..Self::new() };
     }
 
-    pub(super) fn record_liveness_round(&mut self, now: i64) {
+    pub(super) fn record_liveness_run(&mut self, now: i64) {
         let since = match self.listening_period {
-            Some((since, last)) if now - last <= MAX_LIVENESS_GAP_MS && now >= last => since,
+            Some((since, last_run_at)) if now - last_run_at <= MAX_LIVENESS_GAP_MS && now >= last_run_at => since,
             _ => now,
         };
         self.listening_period = Some((since, now));

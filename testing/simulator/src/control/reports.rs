@@ -18,10 +18,10 @@ type ReportKey = (RegionIndex, MonitorIndex, i64);
 pub struct PendingReports {
     reports: BTreeMap<ReportKey, Vec<SlotReport>>,
     /// The agent that reported something other than a routine success, keyed by region and monitor.
-    non_routine: BTreeMap<(RegionIndex, MonitorIndex), AgentIndex>,
+    non_routine_reporters: BTreeMap<(RegionIndex, MonitorIndex), AgentIndex>,
     /// The latest checks stored before this transaction. Each entry is loaded only once.
     previous_checks: BTreeMap<ReportKey, LatestCheck>,
-    looked_up: BTreeSet<(RegionIndex, MonitorIndex)>,
+    loaded_keys: BTreeSet<(RegionIndex, MonitorIndex)>,
 }
 
 impl PendingReports {
@@ -34,7 +34,7 @@ impl PendingReports {
     ) {
         let Some(report) = report else { return };
         if !report.is_routine() {
-            self.non_routine.insert((region, monitor), agent);
+            self.non_routine_reporters.insert((region, monitor), agent);
         }
         self.reports.entry((region, monitor, revision)).or_default().push(report);
     }
@@ -42,14 +42,14 @@ impl PendingReports {
     /// Loads the latest stored check for each monitor with a non-routine report, unless already
     /// loaded.
     pub(super) fn load_previous_checks(&mut self, db: &Database, region: RegionIndex) {
-        for (key, _) in self.non_routine.range((region, 0)..=(region, usize::MAX)) {
-            if !self.looked_up.insert(*key) {
+        for (key, _) in self.non_routine_reporters.range((region, 0)..=(region, usize::MAX)) {
+            if !self.loaded_keys.insert(*key) {
                 continue;
             }
             let monitor = key.1;
-            let current = db.assignments.get(&(monitor, region)).map(|current| current.revision);
+            let current_revision = db.assignments.get(&(monitor, region)).map(|current_revision| current_revision.revision);
             if let Some((revision, latest)) = db.latest_checks.get(&(monitor, region))
-                && current == Some(*revision)
+                && current_revision == Some(*revision)
             {
                 self.previous_checks.insert((region, monitor, *revision), *latest);
             }
@@ -69,24 +69,24 @@ impl PendingReports {
             .reports
             .keys()
             .filter(|(region, monitor, _)| {
-                self.non_routine.contains_key(&(*region, *monitor))
+                self.non_routine_reporters.contains_key(&(*region, *monitor))
                     || needs_evaluation(db, *monitor, *region)
             })
             .map(|(_, monitor, _)| *monitor)
             .collect();
 
-        let mut evaluated = Vec::new();
+        let mut evaluations = Vec::new();
         for monitor in candidates {
             let reports = self.take_reports(topology, monitor);
-            evaluated.extend(evaluation::evaluate(db, topology, monitor, &reports, events, now));
+            evaluations.extend(evaluation::evaluate(db, topology, monitor, &reports, events, now));
         }
-        confirmations::request_confirmations(db, topology, &evaluated, events, now);
+        confirmations::request_confirmations(db, topology, &evaluations, events, now);
     }
 
     fn take_reports(&mut self, topology: &Topology, monitor: MonitorIndex) -> Vec<RegionReports> {
         let reports = topology.monitors[monitor].regions.iter().filter_map(|region| {
             let key = (*region, monitor, topology.monitors[monitor].revision);
-            let agent = self.non_routine.get(&(*region, monitor));
+            let agent = self.non_routine_reporters.get(&(*region, monitor));
             Some(RegionReports {
                 region_id: topology.regions[*region].id,
                 reports: self.reports.remove(&key)?,

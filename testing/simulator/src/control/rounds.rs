@@ -53,7 +53,7 @@ impl ControlPlane {
         // even if it doesn't hold the liveness lease.
         if task == Task::Liveness && self.is_database_reachable(now) {
             let clock = self.clock(now);
-            self.replicas[replica].record_liveness_round(clock);
+            self.replicas[replica].record_liveness_run(clock);
         }
 
         if task != Task::SyncSessions && self.replicas[replica].running_tasks.contains(&task) {
@@ -136,26 +136,26 @@ impl ControlPlane {
 
     /// Returns the confirmation requests not yet sent to the replica's agents, and marks them as
     /// sent.
-    pub fn take_unsent_orders(
+    pub fn take_unsent_confirmations(
         &mut self,
         topology: &Topology,
         replica: usize,
         now: i64,
     ) -> Vec<(u64, ConfirmationRound)> {
         let clock = self.clock(now);
-        let mut unsent = Vec::new();
+        let mut unsent_requests = Vec::new();
         for (agent, session) in &mut self.replicas[replica].sessions {
-            for (id, order) in confirmations::open_orders(
+            for (id, request) in confirmations::pending_requests(
                 &self.db,
                 topology,
                 *agent,
                 Timestamp::from_millis(clock),
             ) {
-                if session.sent_orders.insert(id) {
-                    unsent.push((session.connection, order));
+                if session.sent_confirmations.insert(id) {
+                    unsent_requests.push((session.connection, request));
                 }
             }
         }
-        unsent
+        unsent_requests
     }
 }

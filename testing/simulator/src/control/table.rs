@@ -17,7 +17,7 @@ pub struct Table<K, V> {
     rows: BTreeMap<K, V>,
     /// The version of each row that has ever been locked.
     versions: BTreeMap<K, u64>,
-    undo: Vec<(K, Option<V>)>,
+    undo_log: Vec<(K, Option<V>)>,
     locks: Vec<(K, u64)>,
 }
 
@@ -33,7 +33,7 @@ impl<K, V> Default for Table<K, V> {
         Self {
             rows: BTreeMap::new(),
             versions: BTreeMap::new(),
-            undo: Vec::new(),
+            undo_log: Vec::new(),
             locks: Vec::new(),
         }
     }
@@ -80,7 +80,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
     /// Inserts or replaces a row.
     pub fn put(&mut self, key: K, row: V) {
         let old = self.rows.insert(key.clone(), row);
-        self.undo.push((key, old));
+        self.undo_log.push((key, old));
     }
 
     /// Inserts a row unless the key already exists. Returns `true` if the row was inserted.
@@ -95,14 +95,14 @@ impl<K: Ord + Clone, V> Table<K, V> {
     /// Removes a row.
     pub fn remove(&mut self, key: &K) {
         if let Some(old) = self.rows.remove(key) {
-            self.undo.push((key.clone(), Some(old)));
+            self.undo_log.push((key.clone(), Some(old)));
         }
     }
 
     /// Undoes all uncommitted writes and returns them as a redo log.
     pub fn roll_back(&mut self) -> RedoLog<K, V> {
-        let mut writes = Vec::with_capacity(self.undo.len());
-        for (key, old) in std::mem::take(&mut self.undo).into_iter().rev() {
+        let mut writes = Vec::with_capacity(self.undo_log.len());
+        for (key, old) in std::mem::take(&mut self.undo_log).into_iter().rev() {
             let new = match old {
                 Some(old) => self.rows.insert(key.clone(), old),
                 None => self.rows.remove(&key),
@@ -120,8 +120,8 @@ impl<K: Ord + Clone, V> Table<K, V> {
 
     /// Commits the writes in `redo`.
     pub fn apply(&mut self, redo: RedoLog<K, V>) {
-        let locked = redo.locks.iter().map(|(key, _)| key);
-        for key in locked.chain(redo.writes.iter().map(|(key, _)| key)) {
+        let locked_keys = redo.locks.iter().map(|(key, _)| key);
+        for key in locked_keys.chain(redo.writes.iter().map(|(key, _)| key)) {
             if let Some(version) = self.versions.get_mut(key) {
                 *version += 1;
             }
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rolled_back_writes_are_applied_on_commit() {
+    fn writes_are_invisible_until_redo_log_is_applied() {
         let mut table = Table::default();
         table.put(1, "a");
         let first = table.roll_back();

@@ -26,7 +26,7 @@ pub enum Work {
     Liveness {
         fence: i64,
     },
-    EvaluateStale {
+    EvaluateStaleMonitors {
         fence: i64,
     },
     Planner {
@@ -36,7 +36,7 @@ pub enum Work {
         fence: i64,
     },
     /// Signs pending requests for confirmation checks.
-    SignOrders,
+    SignConfirmations,
     /// Acquires or renews a task's lease.
     AcquireLease(Task),
 }
@@ -55,7 +55,7 @@ pub struct PendingTransaction {
     transaction: Transaction,
     responses: Vec<BatchResponse>,
     events: Vec<ControlEvent>,
-    fence: Option<i64>,
+    fencing_token: Option<i64>,
     cursor: Option<MonitorIndex>,
 }
 
@@ -93,7 +93,7 @@ impl ControlPlane {
             transaction: self.db.roll_back(),
             responses: Vec::new(),
             events: Vec::new(),
-            fence: None,
+            fencing_token: None,
             cursor: None,
         };
 
@@ -123,19 +123,19 @@ impl ControlPlane {
             }),
             Work::AcquireLease(task) => {
                 if let Some((name, ttl_ms)) = task.lease() {
-                    pending.fence =
+                    pending.fencing_token =
                         db.acquire_lease(name, holder, TimeDelta::from_millis(ttl_ms), clock);
                 }
             }
             Work::Liveness { fence } => {
-                let since = self.replicas[replica]
+                let listening_since = self.replicas[replica]
                     .listening_period
                     .map_or(clock, |(since, _)| Timestamp::from_millis(since));
                 if db.verify_lease("liveness", holder, *fence, clock) {
-                    fleet::update_liveness(db, topology, since, events, clock);
+                    fleet::update_liveness(db, topology, listening_since, events, clock);
                 }
             }
-            Work::EvaluateStale { fence } => {
+            Work::EvaluateStaleMonitors { fence } => {
                 let cursor = self.replicas[replica].cursor;
                 if db.verify_lease("liveness", holder, *fence, clock) {
                     pending.cursor =
@@ -147,7 +147,7 @@ impl ControlPlane {
                     fleet::plan_assignments(db, topology, events, clock);
                 }
             }
-            Work::SignOrders => confirmations::sign_pending_orders(db, events, clock),
+            Work::SignConfirmations => confirmations::sign_pending_requests(db, events, clock),
             Work::Correlate { fence } => {
                 if db.verify_lease("correlator", holder, *fence, clock) {
                     correlator::run_once(db, topology, events, clock);
@@ -161,12 +161,12 @@ impl ControlPlane {
         let replica = pending.replica;
         let mut outcome = self.finish_transaction(pending, now);
 
-        let (still_running, ready): (Vec<Task>, Vec<Task>) =
+        let (still_running, ready_tasks): (Vec<Task>, Vec<Task>) =
             std::mem::take(&mut self.replicas[replica].woken_tasks)
                 .into_iter()
                 .partition(|task| self.replicas[replica].running_tasks.contains(task));
         self.replicas[replica].woken_tasks = still_running;
-        for task in ready {
+        for task in ready_tasks {
             outcome.next_work.extend(self.start_task(replica, task, now));
         }
         outcome
@@ -181,9 +181,9 @@ impl ControlPlane {
             !reachable && started_before_outage && self.random.chance(UNACKED_COMMIT_PROBABILITY);
         let committed = (reachable || ack_lost) && self.db.commit(pending.transaction);
         if !committed || ack_lost {
-            let failed = self.handle_failure(replica, work, attempt, reachable);
+            let failure_outcome = self.handle_failure(replica, work, attempt, reachable);
             let events = if committed { pending.events } else { Vec::new() };
-            return CommitOutcome { events, ack_lost: committed, ..failed };
+            return CommitOutcome { events, ack_lost: committed, ..failure_outcome };
         }
 
         let mut outcome = CommitOutcome { events: pending.events, ..CommitOutcome::default() };
@@ -198,30 +198,30 @@ impl ControlPlane {
                 outcome.next_work.extend(self.next_ingest_work(replica));
             }
             Work::AcquireLease(task) => {
-                let fence = pending.fence;
+                let fence = pending.fencing_token;
                 outcome.next_work = self.handle_lease_result(replica, task, fence);
             }
-            Work::EvaluateStale { .. } => {
+            Work::EvaluateStaleMonitors { .. } => {
                 self.replicas[replica].cursor = pending.cursor;
                 self.mark_idle(replica, Task::Liveness);
             }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
             Work::Liveness { fence } => {
-                let since =
+                let listening_since =
                     self.replicas[replica].listening_period.map_or(clock, |(since, _)| since);
                 if self.alerting_enabled
                     && Settings::default().grace_period_elapsed(
-                        Timestamp::from_millis(since),
+                        Timestamp::from_millis(listening_since),
                         Timestamp::from_millis(clock),
                     )
                 {
-                    outcome.next_work.push(Work::EvaluateStale { fence });
+                    outcome.next_work.push(Work::EvaluateStaleMonitors { fence });
                 } else {
                     self.mark_idle(replica, Task::Liveness);
                 }
             }
             Work::Correlate { .. } => self.mark_idle(replica, Task::Correlator),
-            Work::Heartbeats(_) | Work::SignOrders => {}
+            Work::Heartbeats(_) | Work::SignConfirmations => {}
         }
         outcome
     }
@@ -291,14 +291,14 @@ impl ControlPlane {
                 }
             }
             Work::AcquireLease(task) => self.mark_idle(replica, *task),
-            Work::Liveness { .. } | Work::EvaluateStale { .. } => {
+            Work::Liveness { .. } | Work::EvaluateStaleMonitors { .. } => {
                 self.mark_idle(replica, Task::Liveness)
             }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
             Work::Correlate { .. } => self.mark_idle(replica, Task::Correlator),
             // Retry indefinitely, because the production scheduler keeps polling for unsigned
             // confirmation requests.
-            Work::SignOrders => outcome.retry = Some((work, attempt, SIGN_RETRY_DELAY_MS)),
+            Work::SignConfirmations => outcome.retry = Some((work, attempt, SIGN_RETRY_DELAY_MS)),
         }
         outcome
     }

@@ -16,14 +16,14 @@ use std::sync::Arc;
 
 /// Returns `true` if any agent is marked as faulty, or fails enough checks that it might be.
 pub(super) fn needs_evaluation(db: &Database) -> bool {
-    let mut failing: BTreeMap<AgentIndex, usize> = BTreeMap::new();
+    let mut failures_by_agent: BTreeMap<AgentIndex, usize> = BTreeMap::new();
     for (key, _) in db.region_states.iter().filter(|(_, row)| row.failures > 0) {
-        if let Some(current) = db.assignments.get(key) {
-            *failing.entry(current.agent).or_default() += 1;
+        if let Some(assignment) = db.assignments.get(key) {
+            *failures_by_agent.entry(assignment.agent).or_default() += 1;
         }
     }
     !db.distrusted.is_empty()
-        || failing.values().any(|count| *count >= MIN_UNRELATED_TARGETS)
+        || failures_by_agent.values().any(|count| *count >= MIN_UNRELATED_TARGETS)
         || platform_incidents(db).any(|(_, cause)| cause.is_some_and(|cause| cause == DISTRUSTED))
 }
 
@@ -46,15 +46,15 @@ pub(super) fn update_agent_trust(
         events.push(ControlEvent::AgentDistrusted(agent));
     }
     for agent in changes.plan.to_trust.iter().filter_map(agent_index) {
-        if let Some(from) = db.distrusted.get(&agent).copied() {
-            db.distrust_periods.put((agent, from), Some(now));
+        if let Some(distrusted_at) = db.distrusted.get(&agent).copied() {
+            db.distrust_periods.put((agent, distrusted_at), Some(now));
         }
         db.distrusted.remove(&agent);
         events.push(ControlEvent::AgentTrusted(agent));
     }
 
     let monitor_index = |id: &MonitorId| topology.monitor_by_id.get(id).copied();
-    for monitor in changes.monitors_of_retrusted_agents().iter().filter_map(monitor_index) {
+    for monitor in changes.monitors_of_recovered_agents().iter().filter_map(monitor_index) {
         for region in &topology.monitors[monitor].regions {
             let key = (topology.monitors[monitor].id, topology.regions[*region].id);
             let row = db.region_states.get(&(monitor, *region));
@@ -87,7 +87,7 @@ pub(super) fn update_agent_trust(
         apply_condition(
             db,
             subject,
-            |open| Some(changes.closing_condition((*kind, id), &name, open?, now)),
+            |open_incident| Some(changes.closing_condition((*kind, id), &name, open_incident?, now)),
             events,
             now,
         );
@@ -95,9 +95,9 @@ pub(super) fn update_agent_trust(
 
     // Re-evaluate the affected monitors, because including or excluding an agent's results can
     // change their verdicts.
-    let affected: BTreeSet<MonitorIndex> =
+    let affected_monitors: BTreeSet<MonitorIndex> =
         changes.affected_monitors.iter().filter_map(monitor_index).collect();
-    for monitor in affected {
+    for monitor in affected_monitors {
         evaluation::evaluate(db, topology, monitor, &[], events, now);
     }
 }
@@ -123,7 +123,7 @@ pub(super) fn load_fleet(db: &Database, topology: &Topology) -> FleetSnapshot {
             distrusted: db.distrusted.get(&current.agent).is_some(),
         },
         row: db.region_states.get(&(*monitor, *region)).cloned(),
-        confirmed_healthy_at: confirmations::last_successful_round_at(
+        confirmed_healthy_at: confirmations::last_successful_confirmation_at(
             db,
             *monitor,
             *region,

@@ -31,11 +31,11 @@ pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     let mut random = Random::new(seed, Stream::Scenarios);
     let regions: Vec<Value> =
         (0..random.between(2, 5)).map(|index| random_region(index, &mut random)).collect();
-    let allow_single_vote = random.chance(0.12);
+    let allow_quorum_of_one = random.chance(0.12);
     let monitor_count =
         if random.chance(0.25) { random.between(10, 20) } else { random.between(2, 9) };
     let monitors: Vec<Value> = (0..monitor_count)
-        .map(|index| random_monitor(index, regions.len(), allow_single_vote, &mut random))
+        .map(|index| random_monitor(index, regions.len(), allow_quorum_of_one, &mut random))
         .collect();
     let replicas = if random.chance(0.4) { 2 } else { 1 };
     let region_names: Vec<String> = regions.iter().filter_map(name_field).collect();
@@ -211,10 +211,10 @@ fn randomise_parameters(fault: &mut Fault, random: &mut Random) {
             // caught up, and the system must still recover before the run ends.
             let max_backward_ms =
                 if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
-            let forward = random_span(1_000, 3_600_000);
-            let backward = random_span(1_000, max_backward_ms);
+            let forward_step = random_span(1_000, 3_600_000);
+            let backward_step = random_span(1_000, max_backward_ms);
             fault.clock_offset =
-                Some(if random.chance(0.5) { forward.to_string() } else { format!("-{backward}") });
+                Some(if random.chance(0.5) { forward_step.to_string() } else { format!("-{backward_step}") });
         }
         FaultKind::AgentCrash => fault.reboot = random.chance(0.3),
         _ => {}

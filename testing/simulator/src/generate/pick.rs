@@ -19,7 +19,7 @@ pub(super) fn random_region(index: i64, random: &mut Random) -> Value {
 pub(super) fn random_monitor(
     index: i64,
     region_count: usize,
-    allow_single_vote: bool,
+    allow_quorum_of_one: bool,
     random: &mut Random,
 ) -> Value {
     let interval = random.choose(&[10, 15, 20, 30, 60]).copied().unwrap_or(30);
@@ -40,7 +40,7 @@ pub(super) fn random_monitor(
         "depends_on": if index > 0 && random.chance(0.15) { vec!["monitor-1"] } else { Vec::new() },
         "notify": if random.chance(0.3) { vec!["second"] } else { Vec::new() },
         "policy": {
-            "quorum": random_quorum(voter_count, allow_single_vote, random),
+            "quorum": random_quorum(voter_count, allow_quorum_of_one, random),
             "fail_after": random.between(1, 3),
             "recover_after": random.between(1, 3),
             "confirm": random.chance(0.8),
@@ -65,9 +65,9 @@ fn random_target(index: i64, random: &mut Random) -> (String, Option<String>) {
     }
 }
 
-fn random_quorum(voter_count: usize, allow_single_vote: bool, random: &mut Random) -> Value {
+fn random_quorum(voter_count: usize, allow_quorum_of_one: bool, random: &mut Random) -> Value {
     match random.between(0, 3) {
-        _ if allow_single_vote && random.chance(0.5) => json!("any"),
+        _ if allow_quorum_of_one && random.chance(0.5) => json!("any"),
         0 => json!("all"),
         1 if voter_count >= 2 => json!({ "count": 2 }),
         _ => json!("majority"),

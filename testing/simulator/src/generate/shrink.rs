@@ -12,14 +12,14 @@ pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
     let mut smallest = scenario.clone();
     let mut runs = 0;
     loop {
-        let smaller = candidates(&smallest.file).into_iter().find_map(|file| {
+        let smaller_scenario = candidates(&smallest.file).into_iter().find_map(|file| {
             runs += 1;
             let text = toml::to_string(&file).ok()?;
             let scenario = read(&text, &smallest.name).ok()?;
             (runs <= MAX_RUNS && violation_signature(&scenario, seed).as_ref() == Some(&violation))
                 .then_some(scenario)
         });
-        match smaller {
+        match smaller_scenario {
             Some(smaller) if runs <= MAX_RUNS => smallest = smaller,
             _ => return smallest,
         }
@@ -28,8 +28,8 @@ pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
 
 /// Returns the scenario's first violation, with numbers and generated names removed.
 fn violation_signature(scenario: &Scenario, seed: u64) -> Option<String> {
-    let first = simulate(scenario, seed).violations.into_iter().next()?;
-    let words = first.split_whitespace();
+    let first_violation = simulate(scenario, seed).violations.into_iter().next()?;
+    let words = first_violation.split_whitespace();
     let has_no_digits = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
     Some(words.filter(has_no_digits).collect::<Vec<_>>().join(" "))
 }
@@ -37,26 +37,26 @@ fn violation_signature(scenario: &Scenario, seed: u64) -> Option<String> {
 /// Returns every variant of `file` with one fault, change or monitor removed, or with a single
 /// replica.
 fn candidates(file: &ScenarioFile) -> Vec<ScenarioFile> {
-    let mut smaller = Vec::new();
+    let mut variants = Vec::new();
     for index in 0..file.faults.len() {
         let mut file = file.clone();
         file.faults.remove(index);
-        smaller.push(file);
+        variants.push(file);
     }
     for index in 0..file.changes.len() {
         let mut file = file.clone();
         file.changes.remove(index);
-        smaller.push(file);
+        variants.push(file);
     }
     for index in 0..file.monitors.len() {
         let mut file = file.clone();
         file.monitors.remove(index);
-        smaller.push(file);
+        variants.push(file);
     }
     if file.control.replicas > 1 {
         let mut file = file.clone();
         file.control.replicas = 1;
-        smaller.push(file);
+        variants.push(file);
     }
-    smaller
+    variants
 }

@@ -48,9 +48,9 @@ impl GuaranteeChecker {
     }
 
     /// Records a verdict change.
-    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
+    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, new_verdict: Verdict, now: i64) {
         let down_since = &mut self.timers[monitor].down_since;
-        *down_since = (to == Verdict::Down).then(|| down_since.unwrap_or(now));
+        *down_since = (new_verdict == Verdict::Down).then(|| down_since.unwrap_or(now));
     }
 
     /// Checks that a notification is neither repeated too soon nor about the child of a monitor
@@ -73,14 +73,14 @@ impl GuaranteeChecker {
                 .map(|(_, index)| index)
                 .collect()
         };
-        let announced: Vec<IncidentId> = match notice.kind {
+        let announced_incidents: Vec<IncidentId> = match notice.kind {
             // Exclude the group's primary incident, because it was announced earlier.
             NoticeKind::Widened => {
                 notice.newly_announced.iter().copied().filter(|id| *id != notice.incident).collect()
             }
             _ => notice.newly_announced.clone(),
         };
-        for child in monitors(&announced) {
+        for child in monitors(&announced_incidents) {
             violations.extend(self.find_down_parent(ctx, child).map(|parent| {
                 let name = ctx.topology.monitors[child].name();
                 format!("{name} is told though {parent}, on which it depends, is down")
@@ -92,15 +92,15 @@ impl GuaranteeChecker {
             .filter_map(|monitor| self.timers[*monitor].down_since)
             .max();
         for channel in &notice.channels {
-            let previous = self.last_alert_at.insert((notice.incident, *channel), ctx.now);
-            let too_soon = previous.filter(|previous| {
+            let previous_alert_at = self.last_alert_at.insert((notice.incident, *channel), ctx.now);
+            let recent_alert_at = previous_alert_at.filter(|previous| {
                 ctx.now - previous < MIN_GROUP_UPDATE_INTERVAL.as_millis() - DECISION_LAG_MS
             });
             // An update that announces more failing monitors is not a repeat.
-            let too_soon =
-                too_soon.filter(|_| notice.kind == NoticeKind::Opened || announced.is_empty());
+            let recent_alert_at =
+                recent_alert_at.filter(|_| notice.kind == NoticeKind::Opened || announced_incidents.is_empty());
             if let Some(previous) =
-                too_soon.filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous))
+                recent_alert_at.filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous))
             {
                 let channel = &ctx.topology.channels[*channel];
                 let elapsed = ctx.now - previous;
@@ -117,13 +117,13 @@ impl GuaranteeChecker {
     fn find_down_parent<'a>(&self, ctx: &CheckContext<'a>, child: MonitorIndex) -> Option<&'a str> {
         let parents = &ctx.topology.monitors[child].spec.depends_on;
         let mut monitors = ctx.topology.monitors.iter().enumerate();
-        let found = monitors.find(|(index, parent)| {
+        let down_parent = monitors.find(|(index, parent)| {
             let since = self.timers[*index].down_since;
             parents.iter().any(|name| name == parent.name())
                 && parent.spec.depends_on.is_empty()
                 && since.is_some_and(|since| ctx.now - since > DECISION_LAG_MS)
         });
-        found.map(|(_, parent)| parent.name())
+        down_parent.map(|(_, parent)| parent.name())
     }
 
     /// Checks that unknown verdicts are reported in time. The deadline is reset while the control
@@ -138,27 +138,27 @@ impl GuaranteeChecker {
         for monitor in 0..self.timers.len() {
             let config = &ctx.topology.monitors[monitor];
             let state = ctx.control.db.monitor_states.get(&monitor);
-            let applies =
+            let should_check =
                 config.spec.enabled && !control_plane_down && !was_recently_changed(ctx, monitor);
-            let unknown = applies
+            let is_unreported_unknown = should_check
                 && state.is_some_and(|state| state.verdict == Verdict::Unknown)
                 && !is_reported_or_suppressed(ctx, monitor);
-            let failing = unknown
+            let has_failing_region = is_unreported_unknown
                 && !observations
-                    .current_down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0))
+                    .current_down_votes(ctx, monitor, MaxVoteAge::PolicyWithMargin(0))
                     .is_empty();
 
             let slack = SLACK_MS + config.interval + config.timeout + ctx.topology.group_wait_ms;
             let timers = &mut self.timers[monitor];
             let no_data_overdue = poll_timer(
                 &mut timers.unknown_since,
-                unknown,
+                is_unreported_unknown,
                 ctx.now,
                 NO_DATA_AFTER.as_millis() + slack,
             );
             let unconfirmed_overdue = poll_timer(
                 &mut timers.failing_since,
-                failing,
+                has_failing_region,
                 ctx.now,
                 UNCONFIRMED_AFTER.as_millis() + slack,
             );

@@ -72,7 +72,7 @@ pub struct ReferenceModel {
     observations: Observations,
     notices: NoticeChecker,
     results: ResultChecker,
-    silence: MissingDataChecker,
+    missing_data: MissingDataChecker,
     trust: TrustChecker,
     verdicts: VerdictChecker,
     timeliness: TimelinessChecker,
@@ -137,7 +137,7 @@ impl ReferenceModel {
             observations: Observations::new(topology),
             notices: NoticeChecker::default(),
             results: ResultChecker::default(),
-            silence: MissingDataChecker::new(topology),
+            missing_data: MissingDataChecker::new(topology),
             trust: TrustChecker::new(scenario, topology),
             verdicts: VerdictChecker::new(topology),
             timeliness: TimelinessChecker::new(scenario),
@@ -147,23 +147,23 @@ impl ReferenceModel {
     }
 
     /// Checks the invariants affected by a committed event.
-    pub(crate) fn handle_event(&mut self, ctx: &CheckContext<'_>, note: &ControlEvent) {
+    pub(crate) fn handle_event(&mut self, ctx: &CheckContext<'_>, event: &ControlEvent) {
         let mut violations = Vec::new();
-        match note {
+        match event {
             ControlEvent::ResultStored(result) => {
                 violations.extend(self.results.on_result_stored(ctx, result));
                 self.observations.record_result(ctx, result);
             }
-            ControlEvent::BatchCommitted { agent, lane, number, rejected: refused, outdated } => {
+            ControlEvent::BatchCommitted { agent, lane, number, rejected: rejected_count, outdated } => {
                 let batch = (*agent, *lane, *number);
-                let rejected = (*refused, *outdated);
+                let rejected = (*rejected_count, *outdated);
                 violations.extend(self.results.on_batch_committed(
                     ctx,
                     batch,
                     rejected,
                     self.has_clock_step,
                 ));
-                self.silence.record_batch(ctx, *agent);
+                self.missing_data.record_batch(ctx, *agent);
             }
             ControlEvent::VerdictChanged { monitor, from, to, .. } => {
                 self.timeliness.on_verdict_changed(*monitor, *to, ctx.now);
@@ -179,7 +179,7 @@ impl ReferenceModel {
                             violations.extend(self.check_current_quorum(ctx, *monitor));
                         }
                     }
-                    Verdict::Up => violations.extend(self.silence.check_up_verdict(ctx, *monitor)),
+                    Verdict::Up => violations.extend(self.missing_data.check_up_verdict(ctx, *monitor)),
                     Verdict::Degraded | Verdict::Unknown => {}
                 }
             }
@@ -222,12 +222,12 @@ impl ReferenceModel {
         ctx: &CheckContext<'_>,
         announced: &[IncidentId],
     ) -> Vec<String> {
-        let (open, resolved) = self.notices.monitors_requiring_quorum(announced);
-        let mut violations: Vec<String> = open
+        let (open_monitors, resolved_monitors) = self.notices.monitors_requiring_quorum(announced);
+        let mut violations: Vec<String> = open_monitors
             .iter()
             .filter_map(|monitor| self.check_quorum(ctx, *monitor, "is paged"))
             .collect();
-        for (monitor, since) in resolved {
+        for (monitor, since) in resolved_monitors {
             let had_quorum = self
                 .observations
                 .last_quorum_at(monitor)
@@ -249,11 +249,11 @@ impl ReferenceModel {
 
         let control_plane_down = self.timeliness.is_control_plane_down(ctx.now, RECOVERY_GRACE_MS);
         let mut violations = self.trust.tick(ctx, &self.observations, control_plane_down);
-        let checkers = (&self.observations, &mut self.silence, &self.timeliness);
+        let checkers = (&self.observations, &mut self.missing_data, &self.timeliness);
         violations.extend(self.verdicts.tick(ctx, checkers, control_plane_down));
         violations.extend(self.guarantees.tick(ctx, &self.observations, control_plane_down));
         if !control_plane_down {
-            violations.extend(self.silence.check_offline_regions(ctx));
+            violations.extend(self.missing_data.check_offline_regions(ctx));
         }
         self.record_violations(ctx.now, violations);
     }
@@ -286,12 +286,12 @@ impl ReferenceModel {
     ) -> Option<String> {
         let config = &ctx.topology.monitors[monitor];
         let vote_count = self.observations.current_down_votes(ctx, monitor, MaxVoteAge::Any).len();
-        let applies = !self.has_clock_step
+        let should_check = !self.has_clock_step
             && !was_recently_changed(ctx, monitor)
             && !rates::has_failure_rate(ctx, monitor);
         let name = config.name();
         let (_, quorum) = min_voters_and_quorum(ctx, monitor);
-        (applies && vote_count < quorum).then(|| {
+        (should_check && vote_count < quorum).then(|| {
             format!(
                 "{name} turns down while {vote_count} regions of the {quorum} it needs see it fail"
             )
@@ -317,15 +317,15 @@ impl ReferenceModel {
         unacked_batches: &[(AgentIndex, usize)],
     ) {
         let mut violations = Vec::new();
-        if self.timeliness.had_time_to_settle() && !rates::any_rate_may_persist(ctx) {
-            violations.extend(settled::check_settled(ctx, unacked_batches));
+        if self.timeliness.had_time_to_recover() && !rates::is_failure_rate_still_clearing(ctx) {
+            violations.extend(settled::check_steady_state(ctx, unacked_batches));
             violations.extend(self.notices.check_all_resolved(ctx));
         }
 
         let (coverage, missed_deadlines) = self.timeliness.check_faults(ctx, &self.notices);
         self.coverage = CheckCoverage {
             agents: self.trust.detected_count,
-            regions: self.silence.detected_count,
+            regions: self.missing_data.detected_count,
             verdicts: self.verdicts.comparison_count,
             ..coverage
         };

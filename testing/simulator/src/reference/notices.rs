@@ -28,7 +28,7 @@ struct NotificationCounts {
     low_priority: BTreeMap<usize, usize>,
     resolved: BTreeMap<usize, usize>,
     /// Channels that were notified through the incident's group.
-    via_group: BTreeSet<usize>,
+    group_channels: BTreeSet<usize>,
 }
 
 /// An incident as tracked by the reference model.
@@ -45,7 +45,7 @@ struct TrackedIncident {
 #[derive(Debug, Default)]
 pub(super) struct NoticeChecker {
     /// Each subject's open incidents, oldest first.
-    open: BTreeMap<Subject, Vec<IncidentId>>,
+    open_incidents: BTreeMap<Subject, Vec<IncidentId>>,
     incidents: BTreeMap<IncidentId, TrackedIncident>,
     by_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
     /// Notification counts by incident. A group's notifications are counted under its primary
@@ -63,11 +63,11 @@ pub(super) struct NoticeChecker {
 
 impl NoticeChecker {
     /// Records a verdict change.
-    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
-        if matches!(to, Verdict::Up | Verdict::Degraded) {
+    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, new_verdict: Verdict, now: i64) {
+        if matches!(new_verdict, Verdict::Up | Verdict::Degraded) {
             self.recovered_since_alert.insert(monitor);
         }
-        match to {
+        match new_verdict {
             Verdict::Up | Verdict::Degraded => _ = self.up_since.entry(monitor).or_insert(now),
             // Missing data doesn't interrupt a healthy period.
             Verdict::Unknown => {}
@@ -100,24 +100,24 @@ impl NoticeChecker {
                     return Some(format!("{} has an incident and is paused", name()));
                 }
 
-                let open = self.open.entry(subject).or_default();
-                let other = open
+                let open_ids = self.open_incidents.entry(subject).or_default();
+                let conflicting_id = open_ids
                     .last()
                     .copied()
-                    .filter(|other| open.len() > 1 || !is_outage_during_warning(ctx, *other, id));
-                open.push(id);
-                other.map(|other| format!("{} has two open incidents, #{other} and #{id}", name()))
+                    .filter(|other| open_ids.len() > 1 || !is_outage_during_warning(ctx, *other, id));
+                open_ids.push(id);
+                conflicting_id.map(|other| format!("{} has two open incidents, #{other} and #{id}", name()))
             }
             EventKind::Resolved => {
-                let last_open = self.open.get_mut(&subject).and_then(Vec::pop);
-                if last_open != Some(id) {
+                let latest_open_id = self.open_incidents.get_mut(&subject).and_then(Vec::pop);
+                if latest_open_id != Some(id) {
                     return Some(format!("#{id} of {} ended and was not open", name()));
                 }
                 let tracked = self.incidents.get_mut(&id)?;
                 tracked.resolved_at = Some(ctx.now);
                 let was_announced = tracked.announced_at.is_some();
                 (was_announced && subject.0 == SubjectKind::Monitor)
-                    .then(|| self.check_flap_settling(ctx, subject.1))
+                    .then(|| self.check_premature_resolution(ctx, subject.1))
                     .flatten()
             }
             _ => None,
@@ -159,7 +159,7 @@ impl NoticeChecker {
         if notice.kind == NoticeKind::Opened {
             for member in notice.members.iter().filter(|member| **member != notice.incident) {
                 let counts = self.counts.entry(*member).or_default();
-                counts.via_group.extend(&notice.channels);
+                counts.group_channels.extend(&notice.channels);
             }
         }
 
@@ -189,12 +189,12 @@ impl NoticeChecker {
         let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
         // Only the group's primary incident is marked as announced here, because the other members
         // were marked when they joined.
-        let announces_lead = is_opening && notice.newly_announced.contains(&notice.incident);
-        let violation = announces_lead.then(|| self.mark_announced(ctx, notice.incident)).flatten();
-        let announces = is_opening || notice.kind == NoticeKind::Widened;
+        let announces_primary_incident = is_opening && notice.newly_announced.contains(&notice.incident);
+        let violation = announces_primary_incident.then(|| self.mark_announced(ctx, notice.incident)).flatten();
+        let is_announcement = is_opening || notice.kind == NoticeKind::Widened;
         (
             violation.into_iter().collect(),
-            if announces { notice.newly_announced.clone() } else { Vec::new() },
+            if is_announcement { notice.newly_announced.clone() } else { Vec::new() },
         )
     }
 
@@ -232,16 +232,16 @@ impl NoticeChecker {
         &self,
         announced: &[IncidentId],
     ) -> (BTreeSet<MonitorIndex>, Vec<(MonitorIndex, i64)>) {
-        let mut open = BTreeSet::new();
-        let mut resolved = Vec::new();
+        let mut open_monitors = BTreeSet::new();
+        let mut resolved_monitors = Vec::new();
         for tracked in announced.iter().filter_map(|id| self.incidents.get(id)) {
             let (SubjectKind::Monitor, monitor) = tracked.subject else { continue };
             match tracked.resolved_at {
-                None => _ = open.insert(monitor),
-                Some(_) => resolved.push((monitor, tracked.opened_at)),
+                None => _ = open_monitors.insert(monitor),
+                Some(_) => resolved_monitors.push((monitor, tracked.opened_at)),
             }
         }
-        (open, resolved)
+        (open_monitors, resolved_monitors)
     }
 
     /// Returns `true` if an outage alert was sent in the minute before `deadline`. Related
@@ -273,7 +273,7 @@ impl NoticeChecker {
 
     /// Returns a violation if a flapping monitor's incident resolved before the monitor had been
     /// healthy for the policy's settle time.
-    fn check_flap_settling(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+    fn check_premature_resolution(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
         let config = &ctx.topology.monitors[monitor];
         if config.changed_at == Some(ctx.now) {
             return None;
@@ -287,16 +287,16 @@ impl NoticeChecker {
         // Ignore notifications with future timestamps, which were sent before the clock was set
         // back.
         let age = |time: &i64| clock - time;
-        let recent =
+        let recent_times =
             times.iter().filter(|time| (0..=to_ms(within.0) - max_delay).contains(&age(time)));
-        let recent = recent.count();
+        let recent_count = recent_times.count();
 
-        let is_flapping = changes > 0 && recent > changes as usize;
+        let is_flapping = changes > 0 && recent_count > changes as usize;
         let healthy_ms = self.up_since.get(&monitor).map_or(0, |since| ctx.now - since);
         (is_flapping && healthy_ms < to_ms(settle.0) - 1_000).then(|| {
             let name = config.name();
             format!(
-                "{name} ended after {recent} notices and {healthy_ms} ms of being well: it flaps"
+                "{name} ended after {recent_count} notices and {healthy_ms} ms of being well: it flaps"
             )
         })
     }
@@ -318,7 +318,7 @@ impl NoticeChecker {
                 let low_priority = count(&counts.low_priority);
                 let alerts = opened + low_priority;
                 let resolutions = count(&counts.resolved);
-                let never_alerted = alerts == 0 && !counts.via_group.contains(channel);
+                let never_alerted = alerts == 0 && !counts.group_channels.contains(channel);
                 if opened > 1
                     || low_priority > MAX_LOW_PRIORITY_ALERTS
                     || never_alerted

@@ -59,7 +59,7 @@ impl RegionState {
     /// Returns `true` if this region's results can confirm or contradict the failures in `suspect`.
     /// This region must either be failing too, or have been healthy by the last of those failures
     /// and have run a check since the first.
-    fn is_witness_for(&self, suspect: &Self) -> bool {
+    fn is_comparable_with(&self, suspect: &Self) -> bool {
         let checked_since = self.last_conclusive_at >= suspect.streak_started_at;
         let was_healthy = self.streak_started_at.zip(suspect.last_conclusive_at).is_some_and(
             |(healthy_since, failed_at)| healthy_since <= failed_at + MAX_CONFIRMATION_DELAY_MS,
@@ -77,7 +77,7 @@ impl RegionState {
         ctx: &CheckContext<'_>,
         result: &StoredResult,
         is_failure: bool,
-        latest: i64,
+        latest_started_at: i64,
     ) {
         if self
             .last_non_failure_at
@@ -93,7 +93,7 @@ impl RegionState {
         if self.failures > 0
             && self.streak_started_at.is_some_and(|since| since < result.started_at)
         {
-            (self.failures, self.streak_started_at) = (1, Some(latest));
+            (self.failures, self.streak_started_at) = (1, Some(latest_started_at));
         }
     }
 
@@ -127,7 +127,7 @@ impl RegionState {
 pub(super) enum MaxVoteAge {
     Any,
     /// The policy's staleness limit plus this many milliseconds, which may be negative.
-    PolicyPlus(i64),
+    PolicyWithMargin(i64),
 }
 
 /// Tracks each region's view of each monitor.
@@ -136,7 +136,7 @@ pub(super) struct Observations {
     /// Indexed by monitor and then by region.
     states: Vec<Vec<RegionState>>,
     /// Virtual time at which each monitor last had a quorum of failing regions.
-    quorum_at: Vec<Option<i64>>,
+    last_quorum_times: Vec<Option<i64>>,
 }
 
 impl Observations {
@@ -146,7 +146,7 @@ impl Observations {
                 vec![RegionState::default(); topology.regions.len()];
                 topology.monitors.len()
             ],
-            quorum_at: vec![None; topology.monitors.len()],
+            last_quorum_times: vec![None; topology.monitors.len()],
         }
     }
 
@@ -168,9 +168,9 @@ impl Observations {
     }
 
     fn update_quorum_time(&mut self, ctx: &CheckContext<'_>, monitor: MonitorIndex) {
-        let votes = self.down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).len();
+        let votes = self.down_votes(ctx, monitor, MaxVoteAge::PolicyWithMargin(0)).len();
         if votes >= min_voters_and_quorum(ctx, monitor).1 {
-            self.quorum_at[monitor] = Some(ctx.now);
+            self.last_quorum_times[monitor] = Some(ctx.now);
         }
     }
 
@@ -288,7 +288,7 @@ impl Observations {
             let state = &self.states[monitor][**region];
             let fresh = match age {
                 MaxVoteAge::Any => state.last_conclusive_at.is_some(),
-                MaxVoteAge::PolicyPlus(slack) => {
+                MaxVoteAge::PolicyWithMargin(slack) => {
                     state.is_fresh(config.thresholds.stale_after.as_millis() + slack, clock)
                 }
             };
@@ -307,23 +307,23 @@ impl Observations {
     ) -> bool {
         let state = &self.states[monitor][region];
         let db = &ctx.control.db;
-        let stale_after_ms = ctx.topology.monitors[monitor].thresholds.stale_after;
+        let stale_after = ctx.topology.monitors[monitor].thresholds.stale_after;
         let clock = ctx.control.clock(ctx.now);
-        db.assignments.get(&(monitor, region)).is_some_and(|current| {
-            let watermark = db.complete_through.get(&current.agent).copied();
-            let first_due_at = current.slots.due_at(current.first_slot);
-            current.agent == state.agent
+        db.assignments.get(&(monitor, region)).is_some_and(|assignment| {
+            let watermark = db.complete_through.get(&assignment.agent).copied();
+            let first_due_at = assignment.slots.due_at(assignment.first_slot);
+            assignment.agent == state.agent
                 && watermark.is_some_and(|reported_until| {
                     reported_until >= first_due_at
                         && clock - reported_until.as_millis()
-                            <= stale_after_ms.as_millis() - SLACK_MS / 2
+                            <= stale_after.as_millis() - SLACK_MS / 2
                 })
         })
     }
 
     /// Returns the virtual time at which the monitor last had a quorum.
     pub(super) fn last_quorum_at(&self, monitor: MonitorIndex) -> Option<i64> {
-        self.quorum_at[monitor]
+        self.last_quorum_times[monitor]
     }
 
     /// Explains why the monitor lacks a valid quorum, or returns `None` if it has one.
@@ -334,7 +334,7 @@ impl Observations {
         ignore_age: bool,
         trust: &TrustChecker,
     ) -> Option<String> {
-        let age = if ignore_age { MaxVoteAge::Any } else { MaxVoteAge::PolicyPlus(SLACK_MS) };
+        let age = if ignore_age { MaxVoteAge::Any } else { MaxVoteAge::PolicyWithMargin(SLACK_MS) };
         let (_, quorum) = min_voters_and_quorum(ctx, monitor);
         let down_regions = self.down_votes(ctx, monitor, age);
         let vote_count = down_regions.len();
@@ -344,7 +344,7 @@ impl Observations {
 
         let states = || down_regions.iter().map(|region| &self.states[monitor][*region]);
         let real_failures = states().filter(|state| state.has_real_failure).count();
-        let undetected_faulty = states()
+        let undetected_faulty_agents = states()
             .filter(|state| {
                 !state.has_real_failure && !trust.should_be_distrusted(ctx, state.agent)
             })
@@ -354,7 +354,7 @@ impl Observations {
                 "though it hurt nowhere: {vote_count} regions fail by themselves"
             ));
         }
-        (real_failures + undetected_faulty < quorum).then(|| {
+        (real_failures + undetected_faulty_agents < quorum).then(|| {
             format!("though it hurt in {real_failures} of {vote_count} regions, and the rest was known to fail by itself")
         })
     }
@@ -371,27 +371,27 @@ impl Observations {
     ) -> usize {
         let clock = ctx.control.clock(ctx.now);
         let region = ctx.topology.agents[agent].region;
-        let mut compared = 0;
-        let mut isolated = Vec::new();
+        let mut compared_count = 0;
+        let mut isolated_failures = Vec::new();
         let mut peer_checks = 0;
         let mut peer_failures = 0;
         for (monitor, states) in self.states.iter().enumerate() {
             let config = &ctx.topology.monitors[monitor];
-            let max_age_ms = config.thresholds.stale_after - TimeDelta::from_millis(SLACK_MS / 2);
+            let max_age = config.thresholds.stale_after - TimeDelta::from_millis(SLACK_MS / 2);
             let peers: Vec<&RegionState> = config
                 .regions
                 .iter()
                 .filter(|other| **other != region && !is_distrusted(ctx, monitor, **other))
                 .map(|other| &states[*other])
-                .filter(|state| state.is_fresh(max_age_ms.as_millis(), clock))
+                .filter(|state| state.is_fresh(max_age.as_millis(), clock))
                 .collect();
-            let recent = peers.iter().filter(|state| state.is_fresh(RECENT_WINDOW_MS, clock));
-            peer_checks += recent.clone().count();
-            peer_failures += recent.filter(|state| state.failures > 0).count();
+            let recent_peers = peers.iter().filter(|state| state.is_fresh(RECENT_WINDOW_MS, clock));
+            peer_checks += recent_peers.clone().count();
+            peer_failures += recent_peers.filter(|state| state.failures > 0).count();
 
             let agent_state = &states[region];
             let is_failing = |state: &RegionState| {
-                state.failures > 0 && state.is_fresh(max_age_ms.as_millis(), clock)
+                state.failures > 0 && state.is_fresh(max_age.as_millis(), clock)
             };
             let failing_regions =
                 config.regions.iter().filter(|index| is_failing(&states[**index])).count();
@@ -402,18 +402,18 @@ impl Observations {
                 continue;
             }
 
-            compared += 1;
-            let witnesses: Vec<_> =
-                peers.iter().filter(|other| other.is_witness_for(agent_state)).collect();
-            let failing = witnesses.iter().filter(|state| state.failures > 0).count();
+            compared_count += 1;
+            let comparable_peers: Vec<_> =
+                peers.iter().filter(|other| other.is_comparable_with(agent_state)).collect();
+            let failing_peer_count = comparable_peers.iter().filter(|state| state.failures > 0).count();
             let is_quorum = config.quorum > 1 && failing_regions >= config.quorum;
-            if is_failing(agent_state) && witnesses.len() > 2 * failing && !is_quorum {
-                isolated.push(monitor);
+            if is_failing(agent_state) && comparable_peers.len() > 2 * failing_peer_count && !is_quorum {
+                isolated_failures.push(monitor);
             }
         }
 
-        let is_outlier = isolated.len() * 3 >= compared * 2 && peer_failures * 3 <= peer_checks;
-        if is_outlier && peer_checks > 0 { count_unrelated(ctx.topology, &isolated) } else { 0 }
+        let is_outlier = isolated_failures.len() * 3 >= compared_count * 2 && peer_failures * 3 <= peer_checks;
+        if is_outlier && peer_checks > 0 { count_unrelated(ctx.topology, &isolated_failures) } else { 0 }
     }
 }
 

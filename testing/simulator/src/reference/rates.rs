@@ -31,7 +31,7 @@ pub(super) fn may_have_failure_rate(
     monitor: MonitorIndex,
     now: i64,
 ) -> bool {
-    intermittent_faults(ctx, monitor).any(|effect| effect.from <= now)
+    intermittent_faults(ctx, monitor).any(|effect| effect.start_ms <= now)
 }
 
 fn intermittent_faults<'a>(
@@ -49,8 +49,8 @@ fn intermittent_faults<'a>(
 
 /// Returns `true` if any monitor may still be flagged for confirmed or suspected intermittent
 /// failures, because too few checks have run since the last fault.
-pub(super) fn any_rate_may_persist(ctx: &CheckContext<'_>) -> bool {
-    let faults_end_at = ctx.truth.effects.iter().map(|effect| effect.until).max().unwrap_or(0);
+pub(super) fn is_failure_rate_still_clearing(ctx: &CheckContext<'_>) -> bool {
+    let faults_end_at = ctx.truth.effects.iter().map(|effect| effect.end_ms).max().unwrap_or(0);
     ctx.control.db.recent_checks.iter().any(|(monitor, recent)| {
         let config = &ctx.topology.monitors[*monitor];
         let regions = i64::try_from(config.regions.len()).unwrap_or(i64::MAX);
@@ -76,12 +76,12 @@ pub(super) fn check_failure_rate(
         (fault.failure, fault.kind) == (FailureLevel::Down, FaultKind::ServerError)
             && fault.failure_rate >= 0.2
             && config.regions.iter().all(|region| fault.regions.contains(region))
-            && (fault.from + MAX_CHECKS_TO_DETECT * config.interval..fault.until).contains(&ctx.now)
-            && !timeliness.overlaps_infrastructure_fault(fault.from, ctx.now)
+            && (fault.start_ms + MAX_CHECKS_TO_DETECT * config.interval..fault.end_ms).contains(&ctx.now)
+            && !timeliness.overlaps_infrastructure_fault(fault.start_ms, ctx.now)
             && ctx.control.db.distrust_periods.iter().next().is_none()
     };
-    let applies = config.changed_at.is_none() && !was_recently_changed(ctx, monitor);
-    (applies
+    let should_check = config.changed_at.is_none() && !was_recently_changed(ctx, monitor);
+    (should_check
         && state.verdict == Verdict::Up
         && intermittent_faults(ctx, monitor).any(must_be_detected))
     .then(|| format!("{} is up, and a share of its checks fails", config.name()))

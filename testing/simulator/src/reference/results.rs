@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default)]
 pub(super) struct ResultChecker {
     /// Keys of all stored results that have a reliable timestamp.
-    stored: BTreeSet<ResultKey>,
+    stored_keys: BTreeSet<ResultKey>,
     /// The number of rejected rows in each committed batch.
-    committed: BTreeMap<(AgentIndex, Lane, u64), u32>,
+    committed_batches: BTreeMap<(AgentIndex, Lane, u64), u32>,
     /// Agents that were marked offline. Their results are rejected once their monitors have been
     /// reassigned.
     offline_agents: BTreeSet<AgentIndex>,
@@ -33,7 +33,7 @@ impl ResultChecker {
         let (confirmation, index) = result.confirmation.unwrap_or_default();
         let key =
             (result.monitor, result.region, result.revision, result.slot, confirmation, index);
-        let is_duplicate = !self.stored.insert(key);
+        let is_duplicate = !self.stored_keys.insert(key);
         let name = ctx.topology.monitors[result.monitor].name();
         is_duplicate.then(|| format!("slot {} of {name} is counted twice", result.slot))
     }
@@ -55,7 +55,7 @@ impl ResultChecker {
         (rejected, outdated): (u32, u32),
         has_clock_step: bool,
     ) -> Option<String> {
-        self.committed.insert((agent, lane, number), rejected);
+        self.committed_batches.insert((agent, lane, number), rejected);
         let name = &ctx.topology.agents[agent].name;
         (rejected > outdated && !has_clock_step && !self.offline_agents.contains(&agent))
             .then(|| format!("{rejected} rows of batch {number} of {name} are refused"))
@@ -71,7 +71,7 @@ impl ResultChecker {
     ) -> Option<String> {
         let name = &ctx.topology.agents[agent].name;
         let number = batch.number;
-        let Some(rejected) = self.committed.get(&(agent, lane, number)) else {
+        let Some(rejected) = self.committed_batches.get(&(agent, lane, number)) else {
             return Some(format!("batch {number} of {name} is acknowledged and not stored"));
         };
         if batch.undated {
@@ -85,7 +85,7 @@ impl ResultChecker {
             let confirmation =
                 ConfirmationId::from_slice(&row.burst_id).map_or(0, |id| id.as_u128());
             let revision = row.revision.cast_signed();
-            !self.stored.contains(&(
+            !self.stored_keys.contains(&(
                 *monitor,
                 region,
                 revision,
@@ -95,9 +95,9 @@ impl ResultChecker {
             ))
         };
 
-        let missing = batch.rows.iter().filter(is_missing).count();
-        (missing > *rejected as usize).then(|| {
-            format!("batch {number} of {name} is acknowledged and {missing} rows are lost")
+        let missing_count = batch.rows.iter().filter(is_missing).count();
+        (missing_count > *rejected as usize).then(|| {
+            format!("batch {number} of {name} is acknowledged and {missing_count} rows are lost")
         })
     }
 }

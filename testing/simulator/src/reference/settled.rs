@@ -8,7 +8,7 @@ use hyperverge_control_core::correlation::Verdict;
 const MAX_IN_FLIGHT_BATCHES: usize = 6;
 
 /// Returns a violation for everything that has not returned to a steady state.
-pub(super) fn check_settled(
+pub(super) fn check_steady_state(
     ctx: &CheckContext<'_>,
     unacked_batches: &[(AgentIndex, usize)],
 ) -> Vec<String> {
@@ -23,8 +23,8 @@ pub(super) fn check_settled(
     }
 
     let is_enabled = |monitor: usize| ctx.topology.monitors[monitor].spec.enabled;
-    let not_up = db.monitor_states.iter().filter(|(_, state)| state.verdict != Verdict::Up);
-    for (monitor, state) in not_up.filter(|(monitor, _)| is_enabled(**monitor)) {
+    let unhealthy_states = db.monitor_states.iter().filter(|(_, state)| state.verdict != Verdict::Up);
+    for (monitor, state) in unhealthy_states.filter(|(monitor, _)| is_enabled(**monitor)) {
         let name = ctx.topology.monitors[*monitor].name();
         violations.push(format!("{name} is {} though nothing hurts", state.verdict));
     }

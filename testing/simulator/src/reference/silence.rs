@@ -64,13 +64,13 @@ impl MissingDataChecker {
         };
         let is_reporting =
             |region: &&usize| ctx.topology.agents_in(**region).any(reported_recently);
-        let reporting = config.regions.iter().filter(is_reporting).count();
+        let reporting_regions = config.regions.iter().filter(is_reporting).count();
 
         let (voters, quorum) = min_voters_and_quorum(ctx, monitor);
-        let required = voters.saturating_sub(quorum) + 1;
+        let required_regions = voters.saturating_sub(quorum) + 1;
         let name = config.name();
-        (reporting < required)
-            .then(|| format!("{name} is up with {reporting} regions heard; {required} must be"))
+        (reporting_regions < required_regions)
+            .then(|| format!("{name} is up with {reporting_regions} regions heard; {required_regions} must be"))
     }
 
     /// Returns a violation if a monitor stays up for too long without enough regions reporting.
@@ -108,8 +108,8 @@ impl MissingDataChecker {
             let is_offline = ctx.topology.agents_in(region).all(|agent| {
                 ctx.truth.active_agent_faults(agent, ctx.now).any(|effect| {
                     takes_agent_offline(effect.kind)
-                        && effect.from >= WARM_UP_MS
-                        && ctx.now - effect.from >= REGION_INCIDENT_DEADLINE_MS
+                        && effect.start_ms >= WARM_UP_MS
+                        && ctx.now - effect.start_ms >= REGION_INCIDENT_DEADLINE_MS
                 })
             });
 

@@ -59,7 +59,7 @@ impl Fixture {
                     last_slot: None,
                     assigned_at: Timestamp::from_millis(EPOCH_MS),
                     ended_at: None,
-                    predecessor_through: None,
+                    previous_agent_watermark: None,
                 };
                 control.db.assignments.put((monitor, region), row);
             }
@@ -70,14 +70,14 @@ impl Fixture {
         Self { topology, truth, control, reference, now: 200_000 }
     }
 
-    fn emit(&mut self, note: &ControlEvent) {
+    fn emit(&mut self, event: &ControlEvent) {
         let ctx = CheckContext {
             topology: &self.topology,
             truth: &self.truth,
             control: &self.control,
             now: self.now,
         };
-        self.reference.handle_event(&ctx, note);
+        self.reference.handle_event(&ctx, event);
     }
 
     fn record_check(&mut self, monitor: usize, region: usize, failed: bool) {
@@ -171,13 +171,13 @@ impl Fixture {
     fn advance_secs(&mut self, seconds: i64) {
         for _ in 0..seconds {
             self.now += 1_000;
-            let at = CheckContext {
+            let ctx = CheckContext {
                 topology: &self.topology,
                 truth: &self.truth,
                 control: &self.control,
                 now: self.now,
             };
-            self.reference.tick(&at);
+            self.reference.tick(&ctx);
         }
     }
 
@@ -234,7 +234,7 @@ fn detects_down_verdict_without_quorum() {
 }
 
 #[test]
-fn detects_verdict_based_on_stale_votes() {
+fn detects_monitor_kept_down_by_stale_results() {
     let mut fixture = fixture_with_outage();
     fixture.advance_secs(120);
     fixture.assert_violation("m0 stays down without the 2 votes it needs");
@@ -250,7 +250,7 @@ fn detects_down_verdict_for_healthy_target() {
 }
 
 #[test]
-fn detects_faulty_agent_that_stays_trusted() {
+fn detects_faulty_agent_that_is_not_excluded() {
     let mut fixture = Fixture::new(AGENT_DNS_FAULT);
     for monitor in 0..4 {
         (1..3).for_each(|region| fixture.record_check(monitor, region, false));
@@ -360,7 +360,7 @@ fn detects_agent_incident_without_matching_fault() {
 }
 
 #[test]
-fn detects_duplicate_open_and_unmatched_resolve() {
+fn detects_incident_opened_twice_or_resolved_while_not_open() {
     let mut fixture = Fixture::new("");
     fixture.open_incident(1, 0);
     fixture.open_incident(2, 0);
@@ -380,7 +380,7 @@ fn detects_alert_below_quorum() {
 }
 
 #[test]
-fn detects_group_member_alerted_below_quorum() {
+fn detects_alert_for_grouped_incident_without_quorum() {
     let mut fixture = Fixture::new("");
     fixture.open_incident(1, 0);
     let group = hyperverge_control_core::paging::StoredGroup {
@@ -406,7 +406,7 @@ fn detects_group_member_alerted_below_quorum() {
 }
 
 #[test]
-fn detects_resolution_notice_without_prior_quorum() {
+fn detects_recovery_notification_for_unconfirmed_outage() {
     let mut fixture = Fixture::new("");
     fixture.open_incident(1, 0);
     fixture.emit_incident(1, (SubjectKind::Monitor, 0), EventKind::Resolved, "refused");
@@ -443,9 +443,9 @@ fn detects_flapping_incident_resolved_too_early() {
 
 #[test]
 fn reports_late_or_missing_down_verdict() {
-    let mut undetected = Fixture::new(CONNECTION_REFUSED_FAULT);
-    undetected.finish();
-    undetected.assert_violation("m0 hurt from 200000 ms and was never down");
+    let mut undetected_run = Fixture::new(CONNECTION_REFUSED_FAULT);
+    undetected_run.finish();
+    undetected_run.assert_violation("m0 hurt from 200000 ms and was never down");
 
     let run_with_skip = |skip_reason: Option<SkipReason>| {
         let mut fixture = Fixture::new(CONNECTION_REFUSED_FAULT);
@@ -465,12 +465,12 @@ fn reports_late_or_missing_down_verdict() {
     // The shorter detection deadline still applies if confirmation checks are already running, but
     // not if a rate limit prevented them.
     run_with_skip(Some(SkipReason::Active)).assert_violation("was down 12000 ms later");
-    let capped = run_with_skip(Some(SkipReason::HostLimit));
+    let rate_limited_run = run_with_skip(Some(SkipReason::HostLimit));
     assert_eq!(
-        (capped.reference.coverage.fast_detections, capped.reference.coverage.slow_detections),
+        (rate_limited_run.reference.coverage.fast_detections, rate_limited_run.reference.coverage.slow_detections),
         (0, 1)
     );
-    assert!(!capped.reference.violations.iter().any(|message| message.contains("ms later")));
+    assert!(!rate_limited_run.reference.violations.iter().any(|message| message.contains("ms later")));
 }
 
 #[test]
@@ -485,7 +485,7 @@ fn detects_missing_alert_and_missing_recovery() {
 }
 
 #[test]
-fn detects_unsettled_state_at_end_of_run() {
+fn detects_incidents_and_agents_not_recovered_by_end_of_run() {
     let mut fixture = Fixture::new("");
     fixture.open_incident(1, 0);
     fixture.control.db.offline_since.put(0, Timestamp::UNIX_EPOCH);
@@ -548,7 +548,7 @@ fn rejected_write_is_reported_as_violation() {
 }
 
 #[test]
-fn detects_history_off_by_more_than_two_intervals() {
+fn detects_recorded_downtime_that_differs_from_actual_outage() {
     let mut fixture = Fixture::new(CONNECTION_REFUSED_FAULT);
     (0..3).for_each(|region| {
         fixture.control.db.first_check_at.put((0, region), Timestamp::from_millis(EPOCH_MS))

@@ -75,7 +75,7 @@ impl CheckCoverage {
 /// Records verdict changes and checks them against their deadlines.
 #[derive(Debug)]
 pub(super) struct TimelinessChecker {
-    has_time_to_settle: bool,
+    has_time_to_recover: bool,
     duration: i64,
     transitions: BTreeMap<MonitorIndex, Vec<(i64, Verdict)>>,
     /// Times at which a limit or the policy prevented confirmation checks, by monitor.
@@ -95,7 +95,7 @@ impl TimelinessChecker {
         let span = |fault: &crate::scenario::Fault| (fault.start_ms(), fault.end_ms());
         let infrastructure_faults = scenario.faults.iter().filter(is_infrastructure);
         Self {
-            has_time_to_settle: scenario.duration - scenario.last_disruption_at()
+            has_time_to_recover: scenario.duration - scenario.last_disruption_at()
                 >= scenario.settle_ms,
             duration: scenario.duration,
             transitions: BTreeMap::new(),
@@ -109,8 +109,8 @@ impl TimelinessChecker {
         }
     }
 
-    pub(super) fn had_time_to_settle(&self) -> bool {
-        self.has_time_to_settle
+    pub(super) fn had_time_to_recover(&self) -> bool {
+        self.has_time_to_recover
     }
 
     pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
@@ -161,8 +161,8 @@ impl TimelinessChecker {
         monitor: MonitorIndex,
     ) -> bool {
         let regions = &ctx.topology.monitors[monitor].regions;
-        let affected = regions.iter().filter(|region| effect.regions.contains(region)).count();
-        2 * affected <= regions.len()
+        let affected_regions = regions.iter().filter(|region| effect.regions.contains(region)).count();
+        2 * affected_regions <= regions.len()
             && count_unrelated(ctx.topology, &effect.monitors) >= MIN_UNRELATED_TARGETS
     }
 
@@ -197,9 +197,9 @@ impl TimelinessChecker {
         coverage: &mut CheckCoverage,
     ) -> Vec<String> {
         let config = &ctx.topology.monitors[monitor];
-        let affected =
+        let affected_regions =
             config.regions.iter().filter(|region| effect.regions.contains(region)).count();
-        if affected < config.quorum {
+        if affected_regions < config.quorum {
             return Vec::new();
         }
         // Skip monitors that were changed, because it is unclear which policy's deadline applies.
@@ -211,16 +211,16 @@ impl TimelinessChecker {
         let name = config.name();
         let transitions = self.transitions.get(&monitor).map(Vec::as_slice).unwrap_or_default();
         let first_down =
-            transitions.iter().find(|(time, to)| *time >= effect.from && *to == Verdict::Down);
+            transitions.iter().find(|(time, to)| *time >= effect.start_ms && *to == Verdict::Down);
         let Some((detected_at, _)) = first_down else {
-            return vec![format!("{name} hurt from {} ms and was never down", effect.from)];
+            return vec![format!("{name} hurt from {} ms and was never down", effect.start_ms)];
         };
 
         let skipped_at =
             self.skipped_confirmations.get(&monitor).map(Vec::as_slice).unwrap_or_default();
-        let confirmed = config.monitor.spec.policy.confirm
-            && !skipped_at.iter().any(|time| (effect.from..=*detected_at).contains(time));
-        let max_delay = if confirmed {
+        let used_confirmation_checks = config.monitor.spec.policy.confirm
+            && !skipped_at.iter().any(|time| (effect.start_ms..=*detected_at).contains(time));
+        let max_delay = if used_confirmation_checks {
             coverage.fast_detections += 1;
             fast_detection_limit(ctx, monitor, effect)
         } else {
@@ -229,11 +229,11 @@ impl TimelinessChecker {
         };
 
         let mut violations = Vec::new();
-        if detected_at - effect.from > max_delay {
+        if detected_at - effect.start_ms > max_delay {
             violations.push(format!(
                 "{name} hurt from {} ms and was down {} ms later; {max_delay} ms is the most",
-                effect.from,
-                detected_at - effect.from
+                effect.start_ms,
+                detected_at - effect.start_ms
             ));
         }
 
@@ -246,7 +246,7 @@ impl TimelinessChecker {
         } else if config.regions.len() == 1 {
             deadline += SINGLE_REGION_WAIT_MS;
         }
-        if effect.until >= deadline && !may_be_suppressed(ctx, monitor) {
+        if effect.end_ms >= deadline && !may_be_suppressed(ctx, monitor) {
             coverage.notified += 1;
             if !notices.was_announced_by(monitor, *detected_at, deadline) {
                 violations.push(format!(
@@ -267,17 +267,17 @@ impl TimelinessChecker {
     ) -> bool {
         let config = &ctx.topology.monitors[monitor];
         let max_delay = slow_detection_limit(config);
-        let until = effect.from + max_delay;
-        let others =
+        let until = effect.start_ms + max_delay;
+        let other_effects =
             ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
-        let overlaps = others.filter(|other| other.monitors.contains(&monitor)).any(|other| {
-            other.from < until
-                && other.until > effect.from - config.thresholds.stale_after.as_millis() - max_delay
+        let overlaps = other_effects.filter(|other| other.monitors.contains(&monitor)).any(|other| {
+            other.start_ms < until
+                && other.end_ms > effect.start_ms - config.thresholds.stale_after.as_millis() - max_delay
         });
-        let is_long_enough = effect.until >= until && effect.from >= WARM_UP_MS;
+        let is_long_enough = effect.end_ms >= until && effect.start_ms >= WARM_UP_MS;
         !overlaps
             && is_long_enough
-            && !self.overlaps_infrastructure_fault(effect.from, until)
+            && !self.overlaps_infrastructure_fault(effect.start_ms, until)
             && !self.is_ambiguous(ctx, effect, monitor)
     }
 
@@ -292,15 +292,15 @@ impl TimelinessChecker {
     ) -> Option<String> {
         let config = &ctx.topology.monitors[monitor];
         let checks = i64::from(config.thresholds.recover_after);
-        let deadline = effect.until + checks * config.interval + config.timeout + SLACK_MS;
-        let mut others =
+        let deadline = effect.end_ms + checks * config.interval + config.timeout + SLACK_MS;
+        let mut other_effects =
             ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
-        let overlaps = others.any(|other| {
-            other.monitors.contains(&monitor) && other.from < deadline && other.until > effect.from
+        let overlaps = other_effects.any(|other| {
+            other.monitors.contains(&monitor) && other.start_ms < deadline && other.end_ms > effect.start_ms
         });
         if overlaps
             || deadline > self.duration
-            || self.overlaps_infrastructure_fault(effect.from, deadline)
+            || self.overlaps_infrastructure_fault(effect.start_ms, deadline)
         {
             return None;
         }
@@ -309,21 +309,21 @@ impl TimelinessChecker {
         let last_verdict =
             transitions.iter().rfind(|(time, _)| *time <= deadline).map(|(_, verdict)| *verdict);
         // `Unknown` is acceptable if another fault may have caused agents' results to be excluded.
-        let may_lack_votes = || {
+        let may_lack_results = || {
             let mut other_faults =
                 ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
             other_faults.any(|other| {
-                other.from < deadline
-                    && other.until > effect.from
+                other.start_ms < deadline
+                    && other.end_ms > effect.start_ms
                     && (!other.agents.is_empty() || self.is_ambiguous(ctx, other, monitor))
             })
         };
         let recovered = last_verdict == Some(Verdict::Up)
-            || (last_verdict == Some(Verdict::Unknown) && may_lack_votes());
+            || (last_verdict == Some(Verdict::Unknown) && may_lack_results());
         let is_late = !recovered;
         is_late.then(|| {
             let name = config.name();
-            format!("{name} was well from {} ms and is not up by {deadline} ms", effect.until)
+            format!("{name} was well from {} ms and is not up by {deadline} ms", effect.end_ms)
         })
     }
 }
@@ -369,8 +369,8 @@ fn fast_detection_limit(
 /// interval divided by the number of regions.
 fn max_check_gap(ctx: &CheckContext<'_>, monitor: MonitorIndex, effect: &FaultEffect) -> i64 {
     let config = &ctx.topology.monitors[monitor];
-    let failing = config.regions.iter().filter(|region| effect.regions.contains(region));
-    if failing.clone().count() == config.regions.len() {
+    let failing_regions = config.regions.iter().filter(|region| effect.regions.contains(region));
+    if failing_regions.clone().count() == config.regions.len() {
         return config.interval / i64::try_from(config.regions.len()).unwrap_or(1).max(1) + 1;
     }
 
@@ -379,7 +379,7 @@ fn max_check_gap(ctx: &CheckContext<'_>, monitor: MonitorIndex, effect: &FaultEf
         let row = assignments.get(&(monitor, *region))?;
         Some(row.slots.anchor_ms.as_millis().rem_euclid(config.interval))
     };
-    let mut anchors: Vec<i64> = failing.filter_map(anchor).collect();
+    let mut anchors: Vec<i64> = failing_regions.filter_map(anchor).collect();
     anchors.sort_unstable();
     let Some(first) = anchors.first().copied() else { return config.interval };
     anchors.push(first + config.interval);

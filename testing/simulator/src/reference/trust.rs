@@ -105,7 +105,7 @@ impl TrustChecker {
         // Skip the check after a recent clock step, because the order of events is unreliable.
         let is_recent_clock_step = |effect: &FaultEffect| {
             effect.kind == FaultKind::ControlClock
-                && (0..=CLOCK_STEP_GRACE_MS).contains(&(ctx.now - effect.from))
+                && (0..=CLOCK_STEP_GRACE_MS).contains(&(ctx.now - effect.start_ms))
         };
         if kind != EventKind::Opened || ctx.truth.effects.iter().any(is_recent_clock_step) {
             return None;
@@ -129,14 +129,14 @@ impl TrustChecker {
             }
         };
 
-        let from = ctx.now - LOOKBACK_MS;
+        let window_start = ctx.now - LOOKBACK_MS;
         let cause = row.cause.as_deref().unwrap_or_default();
         let matches_cause = |kind| match cause {
             "discredited" => causes_false_failures(kind),
             _ => disrupts_reporting(kind),
         };
         let had_fault = |agent: &AgentIndex| {
-            ctx.truth.agent_had_fault(*agent, from, ctx.now, matches_cause)
+            ctx.truth.agent_had_fault(*agent, window_start, ctx.now, matches_cause)
                 || (cause == "discredited"
                     && resembles_agent_fault(ctx, ctx.topology.agents[*agent].region))
         };
@@ -168,24 +168,24 @@ pub(super) fn disrupts_reporting(kind: FaultKind) -> bool {
 /// This happens when enough unrelated targets really fail in this region, and they either fail in
 /// few other regions or fail only intermittently.
 fn resembles_agent_fault(ctx: &CheckContext<'_>, region: RegionIndex) -> bool {
-    let from = ctx.now - LOOKBACK_MS;
+    let window_start = ctx.now - LOOKBACK_MS;
     let is_intermittent =
-        |monitor: &usize| ctx.truth.fails_intermittently(*monitor, region, from, ctx.now);
+        |monitor: &usize| ctx.truth.fails_intermittently(*monitor, region, window_start, ctx.now);
     let monitors = 0..ctx.topology.monitors.len();
-    (from..=ctx.now).step_by(SAMPLE_INTERVAL_MS).any(|time| {
+    (window_start..=ctx.now).step_by(SAMPLE_INTERVAL_MS).any(|time| {
         let failing_locally = monitors.clone().filter(|monitor| {
             let fails = |region: usize| ctx.truth.fails_within(*monitor, region, time, time + 1);
             let config = &ctx.topology.monitors[*monitor];
             // Only compare with regions whose agent isn't marked as faulty.
-            let is_witness =
+            let is_trusted_peer =
                 |other: &usize| *other != region && !is_distrusted(ctx, *monitor, *other);
-            let others = config.regions.iter().copied().filter(is_witness);
+            let peers = config.regions.iter().copied().filter(is_trusted_peer);
             let is_intermittent_in =
-                |other| ctx.truth.fails_intermittently(*monitor, other, from, ctx.now);
-            let failing =
-                others.clone().filter(|other| fails(*other) && !is_intermittent_in(*other));
-            let failing = failing.count();
-            fails(region) && (others.count() > 2 * failing || is_intermittent(monitor))
+                |other| ctx.truth.fails_intermittently(*monitor, other, window_start, ctx.now);
+            let failing_peers =
+                peers.clone().filter(|other| fails(*other) && !is_intermittent_in(*other));
+            let failing_count = failing_peers.count();
+            fails(region) && (peers.count() > 2 * failing_count || is_intermittent(monitor))
         });
         count_unrelated(ctx.topology, &failing_locally.collect::<Vec<_>>()) >= MIN_UNRELATED_TARGETS
     })

@@ -23,7 +23,7 @@ const STEP_MS: i64 = 1_000;
 const GAP_MARGIN_MS: i64 = 60_000;
 /// Maximum number of consecutive failures that may be treated as intermittent failures instead of
 /// an outage.
-const MAX_FAILURE_RATE_STREAK: i64 = 20;
+const MAX_CONSECUTIVE_INTERMITTENT_FAILURES: i64 = 20;
 /// Number of check intervals by which the start of an intermittent outage can be backdated to an
 /// earlier, possibly unrelated, failure.
 const MAX_BACKDATE_INTERVALS: i64 = 15;
@@ -68,22 +68,22 @@ pub(super) fn compare(
 
     // A monitor that fails intermittently may be recorded as down between failures, and a few
     // consecutive failures need not be recorded as an outage.
-    let had_rate = |now: i64| {
+    let may_be_intermittent = |now: i64| {
         may_have_failure_rate(ctx, monitor, now + MAX_BACKDATE_INTERVALS * timeline.max_interval)
     };
     let must_be_down = |now: i64| {
         let is_long = |span: &Range<i64>| {
-            span.end - span.start > MAX_FAILURE_RATE_STREAK * timeline.max_interval
+            span.end - span.start > MAX_CONSECUTIVE_INTERMITTENT_FAILURES * timeline.max_interval
         };
-        outages.iter().any(|span| span.contains(&now) && (!had_rate(now) || is_long(span)))
+        outages.iter().any(|span| span.contains(&now) && (!may_be_intermittent(now) || is_long(span)))
     };
     let may_be_down =
-        |now| had_rate(now) || timeline.has_quorum(now, |region| timeline.may_fail(region, now));
-    let missed = ranges_where(ctx, |now| must_be_down(now) && !is_down(now));
-    let spurious = ranges_where(ctx, |now| is_down(now) && !may_be_down(now));
+        |now| may_be_intermittent(now) || timeline.has_quorum(now, |region| timeline.may_fail(region, now));
+    let missed_outages = ranges_where(ctx, |now| must_be_down(now) && !is_down(now));
+    let false_outages = ranges_where(ctx, |now| is_down(now) && !may_be_down(now));
 
     let name = ctx.topology.monitors[monitor].name();
-    let mismatches = [("lacks an outage", missed), ("has a false outage", spurious)];
+    let mismatches = [("lacks an outage", missed_outages), ("has a false outage", false_outages)];
     let violations = mismatches.into_iter().filter_map(|(problem, spans)| {
         let Range { start, end } = spans.first()?;
         Some(format!("the history of {name} {problem} from {start} to {end} ms"))
@@ -184,15 +184,15 @@ impl<'a> MonitorTimeline<'a> {
         };
 
         // A region stays down across a short gap, and across fewer than `recover_after` successes.
-        let recovery = (i64::from(policy.recover_after) + 1) * self.max_interval;
-        let overlaps = |gap: &Range<i64>| gap.start < now + recovery && now - recovery < gap.end;
+        let recovery_ms = (i64::from(policy.recover_after) + 1) * self.max_interval;
+        let overlaps = |gap: &Range<i64>| gap.start < now + recovery_ms && now - recovery_ms < gap.end;
         let has_gap = self.gaps[region].iter().any(overlaps);
         let lag =
-            if has_gap { recovery + policy.stale_after.as_millis() } else { 2 * self.max_interval };
+            if has_gap { recovery_ms + policy.stale_after.as_millis() } else { 2 * self.max_interval };
         let first_check = ctx.control.db.first_check_at.get(&(monitor, region));
         fails_between(now - lag, now + STEP_MS)
-            || (fails_between(now - recovery, now)
-                && (fails_between(now, now + recovery) || now + recovery > ctx.now))
+            || (fails_between(now - recovery_ms, now)
+                && (fails_between(now, now + recovery_ms) || now + recovery_ms > ctx.now))
             || first_check.is_none_or(|first| first.as_millis() - EPOCH_MS > now)
     }
 }
@@ -223,23 +223,23 @@ fn data_gaps(
         let control_faults =
             ctx.truth.effects.iter().filter(|fault| fault.kind.component() == Component::Control);
         control_faults
-            .filter(|fault| fault.from <= until + GAP_MARGIN_MS)
-            .map(|fault| fault.until)
+            .filter(|fault| fault.start_ms <= until + GAP_MARGIN_MS)
+            .map(|fault| fault.end_ms)
             .fold(until, i64::max)
     };
     let end = |fault: &FaultEffect| {
-        if fault.kind == FaultKind::AgentCrash { resume_time(fault.until) } else { fault.until }
+        if fault.kind == FaultKind::AgentCrash { resume_time(fault.end_ms) } else { fault.end_ms }
     };
     let faults =
-        ctx.truth.effects.iter().filter(loses_results).map(|fault| (fault.from, end(fault)));
+        ctx.truth.effects.iter().filter(loses_results).map(|fault| (fault.start_ms, end(fault)));
 
     let periods =
         ctx.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_in_region(agent));
-    let distrust = periods.map(|((_, from), until)| {
+    let exclusion_periods = periods.map(|((_, from), until)| {
         (from.as_millis() - EPOCH_MS, until.map_or(ctx.now, |time| time.as_millis() - EPOCH_MS))
     });
     faults
-        .chain(distrust)
+        .chain(exclusion_periods)
         .map(|(from, until)| from - GAP_MARGIN_MS..until + GAP_MARGIN_MS)
         .collect()
 }

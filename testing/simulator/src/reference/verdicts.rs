@@ -45,7 +45,7 @@ impl VerdictChecker {
     pub(super) fn tick(
         &mut self,
         ctx: &CheckContext<'_>,
-        (observations, silence, timeliness): (
+        (observations, missing_data, timeliness): (
             &Observations,
             &mut MissingDataChecker,
             &TimelinessChecker,
@@ -61,7 +61,7 @@ impl VerdictChecker {
             }
             if !config.spec.enabled || was_recently_changed(ctx, monitor) {
                 self.timers[monitor] = MismatchTimers::default();
-                silence.reset_timer(monitor);
+                missing_data.reset_timer(monitor);
                 continue;
             }
 
@@ -79,9 +79,9 @@ impl VerdictChecker {
             ));
             violations.extend(self.check_against_truth(ctx, timeliness, monitor, state.verdict));
             if state.verdict == Verdict::Up && !control_plane_down {
-                violations.extend(silence.check_still_up(ctx, monitor));
+                violations.extend(missing_data.check_still_up(ctx, monitor));
             } else {
-                silence.reset_timer(monitor);
+                missing_data.reset_timer(monitor);
             }
         }
         violations
@@ -104,14 +104,14 @@ impl VerdictChecker {
             observations.current_down_votes(
                 ctx,
                 monitor,
-                MaxVoteAge::PolicyPlus(-STALENESS_MARGIN_MS),
+                MaxVoteAge::PolicyWithMargin(-STALENESS_MARGIN_MS),
             )
         };
         let missed_quorum = verdict != Verdict::Down
             && votes().iter().filter(|region| is_current(region)).count() >= quorum;
         let is_false_outage = verdict == Verdict::Down
             && !control_plane_down
-            && observations.down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).len()
+            && observations.down_votes(ctx, monitor, MaxVoteAge::PolicyWithMargin(0)).len()
                 < min_voters_and_quorum(ctx, monitor).1;
 
         poll_timer(&mut timers.missed_quorum, missed_quorum, ctx.now, lag)

@@ -26,7 +26,7 @@ pub fn build_report(world: &World) -> Report {
         verdicts: verdict_records(world),
         incidents,
         groups: group_records(world),
-        pages: notification_records(world),
+        notifications: notification_records(world),
         suppressed: suppression_records(world),
         detections: detection::measure_all(world),
         counts: world.counts,
@@ -97,8 +97,8 @@ fn fault_records(world: &World) -> Vec<FaultRecord> {
     let records = world.truth.effects.iter().map(|effect| FaultRecord {
         fault: effect.fault_index,
         kind: effect.kind.as_str(),
-        from_ms: effect.from,
-        until_ms: effect.until,
+        from_ms: effect.start_ms,
+        until_ms: effect.end_ms,
         failure: (!effect.monitors.is_empty()).then(|| effect.failure.as_str()),
         monitors: effect
             .monitors
@@ -133,7 +133,7 @@ fn verdict_records(world: &World) -> Vec<VerdictRecord> {
                 to: to.to_string(),
                 scope: scope.map(|scope| scope.to_string()),
                 since_ms: since - EPOCH_MS,
-                vote: evaluation.describe_votes(),
+                vote_summary: evaluation.describe_votes(),
             })
         }
         _ => None,

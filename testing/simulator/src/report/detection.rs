@@ -34,14 +34,14 @@ fn verdict_changes(world: &World) -> BTreeMap<MonitorIndex, Vec<(i64, Verdict)>>
 /// Returns the latest time at which a fault can be detected, allowing for checks still in flight
 /// when it ends.
 fn detection_cutoff(world: &World, monitor: MonitorIndex, effect: &FaultEffect) -> i64 {
-    effect.until + world.topology.monitors[monitor].timeout + 5_000
+    effect.end_ms + world.topology.monitors[monitor].timeout + 5_000
 }
 
 /// Returns `true` if the fault makes the monitor fail in a quorum of regions.
 pub(crate) fn reaches_quorum(world: &World, monitor: MonitorIndex, effect: &FaultEffect) -> bool {
     let config = &world.topology.monitors[monitor];
-    let failing = config.regions.iter().filter(|region| effect.regions.contains(region)).count();
-    failing >= config.quorum && !was_paused_during(world, monitor, effect)
+    let failing_regions = config.regions.iter().filter(|region| effect.regions.contains(region)).count();
+    failing_regions >= config.quorum && !was_paused_during(world, monitor, effect)
 }
 
 /// Returns `true` if the monitor was paused or deleted at any point during the fault.
@@ -51,12 +51,12 @@ fn was_paused_during(world: &World, monitor: MonitorIndex, effect: &FaultEffect)
         let is_enabled = change.spec.as_ref().is_some_and(|spec| spec.enabled);
         match (paused_from, is_enabled) {
             (None, false) => paused_from = Some(change.at),
-            (Some(from), true) if from < effect.until && change.at > effect.from => return true,
+            (Some(from), true) if from < effect.end_ms && change.at > effect.start_ms => return true,
             (Some(_), true) => paused_from = None,
             _ => {}
         }
     }
-    paused_from.is_some_and(|from| from < effect.until)
+    paused_from.is_some_and(|from| from < effect.end_ms)
 }
 
 fn measure_fault(
@@ -64,43 +64,43 @@ fn measure_fault(
     effect: &FaultEffect,
     changes: &BTreeMap<MonitorIndex, Vec<(i64, Verdict)>>,
 ) -> Detection {
-    let detectable: Vec<MonitorIndex> = effect
+    let detectable_monitors: Vec<MonitorIndex> = effect
         .monitors
         .iter()
         .copied()
         .filter(|monitor| reaches_quorum(world, *monitor, effect))
         .collect();
     let mut delays = Vec::new();
-    let mut missed = Vec::new();
-    for monitor in &detectable {
+    let mut missed_monitors = Vec::new();
+    for monitor in &detectable_monitors {
         let detected_at = changes.get(monitor).and_then(|changes| {
             let until = detection_cutoff(world, *monitor, effect);
             detection_time(changes, effect, until)
         });
         match detected_at {
-            Some(at) => delays.push((at - effect.from).max(0)),
-            None => missed.push(world.topology.monitors[*monitor].name().to_owned()),
+            Some(at) => delays.push((at - effect.start_ms).max(0)),
+            None => missed_monitors.push(world.topology.monitors[*monitor].name().to_owned()),
         }
     }
 
     delays.sort_unstable();
-    missed.truncate(MAX_LISTED_MONITORS);
+    missed_monitors.truncate(MAX_LISTED_MONITORS);
     let median = delays.get(delays.len() / 2).copied();
     let min_max = delays.first().copied().zip(delays.last().copied());
-    let (pages, first_alert) = count_alerts(world, effect, &detectable);
+    let (alert_count, first_alert) = count_alerts(world, effect, &detectable_monitors);
     Detection {
         fault: effect.fault_index,
         kind: effect.kind.as_str(),
         failure: effect.failure.as_str(),
-        from_ms: effect.from,
-        until_ms: effect.until,
-        detectable: detectable.len(),
-        detected: delays.len(),
-        missed,
+        from_ms: effect.start_ms,
+        until_ms: effect.end_ms,
+        detectable_count: detectable_monitors.len(),
+        detected_count: delays.len(),
+        missed_monitors,
         verdict_delay_ms: min_max.zip(median).map(|((min, max), median)| [min, median, max]),
-        page_delay_ms: first_alert.map(|(at, group_wait)| at - group_wait - effect.from),
+        alert_delay_ms: first_alert.map(|(at, group_wait)| at - group_wait - effect.start_ms),
         group_wait_ms: first_alert.map(|(_, group_wait)| group_wait),
-        pages,
+        alert_count,
     }
 }
 
@@ -110,12 +110,12 @@ fn detection_time(changes: &[(i64, Verdict)], effect: &FaultEffect, until: i64) 
         FailureLevel::Down => verdict == Verdict::Down,
         FailureLevel::Degraded => matches!(verdict, Verdict::Down | Verdict::Degraded),
     };
-    let before = changes.iter().rfind(|(at, _)| *at < effect.from);
-    if before.is_some_and(|(_, verdict)| matches_fault(*verdict)) {
-        return Some(effect.from);
+    let previous_change = changes.iter().rfind(|(at, _)| *at < effect.start_ms);
+    if previous_change.is_some_and(|(_, verdict)| matches_fault(*verdict)) {
+        return Some(effect.start_ms);
     }
-    let during_fault = changes.iter().filter(|(at, _)| (effect.from..=until).contains(at));
-    during_fault.clone().find(|(_, verdict)| matches_fault(*verdict)).map(|(at, _)| *at)
+    let changes_during_fault = changes.iter().filter(|(at, _)| (effect.start_ms..=until).contains(at));
+    changes_during_fault.clone().find(|(_, verdict)| matches_fault(*verdict)).map(|(at, _)| *at)
 }
 
 /// Returns the number of new-incident alerts for `monitors`, along with when the first was sent and
@@ -126,12 +126,12 @@ fn count_alerts(
     monitors: &[MonitorIndex],
 ) -> (usize, Option<(i64, i64)>) {
     let mut count = 0;
-    let mut first = None;
+    let mut first_alert = None;
     for entry in &world.event_log {
         let ControlEvent::Notified(notice) = &entry.event else { continue };
         let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
         let max_delay = world.topology.group_wait_ms + 65_000;
-        if !is_opening || !(effect.from..=effect.until + max_delay).contains(&entry.at) {
+        if !is_opening || !(effect.start_ms..=effect.end_ms + max_delay).contains(&entry.at) {
             continue;
         }
 
@@ -143,8 +143,8 @@ fn count_alerts(
         });
         if is_relevant {
             count += 1;
-            first = first.or(Some((entry.at, notice.group_wait_ms)));
+            first_alert = first_alert.or(Some((entry.at, notice.group_wait_ms)));
         }
     }
-    (count, first)
+    (count, first_alert)
 }

@@ -6,7 +6,7 @@ use crate::scenario::{Expectations, to_millis};
 /// Checks each expectation that the scenario specifies.
 pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation> {
     let count_notifications =
-        |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
+        |kind: &str| report.notifications.iter().filter(|page| page.kind == kind).count();
     let count_incidents = |kind: &str| {
         report.incidents.iter().filter(|incident| incident.subject_kind == kind).count()
     };
@@ -32,8 +32,8 @@ pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation
             })
         })
         .collect();
-    if let Some(within) = expect.detected_within {
-        results.push(check_detection_time(to_millis(within), report));
+    if let Some(time_limit) = expect.detected_within {
+        results.push(check_detection_time(to_millis(time_limit), report));
     }
     results
 }
@@ -41,17 +41,17 @@ pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation
 /// Checks the `detected_within` expectation. It fails if no fault reaches a quorum, because the run
 /// then proves nothing.
 fn check_detection_time(limit_ms: i64, report: &Report) -> Expectation {
-    let detectable = report.detections.iter().filter(|fault| fault.detectable > 0);
-    let missed: usize = detectable.clone().map(|fault| fault.detectable - fault.detected).sum();
+    let detectable_faults = report.detections.iter().filter(|fault| fault.detectable_count > 0);
+    let missed_count: usize = detectable_faults.clone().map(|fault| fault.detectable_count - fault.detected_count).sum();
     let max_delay =
-        detectable.filter_map(|fault| fault.verdict_delay_ms).map(|[_, _, max]| max).max();
-    let met = missed == 0 && max_delay.is_some_and(|delay| delay <= limit_ms);
+        detectable_faults.filter_map(|fault| fault.verdict_delay_ms).map(|[_, _, max]| max).max();
+    let met = missed_count == 0 && max_delay.is_some_and(|delay| delay <= limit_ms);
     let max_delay =
         max_delay.map_or("nothing".to_owned(), |max_delay| format!("{max_delay} ms at the latest"));
     Expectation {
         name: "detected_within".to_owned(),
         expected: format!("{limit_ms} ms"),
-        actual: if missed == 0 { max_delay } else { format!("{max_delay}, {missed} never") },
+        actual: if missed_count == 0 { max_delay } else { format!("{max_delay}, {missed_count} never") },
         met,
     }
 }

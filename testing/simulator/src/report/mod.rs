@@ -29,7 +29,8 @@ pub struct Report {
     pub verdicts: Vec<VerdictRecord>,
     pub incidents: Vec<IncidentRecord>,
     pub groups: Vec<GroupRecord>,
-    pub pages: Vec<NotificationRecord>,
+    #[serde(rename = "pages")]
+pub notifications: Vec<NotificationRecord>,
     #[serde(rename = "held")]
     pub suppressed: Vec<SuppressionRecord>,
     pub detections: Vec<Detection>,
@@ -87,7 +88,8 @@ pub struct VerdictRecord {
     /// When the new verdict took effect, according to HyperVerge.
     pub since_ms: i64,
     /// A human-readable summary of the region states that led to the verdict.
-    pub vote: String,
+    #[serde(rename = "vote")]
+pub vote_summary: String,
 }
 
 /// An incident and its timeline.
@@ -193,17 +195,21 @@ pub struct Detection {
     pub until_ms: i64,
     /// Number of monitors that fail in a quorum of regions.
     #[serde(rename = "reach_quorum")]
-    pub detectable: usize,
+    pub detectable_count: usize,
     /// Number of detectable failures that were actually detected.
-    pub detected: usize,
-    pub missed: Vec<String>,
+    #[serde(rename = "detected")]
+pub detected_count: usize,
+    #[serde(rename = "missed")]
+pub missed_monitors: Vec<String>,
     /// Minimum, median and maximum delay from the start of the fault to the verdict.
     pub verdict_delay_ms: Option<[i64; 3]>,
     /// Delay from the start of the fault to its first alert, excluding the group wait.
-    pub page_delay_ms: Option<i64>,
+    #[serde(rename = "page_delay_ms")]
+pub alert_delay_ms: Option<i64>,
     pub group_wait_ms: Option<i64>,
     /// Number of new-incident alerts sent for the fault.
-    pub pages: usize,
+    #[serde(rename = "pages")]
+pub alert_count: usize,
 }
 
 /// The result of checking one of the scenario's expectations.

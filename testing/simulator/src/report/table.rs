@@ -35,18 +35,18 @@ fn write_report(text: &mut String, report: &Report) -> std::fmt::Result {
             )
         });
         let alert_delay = detection
-            .page_delay_ms
+            .alert_delay_ms
             .zip(detection.group_wait_ms)
             .map_or("-".to_owned(), |(delay, wait)| {
                 format!("{} + {}", format_duration(delay), format_duration(wait))
             });
-        let detected = format!("{}/{}", detection.detected, detection.detectable);
+        let detected = format!("{}/{}", detection.detected_count, detection.detectable_count);
         writeln!(
             text,
             "{:<14} {:<11} {detected:<10} {delays:<37} {alert_delay:<24} {}",
             detection.kind,
             format_time(detection.from_ms),
-            detection.pages
+            detection.alert_count
         )?;
     }
 
@@ -92,7 +92,7 @@ fn timeline(report: &Report) -> Vec<(i64, &'static str, String)> {
         let scope = verdict.scope.as_ref().map(|scope| format!(" ({scope})")).unwrap_or_default();
         let line = format!(
             "{}: {} to {}{scope}; {}",
-            verdict.monitor, verdict.from, verdict.to, verdict.vote
+            verdict.monitor, verdict.from, verdict.to, verdict.vote_summary
         );
         lines.push((verdict.at_ms, "verdict", line));
     }
@@ -103,7 +103,7 @@ fn timeline(report: &Report) -> Vec<(i64, &'static str, String)> {
             lines.push((event.at_ms, "incident", line));
         }
     }
-    for alert in &report.pages {
+    for alert in &report.notifications {
         let group = alert.group.map(|group| format!(" group {group}")).unwrap_or_default();
         let line = format!(
             "#{}{group} {} to {}: {}",

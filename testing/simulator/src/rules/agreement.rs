@@ -72,26 +72,26 @@ impl ProbeAgreement {
         now: i64,
     ) -> Option<bool> {
         let config = &fleet.topology.monitors[result.monitor];
-        let connected: Vec<RegionIndex> = config
+        let connected_regions: Vec<RegionIndex> = config
             .regions
             .iter()
             .copied()
             .filter(|region| self.is_connected(fleet, *region, now))
             .collect();
-        if connected.is_empty() {
+        if connected_regions.is_empty() {
             return Some(is_failure);
         }
 
-        let required = if self.use_quorum { config.quorum } else { connected.len() };
+        let required_votes = if self.use_quorum { config.quorum } else { connected_regions.len() };
         let count_votes = |is_down: bool| {
             let vote =
                 |region: &&RegionIndex| self.last_check_failed.get(&(result.monitor, **region));
-            connected.iter().filter(|region| vote(region) == Some(&is_down)).count()
+            connected_regions.iter().filter(|region| vote(region) == Some(&is_down)).count()
         };
-        let down = count_votes(true);
-        let up = count_votes(false);
-        let threshold = required.min(connected.len());
-        (down.max(up) >= threshold && down != up).then_some(down > up)
+        let down_votes = count_votes(true);
+        let up_votes = count_votes(false);
+        let threshold = required_votes.min(connected_regions.len());
+        (down_votes.max(up_votes) >= threshold && down_votes != up_votes).then_some(down_votes > up_votes)
     }
 }
 
@@ -121,7 +121,7 @@ impl Rule for ProbeAgreement {
     }
 
     fn tick(&mut self, fleet: &Fleet<'_>, now: i64, _: &mut Vec<RuleAlert>) {
-        let connected = (0..fleet.connected.len()).filter(|agent| fleet.connected[*agent]);
-        self.last_seen_at.extend(connected.map(|agent| (agent, now)));
+        let connected_agents = (0..fleet.connected.len()).filter(|agent| fleet.connected[*agent]);
+        self.last_seen_at.extend(connected_agents.map(|agent| (agent, now)));
     }
 }

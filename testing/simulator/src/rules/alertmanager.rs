@@ -22,7 +22,7 @@ pub(super) type Labels = (MonitorIndex, AgentIndex);
 pub(super) struct AlertGroup {
     /// The firing alerts and the times at which they fired.
     firing: BTreeMap<Labels, i64>,
-    notified: BTreeMap<Labels, i64>,
+    notified_alerts: BTreeMap<Labels, i64>,
     next_flush: Option<i64>,
 }
 
@@ -48,12 +48,12 @@ impl AlertGroup {
         let new_alerts: Vec<(Labels, i64)> = self
             .firing
             .iter()
-            .filter(|(labels, since)| self.notified.get(labels) != Some(since))
+            .filter(|(labels, since)| self.notified_alerts.get(labels) != Some(since))
             .map(|(labels, since)| (*labels, *since))
             .collect();
-        let resolved = self.firing.is_empty() && !self.notified.is_empty();
+        let resolved = self.firing.is_empty() && !self.notified_alerts.is_empty();
 
-        self.notified.clone_from(&self.firing);
+        self.notified_alerts.clone_from(&self.firing);
         if self.firing.is_empty() {
             self.next_flush = None;
         }

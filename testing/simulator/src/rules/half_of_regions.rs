@@ -40,8 +40,8 @@ impl Rule for HalfOfRegions {
         let agrees = |region: &&RegionIndex| {
             self.last_check_failed.get(&(monitor, **region)) == Some(&is_failure)
         };
-        let agreeing = regions.iter().filter(agrees).count();
-        if agreeing * 2 < regions.len() {
+        let agreeing_regions = regions.iter().filter(agrees).count();
+        if agreeing_regions * 2 < regions.len() {
             return;
         }
 

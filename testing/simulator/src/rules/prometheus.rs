@@ -23,9 +23,9 @@ pub struct Prometheus {
     /// The latest sample of each series: its time and whether the probe failed.
     samples: BTreeMap<Labels, (i64, bool)>,
     /// When the alert expression became true for each series.
-    pending: BTreeMap<Labels, i64>,
+    pending_since: BTreeMap<Labels, i64>,
     /// When each alert started firing.
-    firing: BTreeMap<Labels, i64>,
+    firing_since: BTreeMap<Labels, i64>,
     evaluated_at: i64,
     group: AlertGroup,
 }
@@ -33,19 +33,19 @@ pub struct Prometheus {
 impl Prometheus {
     fn evaluate(&mut self, now: i64) {
         self.evaluated_at = now;
-        let active: BTreeSet<Labels> = self
+        let failing_series: BTreeSet<Labels> = self
             .samples
             .iter()
             .filter(|(_, (at, is_failure))| *is_failure && now - at < LOOKBACK_MS)
             .map(|(labels, _)| *labels)
             .collect();
 
-        self.pending.retain(|labels, _| active.contains(labels));
-        self.firing.retain(|labels, _| active.contains(labels));
-        for labels in active {
-            let since = *self.pending.entry(labels).or_insert(now);
+        self.pending_since.retain(|labels, _| failing_series.contains(labels));
+        self.firing_since.retain(|labels, _| failing_series.contains(labels));
+        for labels in failing_series {
+            let since = *self.pending_since.entry(labels).or_insert(now);
             if now - since >= PENDING_PERIOD_MS {
-                self.firing.entry(labels).or_insert(now);
+                self.firing_since.entry(labels).or_insert(now);
             }
         }
     }
@@ -66,7 +66,7 @@ impl Rule for Prometheus {
             self.evaluate(now);
         }
 
-        let Some(flush) = self.group.update(self.firing.clone(), now) else { return };
+        let Some(flush) = self.group.update(self.firing_since.clone(), now) else { return };
         if flush.resolved {
             alerts.push(RuleAlert {
                 kind: NoticeKind::Resolved,

@@ -69,18 +69,18 @@ impl ReportingMajority {
         let quorum = (reports.len() / 2 + 1).min(reports.len()).max(1);
         let is_failing =
             |(_, region): &&(RegionIndex, RegionState)| region.failures >= REQUIRED_CONFIRMATIONS;
-        let failing: BTreeSet<RegionIndex> =
+        let failing_regions: BTreeSet<RegionIndex> =
             reports.iter().filter(is_failing).map(|(index, _)| *index).collect();
 
         let Some(incident_regions) = self.open_incidents.get_mut(&monitor) else {
-            if failing.len() >= quorum {
-                self.open_incidents.insert(monitor, failing);
+            if failing_regions.len() >= quorum {
+                self.open_incidents.insert(monitor, failing_regions);
                 alerts.push(immediate_alert(NoticeKind::Opened, monitor));
             }
             return;
         };
-        if failing.len() >= quorum {
-            incident_regions.extend(failing);
+        if failing_regions.len() >= quorum {
+            incident_regions.extend(failing_regions);
         }
 
         let down_count = reports.iter().filter(|(_, region)| region.is_down == Some(true)).count();

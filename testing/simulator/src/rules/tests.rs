@@ -74,7 +74,7 @@ impl<R: Rule> Fixture<R> {
 }
 
 fn alert_kinds(alerts: &[RuleAlert]) -> Vec<NoticeKind> {
-    alerts.iter().map(|page| page.kind).collect()
+    alerts.iter().map(|alert| alert.kind).collect()
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn oneuptime_requires_all_probes_by_default() {
 }
 
 #[test]
-fn uptimepage_excludes_silent_regions_from_majority() {
+fn uptimepage_excludes_non_reporting_regions_from_majority() {
     let mut fixture = Fixture::new(ReportingMajority::default());
     fixture.record_in_all_regions(false);
     fixture.record_in_all_regions(false);
@@ -174,7 +174,7 @@ fn prometheus_resolves_alert_when_series_goes_stale() {
 }
 
 #[test]
-fn late_results_are_ignored() {
+fn alerting_rule_ignores_results_older_than_max_age() {
     let mut fixture = Fixture::new(ConsecutiveFailures::uptime_kuma());
     let mut random = Random::new(1, crate::random::Stream::Probes);
     let age = MAX_RESULT_AGE_MS + random.between(1, 100);

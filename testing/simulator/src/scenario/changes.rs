@@ -55,24 +55,24 @@ pub(super) fn resolve(
 
     let mut specs: Vec<Option<MonitorSpec>> =
         monitors.iter().map(|monitor| Some(monitor.spec.clone())).collect();
-    let mut sorted: Vec<(usize, &ChangeEntry)> =
+    let mut sorted_entries: Vec<(usize, &ChangeEntry)> =
         entries.iter().enumerate().take(MAX_FAULTS).collect();
-    sorted.sort_by_key(|(_, entry)| entry.at);
+    sorted_entries.sort_by_key(|(_, entry)| entry.at);
 
     let mut changes = Vec::new();
-    for (index, entry) in sorted {
+    for (index, entry) in sorted_entries {
         let path = format!("changes[{index}]");
         if !is_well_formed(entry, &path, &mut errors) {
             continue;
         }
 
         let previous_len = changes.len();
-        for (monitor, current) in specs.iter_mut().enumerate() {
+        for (monitor, current_spec) in specs.iter_mut().enumerate() {
             let is_selected = |spec: &&mut MonitorSpec| {
                 entry.monitors.iter().any(|pattern| matches_pattern(pattern, &spec.name))
             };
-            let Some(spec) = current.as_mut().filter(is_selected) else { continue };
-            let next = if entry.delete {
+            let Some(spec) = current_spec.as_mut().filter(is_selected) else { continue };
+            let new_spec = if entry.delete {
                 None
             } else {
                 match apply_overrides(spec, &entry.set) {
@@ -88,21 +88,21 @@ pub(super) fn resolve(
                 }
             };
             if changes.len() == MAX_MONITORS {
-                let rule = format!("must change at most {MAX_MONITORS} monitors in all");
-                errors.add(FieldProblem::new("changes", rule));
+                let message = format!("must change at most {MAX_MONITORS} monitors in all");
+                errors.add(FieldProblem::new("changes", message));
                 return Err(errors.into_vec());
             }
             changes.push(Change {
                 at: to_millis(entry.at),
                 monitor,
-                spec: next.clone(),
+                spec: new_spec.clone(),
                 entry_index: index,
             });
-            *current = next;
+            *current_spec = new_spec;
         }
 
-        let rule = "change nothing: the monitors do not exist then, or already have these values";
-        errors.ensure(changes.len() > previous_len, format!("{path}.monitors"), rule);
+        let message = "change nothing: the monitors do not exist then, or already have these values";
+        errors.ensure(changes.len() > previous_len, format!("{path}.monitors"), message);
         check_parents(&specs, &path, &mut errors);
     }
 
@@ -117,20 +117,20 @@ fn is_well_formed(entry: &ChangeEntry, path: &str, errors: &mut ValidationErrors
     let in_range = to_millis(entry.at) <= MAX_DURATION_MS;
     errors.ensure(in_range, format!("{path}.at"), "must be at most 7d");
     for field in entry.set.keys().filter(|field| !MUTABLE_FIELDS.contains(&field.as_str())) {
-        let rule = format!("cannot change in a scenario; these can: {}", MUTABLE_FIELDS.join(", "));
-        errors.add(FieldProblem::new(format!("{path}.set.{field}"), rule));
+        let message = format!("cannot change in a scenario; these can: {}", MUTABLE_FIELDS.join(", "));
+        errors.add(FieldProblem::new(format!("{path}.set.{field}"), message));
     }
     errors.len() == previous_len
 }
 
 /// Rejects changes that delete a monitor that another monitor depends on, as the API does.
 fn check_parents(specs: &[Option<MonitorSpec>], path: &str, errors: &mut ValidationErrors) {
-    let remaining = || specs.iter().flatten();
-    for child in remaining() {
-        let is_missing = |parent: &&String| !remaining().any(|spec| spec.name == **parent);
+    let remaining_specs = || specs.iter().flatten();
+    for child in remaining_specs() {
+        let is_missing = |parent: &&String| !remaining_specs().any(|spec| spec.name == **parent);
         for parent in child.depends_on.iter().filter(is_missing) {
-            let rule = format!("leave `{}` without `{parent}`, on which it depends", child.name);
-            errors.add(FieldProblem::new(format!("{path}.monitors"), rule));
+            let message = format!("leave `{}` without `{parent}`, on which it depends", child.name);
+            errors.add(FieldProblem::new(format!("{path}.monitors"), message));
         }
     }
 }
@@ -148,14 +148,14 @@ fn apply_overrides(
 impl Scenario {
     /// Returns the scenario with all changes applied. Deleted monitors are represented as paused.
     pub(super) fn with_changes_applied(&self) -> Self {
-        let mut changed = self.clone();
+        let mut scenario = self.clone();
         for change in &self.changes {
-            let spec = &mut changed.monitors[change.monitor].spec;
+            let spec = &mut scenario.monitors[change.monitor].spec;
             match &change.spec {
-                Some(next) => spec.clone_from(next),
+                Some(new_spec) => spec.clone_from(new_spec),
                 None => spec.enabled = false,
             }
         }
-        changed
+        scenario
     }
 }

@@ -15,7 +15,7 @@ use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 
-const SLUG_RULE: &str = "must be a slug: a-z, 0-9 and -, at most 63";
+const INVALID_SLUG_MESSAGE: &str = "must be a slug: a-z, 0-9 and -, at most 63";
 
 /// Returns all validation errors in `scenario`.
 pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
@@ -53,7 +53,7 @@ fn check_top_level(scenario: &Scenario, errors: &mut ValidationErrors) {
     errors.ensure(valid_channel_count, "channels", format!("must be from 1 to {MAX_CHANNELS}"));
     for (index, name) in scenario.channels.iter().enumerate() {
         let path = format!("channels[{index}]");
-        errors.ensure(is_slug(name), &path, SLUG_RULE);
+        errors.ensure(is_slug(name), &path, INVALID_SLUG_MESSAGE);
         errors.ensure(!scenario.channels[..index].contains(name), &path, "must be given once");
     }
 }
@@ -69,11 +69,11 @@ fn check_control(scenario: &Scenario, errors: &mut ValidationErrors) {
 }
 
 fn check_regions(scenario: &Scenario, errors: &mut ValidationErrors) {
-    let mut seen = BTreeSet::new();
+    let mut seen_names = BTreeSet::new();
     for (index, region) in scenario.regions.iter().enumerate() {
         let path = format!("regions[{index}]");
-        errors.ensure(is_slug(&region.name), format!("{path}.name"), SLUG_RULE);
-        errors.ensure(seen.insert(&region.name), format!("{path}.name"), "must be given once");
+        errors.ensure(is_slug(&region.name), format!("{path}.name"), INVALID_SLUG_MESSAGE);
+        errors.ensure(seen_names.insert(&region.name), format!("{path}.name"), "must be given once");
         let valid_agent_count = (1..=MAX_AGENTS_PER_REGION).contains(&region.agents);
         errors.ensure(
             valid_agent_count,
@@ -91,12 +91,12 @@ fn check_regions(scenario: &Scenario, errors: &mut ValidationErrors) {
 }
 
 fn check_monitors(scenario: &Scenario, errors: &mut ValidationErrors) {
-    let mut seen = BTreeSet::new();
+    let mut seen_names = BTreeSet::new();
     let names = KnownNames::new(scenario);
     for monitor in &scenario.monitors {
         let path = monitor.field_path();
-        let rule = format!("must be given once; `{}` is there already", monitor.name());
-        errors.ensure(seen.insert(monitor.name()), format!("{path}.name"), rule);
+        let message = format!("must be given once; `{}` is there already", monitor.name());
+        errors.ensure(seen_names.insert(monitor.name()), format!("{path}.name"), message);
         names.check(&monitor.spec, &path, errors);
     }
 }
@@ -142,8 +142,8 @@ impl<'a> KnownNames<'a> {
             Quorum::Count(count) => count as usize <= region_count,
             _ => true,
         };
-        let rule = format!("must count at most the regions there are ({region_count})");
-        errors.ensure(valid_quorum, format!("{path}.policy.quorum"), rule);
+        let message = format!("must count at most the regions there are ({region_count})");
+        errors.ensure(valid_quorum, format!("{path}.policy.quorum"), message);
     }
 }
 
@@ -155,8 +155,8 @@ fn check_routes(scenario: &Scenario, errors: &mut ValidationErrors) {
         for problem in route.validate() {
             errors.add(FieldProblem::new(format!("{path}.{}", problem.field), problem.rule));
         }
-        let mut earlier = scenario.routes[..index].iter();
-        let is_unique = !earlier.any(|other| other.name == route.name);
+        let mut earlier_routes = scenario.routes[..index].iter();
+        let is_unique = !earlier_routes.any(|other| other.name == route.name);
         errors.ensure(is_unique, format!("{path}.name"), "must be given once");
         errors.ensure_known(route.channels.iter(), &channels, &format!("{path}.channels"));
     }
@@ -186,11 +186,11 @@ fn check_suppressions(scenario: &Scenario, errors: &mut ValidationErrors) {
         for problem in build_suppression(SuppressionKind::Maintenance, entry, SuppressionId::nil())
             .validate(Timestamp::UNIX_EPOCH)
         {
-            let (field, rule) = match problem.field.as_str() {
+            let (field, message) = match problem.field.as_str() {
                 "ends_at" => ("for", "must be above 0".to_owned()),
                 field => (field, problem.rule),
             };
-            errors.add(FieldProblem::new(format!("{path}.{field}"), rule));
+            errors.add(FieldProblem::new(format!("{path}.{field}"), message));
         }
         let monitor_names = entry.matchers.monitors.iter().filter(|name| *name != "*");
         errors.ensure_known(monitor_names, &monitors, &format!("{path}.matchers.monitors"));
@@ -201,7 +201,7 @@ fn check_expect(scenario: &Scenario, errors: &mut ValidationErrors) {
     let bounds = scenario.expect.iter().flat_map(|expect| expect.bounds());
     for (name, bound) in bounds {
         let is_ordered = !matches!(bound, Some(ExpectedCount::Between(min, max)) if min > max);
-        let rule = "must be [least, most], the least first";
-        errors.ensure(is_ordered, format!("expect.{name}"), rule);
+        let message = "must be [least, most], the least first";
+        errors.ensure(is_ordered, format!("expect.{name}"), message);
     }
 }

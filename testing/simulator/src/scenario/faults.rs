@@ -33,7 +33,7 @@ fn check_keys(fault: &Fault, path: &str, errors: &mut ValidationErrors) {
         // Tolerate `replica` on all control plane faults, because the scenario generator may set
         // it.
         let is_tolerated = key == "replica" && fault.kind.component() == Component::Control;
-        let rule = match (key, fault.kind.component()) {
+        let message = match (key, fault.kind.component()) {
             ("agents", Component::Target) => format!("is not for `{kind}`; name regions"),
             (
                 "monitors" | "hosts" | "networks",
@@ -44,14 +44,14 @@ fn check_keys(fault: &Fault, path: &str, errors: &mut ValidationErrors) {
             _ => format!("is not for `{kind}`"),
         };
         let is_allowed = !is_set || fault.kind.supports_key(key) || is_tolerated;
-        errors.ensure(is_allowed, format!("{path}.{key}"), rule);
+        errors.ensure(is_allowed, format!("{path}.{key}"), message);
 
         let is_satisfied = is_set || !fault.kind.requires_key(key);
-        let rule = match key {
+        let message = match key {
             "for" => "must say how long it lasts".to_owned(),
             _ => format!("must be given for `{kind}`"),
         };
-        errors.ensure(is_satisfied, format!("{path}.{key}"), rule);
+        errors.ensure(is_satisfied, format!("{path}.{key}"), message);
     }
 
     let has_targets = !fault.monitors.is_empty() || !fault.hosts.is_empty();
@@ -72,8 +72,8 @@ fn check_numbers(scenario: &Scenario, fault: &Fault, path: &str, errors: &mut Va
     let field = |name: &str| format!("{path}.{name}");
     let valid_rate = fault.failure_rate > 0.0 && fault.failure_rate <= 1.0;
     errors.ensure(valid_rate, field("share"), "must be above 0 and at most 1");
-    let loss = fault.loss.is_none_or(|loss| loss > 0.0 && loss < 1.0);
-    errors.ensure(loss, field("loss"), "must be above 0 and below 1");
+    let valid_loss = fault.loss.is_none_or(|valid_loss| valid_loss > 0.0 && valid_loss < 1.0);
+    errors.ensure(valid_loss, field("loss"), "must be above 0 and below 1");
 
     let in_range =
         |span: Option<Span>, max: i64| span.is_none_or(|span| (1..=max).contains(&to_millis(span)));
@@ -83,20 +83,20 @@ fn check_numbers(scenario: &Scenario, fault: &Fault, path: &str, errors: &mut Va
         ("down", in_range(fault.down, MAX_DURATION_MS), "must be above 0 and at most 7d"),
         ("up", in_range(fault.up, MAX_DURATION_MS), "must be above 0 and at most 7d"),
     ];
-    for (name, is_valid, rule) in spans {
-        errors.ensure(is_valid, field(name), rule);
+    for (name, is_valid, message) in spans {
+        errors.ensure(is_valid, field(name), message);
     }
 
-    let step =
+    let valid_step =
         fault.clock_step_ms().is_some_and(|step| step != 0 && step.abs() <= MAX_CLOCK_STEP_MS);
     errors.ensure(
-        fault.clock_offset.is_none() || step,
+        fault.clock_offset.is_none() || valid_step,
         field("by"),
         "must be a duration of at most 1d and not 0, with a - in front to go back: 30s, -30s",
     );
-    let replica =
+    let valid_replica =
         fault.replica.is_none_or(|replica| (1..=scenario.control.replicas).contains(&replica));
-    errors.ensure(replica, field("replica"), "must be one of control.replicas, from 1");
+    errors.ensure(valid_replica, field("replica"), "must be one of control.replicas, from 1");
 }
 
 /// The names that a fault can refer to.

@@ -13,10 +13,10 @@ impl ValidationErrors {
         &mut self,
         condition: bool,
         field: impl AsRef<str>,
-        rule: impl Into<String>,
+        message: impl Into<String>,
     ) {
         if !condition {
-            self.add(FieldProblem::new(field, rule));
+            self.add(FieldProblem::new(field, message));
         }
     }
 
@@ -32,17 +32,17 @@ impl ValidationErrors {
     pub(super) fn ensure_known<'a>(
         &mut self,
         names: impl Iterator<Item = &'a String>,
-        known: &BTreeSet<&str>,
+        known_names: &BTreeSet<&str>,
         field: &str,
     ) {
-        for name in names.filter(|name| !known.contains(name.as_str())) {
-            let rule = match closest_match(name, known.iter().copied()) {
+        for name in names.filter(|name| !known_names.contains(name.as_str())) {
+            let message = match closest_match(name, known_names.iter().copied()) {
                 Some(suggestion) => {
                     format!("names `{name}`, which is not there; did you mean `{suggestion}`?")
                 }
                 None => format!("names `{name}`, which is not there"),
             };
-            self.add(FieldProblem::new(field, rule));
+            self.add(FieldProblem::new(field, message));
         }
     }
 
@@ -60,9 +60,9 @@ impl ValidationErrors {
 /// Returns the known name that `name` is most likely a misspelling of.
 pub(super) fn closest_match<'a>(
     name: &str,
-    known: impl Iterator<Item = &'a str>,
+    known_names: impl Iterator<Item = &'a str>,
 ) -> Option<&'a str> {
-    known
+    known_names
         .map(|candidate| (strsim::damerau_levenshtein(candidate, name), candidate))
         .min()
         .filter(|(distance, candidate)| *distance <= 1 + candidate.len() / 4)

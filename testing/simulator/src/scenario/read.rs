@@ -122,8 +122,8 @@ fn parse_monitors(entries: &[Map<String, Value>], errors: &mut Vec<FieldProblem>
                 .extend(entry_errors.into_iter().map(|problem| with_path_prefix(&path, problem))),
         }
         if monitors.len() > MAX_MONITORS {
-            let rule = format!("must be at most {MAX_MONITORS}, copies counted");
-            errors.push(FieldProblem::new("monitors", rule));
+            let message = format!("must be at most {MAX_MONITORS}, copies counted");
+            errors.push(FieldProblem::new("monitors", message));
             break;
         }
     }
@@ -142,8 +142,8 @@ fn expand_monitor_entry(
     let hosts = take_u64(&mut entry, "hosts")?.unwrap_or(1).max(1);
 
     if copies.is_some_and(|copies| copies == 0 || copies > MAX_MONITORS as u64) {
-        let rule = format!("must be from 1 to {MAX_MONITORS}");
-        return Err(vec![FieldProblem::new("copies", rule)]);
+        let message = format!("must be from 1 to {MAX_MONITORS}");
+        return Err(vec![FieldProblem::new("copies", message)]);
     }
     let Some(copies) = copies else {
         return parse_monitor(entry, entry_index, address, certificate).map(|parsed| vec![parsed]);
@@ -184,8 +184,8 @@ fn suggest_simulator_key(problem: FieldProblem) -> FieldProblem {
     if problem.rule.starts_with("is not a known field; the known ones")
         && let Some(key) = closest_match(&problem.field, SIMULATOR_KEYS.into_iter())
     {
-        let rule = format!("is not a known field; did you mean `{key}`?");
-        return FieldProblem { rule, ..problem };
+        let message = format!("is not a known field; did you mean `{key}`?");
+        return FieldProblem { rule: message, ..problem };
     }
     problem
 }

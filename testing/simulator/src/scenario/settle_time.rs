@@ -9,7 +9,7 @@ use super::faults::MAX_CLOCK_STEP_MS;
 use super::{Component, Fault, FaultKind, Scenario, to_millis};
 use crate::world::topology::{MonitorConfig, MonitorIndex, Topology};
 use crate::world::truth::{FaultEffect, GroundTruth, agent_regions};
-use hyperverge_control_core::vantage::MIN_DISTRUST;
+use hyperverge_control_core::vantage::MIN_DISTRUST_DURATION;
 use hyperverge_protocol::monitor::Flap;
 
 /// Default time allowed for the system to recover after the last fault, in milliseconds.
@@ -37,9 +37,9 @@ pub(super) fn min_settle_time(scenario: &Scenario) -> MinSettleTime {
     if scenario.changes.is_empty() {
         return min_for_config(scenario);
     }
-    let before = min_for_config(scenario);
-    let after = min_for_config(&scenario.with_changes_applied());
-    if after.duration_ms > before.duration_ms { after } else { before }
+    let initial_minimum = min_for_config(scenario);
+    let final_minimum = min_for_config(&scenario.with_changes_applied());
+    if final_minimum.duration_ms > initial_minimum.duration_ms { final_minimum } else { initial_minimum }
 }
 
 fn min_for_config(scenario: &Scenario) -> MinSettleTime {
@@ -48,8 +48,8 @@ fn min_for_config(scenario: &Scenario) -> MinSettleTime {
     let has_infrastructure_fault = truth.effects.iter().any(disrupts_infrastructure);
     let mut minimum = match (has_infrastructure_fault, scenario.changes.is_empty()) {
         (true, _) => MinSettleTime {
-            duration_ms: MIN_DISTRUST.as_millis(),
-            reason: format!("an agent stays distrusted for {MIN_DISTRUST} ms"),
+            duration_ms: MIN_DISTRUST_DURATION.as_millis(),
+            reason: format!("an agent stays distrusted for {MIN_DISTRUST_DURATION} ms"),
         },
         (false, false) => MinSettleTime {
             duration_ms: SLACK_MS,
@@ -101,14 +101,14 @@ fn monitor_settle_time(
     let affects_monitor = |fault: &&FaultEffect| {
         fault.affects(monitor) || causes_false_failures(topology, fault, config)
     };
-    let failing: Vec<&FaultEffect> = truth.effects.iter().filter(affects_monitor).collect();
-    if failing.is_empty() && !is_disrupted {
+    let monitor_faults: Vec<&FaultEffect> = truth.effects.iter().filter(affects_monitor).collect();
+    if monitor_faults.is_empty() && !is_disrupted {
         return (0, "");
     }
 
     let policy = &config.monitor.spec.policy;
     let recovery_ms = i64::from(config.thresholds.recover_after) * config.interval;
-    if may_flap(truth, &failing, &policy.flap, config.thresholds.stale_after.as_millis()) {
+    if may_flap(truth, &monitor_faults, &policy.flap, config.thresholds.stale_after.as_millis()) {
         (
             recovery_ms.saturating_add(to_millis(policy.flap.settle)),
             "`recover_after` checks and `flap.settle`",
@@ -128,25 +128,25 @@ fn causes_false_failures(topology: &Topology, fault: &FaultEffect, config: &Moni
 }
 
 /// Returns `true` if `faults` could change a monitor's state often enough to count as flapping.
-fn may_flap(truth: &GroundTruth, failing: &[&FaultEffect], flap: &Flap, stale_after: i64) -> bool {
-    if flap.changes == 0 || failing.is_empty() {
+fn may_flap(truth: &GroundTruth, faults: &[&FaultEffect], flap: &Flap, stale_after: i64) -> bool {
+    if flap.changes == 0 || faults.is_empty() {
         return false;
     }
-    if failing.iter().any(|effect| effect.is_intermittent()) {
+    if faults.iter().any(|effect| effect.is_intermittent()) {
         return true;
     }
 
-    let mut transitions = transition_times(failing);
+    let mut transitions = transition_times(faults);
     // An infrastructure fault can break the quorum during an outage, and regaining the quorum
     // counts as a transition.
     let disruptions =
         truth.effects.iter().filter(|disruption| may_break_quorum(disruption, stale_after));
     for disruption in disruptions {
-        if failing
+        if faults
             .iter()
-            .any(|effect| effect.from < disruption.until && disruption.from < effect.until)
+            .any(|effect| effect.start_ms < disruption.end_ms && disruption.start_ms < effect.end_ms)
         {
-            transitions.push(disruption.until);
+            transitions.push(disruption.end_ms);
         }
     }
 
@@ -166,14 +166,14 @@ fn may_break_quorum(fault: &FaultEffect, stale_after: i64) -> bool {
     );
     let steps_clock = fault.kind == FaultKind::ControlClock;
     disrupts_infrastructure(fault)
-        && (breaks_checks || steps_clock || fault.until - fault.from >= stale_after)
+        && (breaks_checks || steps_clock || fault.end_ms - fault.start_ms >= stale_after)
 }
 
 /// Returns the times at which a target starts and stops failing, merging overlapping and adjacent
 /// faults.
-fn transition_times(failing: &[&FaultEffect]) -> Vec<i64> {
+fn transition_times(faults: &[&FaultEffect]) -> Vec<i64> {
     let mut spans: Vec<(i64, i64)> =
-        failing.iter().map(|fault| (fault.from, fault.until)).collect();
+        faults.iter().map(|fault| (fault.start_ms, fault.end_ms)).collect();
     spans.sort_unstable();
     let mut merged: Vec<(i64, i64)> = Vec::new();
     for (from, until) in spans {

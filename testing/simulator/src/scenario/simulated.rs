@@ -40,8 +40,8 @@ pub(super) fn check(scenario: &Scenario, errors: &mut ValidationErrors) {
     let defaults = default_spec();
     for (index, entry) in scenario.file.monitors.iter().enumerate() {
         let prefix = format!("monitors[{index}]");
-        find_ignored_fields(entry, &defaults, "", &mut |path, rule| {
-            errors.add(FieldProblem::new(format!("{prefix}.{path}"), rule));
+        find_ignored_fields(entry, &defaults, "", &mut |path, message| {
+            errors.add(FieldProblem::new(format!("{prefix}.{path}"), message));
         });
         check_copies(entry, &prefix, errors);
     }
@@ -51,12 +51,12 @@ pub(super) fn check(scenario: &Scenario, errors: &mut ValidationErrors) {
         check_monitor(scenario, monitor, errors);
         let (address, entry) =
             hosts.entry(monitor.host.as_str()).or_insert((&monitor.address, monitor.entry_index));
-        let rule = format!(
+        let message = format!(
             "must be what monitors[{entry}] says: `{}` resolves to {address} there",
             monitor.host
         );
         let is_consistent = **address == monitor.address;
-        errors.ensure(is_consistent, format!("{}.address", monitor.field_path()), rule);
+        errors.ensure(is_consistent, format!("{}.address", monitor.field_path()), message);
     }
 }
 
@@ -118,14 +118,14 @@ fn check_copies(entry: &Map<String, Value>, path: &str, errors: &mut ValidationE
         (Some(copies), Some(hosts)) => {
             let in_range = (1..=copies).contains(&hosts);
             errors.ensure(in_range, field("hosts"), "must be from 1 to `copies`");
-            let rule = "must have a `#`, which becomes the number of the host, for `hosts`";
-            errors.ensure(has_placeholder("target"), field("target"), rule);
+            let message = "must have a `#`, which becomes the number of the host, for `hosts`";
+            errors.ensure(has_placeholder("target"), field("target"), message);
         }
         (None, Some(_)) => errors.ensure(false, field("hosts"), "must have `copies` beside it"),
         (_, None) => {
             for key in ["target", "address"] {
-                let rule = "must have no `#` without `hosts`, of which it becomes the number";
-                errors.ensure(!has_placeholder(key), field(key), rule);
+                let message = "must have no `#` without `hosts`, of which it becomes the number";
+                errors.ensure(!has_placeholder(key), field(key), message);
             }
         }
     }
@@ -138,16 +138,16 @@ fn check_monitor(scenario: &Scenario, monitor: &Monitor, errors: &mut Validation
 
     let accepts_healthy_status =
         spec.expect.status.iter().any(|range| range.contains(HEALTHY_STATUS));
-    let rule = "must take 200, which a simulated target answers when it is well";
-    errors.ensure(accepts_healthy_status, format!("{path}.expect.status"), rule);
+    let message = "must take 200, which a simulated target answers when it is well";
+    errors.ensure(accepts_healthy_status, format!("{path}.expect.status"), message);
 
     let valid_address = monitor.address.parse::<IpAddr>().is_ok();
     errors.ensure(valid_address, format!("{path}.address"), "must be an IP address");
     let address_matches_host = monitor.needs_dns_lookup() || monitor.address == monitor.host;
-    let rule = "must be left out: the target names its address itself";
-    errors.ensure(address_matches_host, format!("{path}.address"), rule);
+    let message = "must be left out: the target names its address itself";
+    errors.ensure(address_matches_host, format!("{path}.address"), message);
 
     let valid_certificate = !entry.contains_key("certificate") || monitor.uses_tls();
-    let rule = "is shown only where TLS is spoken: by an https:// target, or kind tls";
-    errors.ensure(valid_certificate, format!("{path}.certificate"), rule);
+    let message = "is shown only where TLS is spoken: by an https:// target, or kind tls";
+    errors.ensure(valid_certificate, format!("{path}.certificate"), message);
 }

@@ -21,7 +21,7 @@ use hyperverge_protocol::problem::FieldProblem;
 /// Returns an error for each setting in `scenario` that has no effect.
 pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     let mut errors = ValidationErrors::default();
-    check_settle(scenario, &mut errors);
+    check_settle_time(scenario, &mut errors);
     simulated::check(scenario, &mut errors);
     check_routes(scenario, &mut errors);
     check_suppressions(scenario, &mut errors);
@@ -31,13 +31,13 @@ pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     for (index, fault) in scenario.faults.iter().enumerate() {
         let path = format!("faults[{index}]");
         let replica_allowed = fault.replica.is_none() || fault.kind.supports_key("replica");
-        let rule = format!("is not for `{}`", fault.kind.as_str());
-        errors.ensure(replica_allowed, format!("{path}.replica"), rule);
+        let message = format!("is not for `{}`", fault.kind.as_str());
+        errors.ensure(replica_allowed, format!("{path}.replica"), message);
         if fault.kind.component() == Component::Target {
             check_target_fault(world, index, fault, &path, &mut errors);
         } else if !has_effect(world, index, fault) {
-            let rule = "hits no check: no monitor that these agents watch has a name to look up";
-            errors.ensure(false, format!("{path}.kind"), rule);
+            let message = "hits no check: no monitor that these agents watch has a name to look up";
+            errors.ensure(false, format!("{path}.kind"), message);
         }
     }
     errors.into_vec()
@@ -98,9 +98,9 @@ fn has_effect(world: ResolvedScenario<'_>, index: usize, fault: &Fault) -> bool 
         FaultKind::AgentDns | FaultKind::AgentResolver => {
             fault_effects(world, index).any(|effect| {
                 let regions = crate::world::truth::agent_regions(world.0, &effect.agents);
-                let using_dns =
+                let dns_monitors =
                     world.0.monitors.iter().filter(|config| config.monitor.needs_dns_lookup());
-                using_dns.flat_map(|config| &config.regions).any(|region| regions.contains(region))
+                dns_monitors.flat_map(|config| &config.regions).any(|region| regions.contains(region))
             })
         }
         _ => true,
@@ -130,17 +130,17 @@ fn check_target_fault(
     let matches_any =
         |pattern: &str| topology.monitors.iter().any(|monitor| monitor.name().starts_with(pattern));
     for pattern in fault.monitors.iter().filter_map(|name| name.strip_suffix('*')) {
-        let rule = format!("names `{pattern}*`, which matches no monitor");
-        errors.ensure(matches_any(pattern), field("monitors"), rule);
+        let message = format!("names `{pattern}*`, which matches no monitor");
+        errors.ensure(matches_any(pattern), field("monitors"), message);
     }
     for network in &fault.networks {
         let mut addresses = topology.monitors.iter().map(|config| &config.monitor.address);
-        let rule = format!("names `{network}`, which matches no address");
+        let message = format!("names `{network}`, which matches no address");
         let has_match = addresses.any(|address| address.starts_with(network.as_str()));
-        errors.ensure(has_match, field("networks"), rule);
+        errors.ensure(has_match, field("networks"), message);
     }
 
-    let selected: Vec<MonitorIndex> = (0..topology.monitors.len())
+    let selected_monitors: Vec<MonitorIndex> = (0..topology.monitors.len())
         .filter(|monitor| selects_monitor(fault, &topology.monitors[*monitor]))
         .collect();
     let effects: Vec<&FaultEffect> = fault_effects(world, index).collect();
@@ -149,25 +149,25 @@ fn check_target_fault(
         fault.monitors.iter().any(|name| *name == *topology.monitors[*monitor].name())
     };
     for monitor in
-        selected.iter().filter(|monitor| is_listed_by_name(monitor) && !is_failing(monitor))
+        selected_monitors.iter().filter(|monitor| is_listed_by_name(monitor) && !is_failing(monitor))
     {
         let config = &topology.monitors[*monitor].monitor;
-        let rule = format!(
+        let message = format!(
             "names `{}`, which `{kind}` does not affect: {}",
             config.name(),
             no_effect_reason(fault, config)
         );
-        errors.ensure(false, field("monitors"), rule);
+        errors.ensure(false, field("monitors"), message);
     }
-    if let (Some(first), false) = (selected.first(), selected.iter().any(&is_failing)) {
+    if let (Some(first), false) = (selected_monitors.first(), selected_monitors.iter().any(&is_failing)) {
         let reason = no_effect_reason(fault, &topology.monitors[*first].monitor);
-        let rule = format!("affects none of the monitors it names: {reason}");
-        errors.ensure(selected.iter().any(&is_listed_by_name), field("kind"), rule);
+        let message = format!("affects none of the monitors it names: {reason}");
+        errors.ensure(selected_monitors.iter().any(&is_listed_by_name), field("kind"), message);
         return;
     }
 
-    let failing: Vec<MonitorIndex> = selected.into_iter().filter(is_failing).collect();
-    check_fault_regions(topology, fault, &effects, &failing, path, errors);
+    let failing_monitors: Vec<MonitorIndex> = selected_monitors.into_iter().filter(is_failing).collect();
+    check_fault_regions(topology, fault, &effects, &failing_monitors, path, errors);
 }
 
 /// Checks that the fault's regions overlap with the regions of the monitors that it affects.
@@ -175,35 +175,35 @@ fn check_fault_regions(
     topology: &Topology,
     fault: &Fault,
     effects: &[&FaultEffect],
-    failing: &[MonitorIndex],
+    failing_monitors: &[MonitorIndex],
     path: &str,
     errors: &mut ValidationErrors,
 ) {
     let checks_any_monitor = |region: &String| {
-        let mut regions = failing.iter().flat_map(|monitor| &topology.monitors[*monitor].regions);
+        let mut regions = failing_monitors.iter().flat_map(|monitor| &topology.monitors[*monitor].regions);
         regions.any(|index| topology.regions[*index].name == *region)
     };
     for region in &fault.regions {
-        let rule = format!("names `{region}`, which checks none of the fault's monitors");
-        errors.ensure(checks_any_monitor(region), format!("{path}.regions"), rule);
+        let message = format!("names `{region}`, which checks none of the fault's monitors");
+        errors.ensure(checks_any_monitor(region), format!("{path}.regions"), message);
     }
 
-    let listed_by_name = failing.iter().filter(|monitor| {
+    let listed_by_name = failing_monitors.iter().filter(|monitor| {
         fault.monitors.iter().any(|name| *name == *topology.monitors[**monitor].name())
     });
     for monitor in listed_by_name {
         let is_observed =
             effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor));
         let name = topology.monitors[*monitor].name();
-        let rule = format!("names `{name}`, which no region of this fault checks");
-        errors.ensure(is_observed, format!("{path}.monitors"), rule);
+        let message = format!("names `{name}`, which no region of this fault checks");
+        errors.ensure(is_observed, format!("{path}.monitors"), message);
     }
 
-    let any_observed = failing.iter().any(|monitor| {
+    let any_observed = failing_monitors.iter().any(|monitor| {
         effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor))
     });
     errors.ensure(
-        any_observed || failing.is_empty() || fault.providers.is_empty(),
+        any_observed || failing_monitors.is_empty() || fault.providers.is_empty(),
         format!("{path}.providers"),
         "name regions that check none of the fault's monitors",
     );
@@ -224,7 +224,7 @@ fn no_effect_reason(fault: &Fault, monitor: &Monitor) -> String {
 }
 
 /// Describes an outage of `monitor`, for testing whether routes and suppressions match it.
-fn outage_facts(monitor: &Monitor) -> IncidentAttributes {
+fn outage_attributes(monitor: &Monitor) -> IncidentAttributes {
     IncidentAttributes {
         subject: SubjectKind::Monitor,
         name: monitor.name().to_owned(),
@@ -244,15 +244,15 @@ fn check_routes(scenario: &Scenario, errors: &mut ValidationErrors) {
         }
         let applies_to_monitors =
             matcher.subject.is_empty() || matcher.subject.contains(&SubjectKind::Monitor);
-        let rule = "must name `monitor` beside `labels`: agents and regions have none";
-        errors.ensure(applies_to_monitors, format!("{path}.subject"), rule);
+        let message = "must name `monitor` beside `labels`: agents and regions have none";
+        errors.ensure(applies_to_monitors, format!("{path}.subject"), message);
 
         let label_matcher =
             RouteMatcher { labels: matcher.labels.clone(), ..RouteMatcher::default() };
         let is_match =
-            |monitor: &Monitor| label_matcher.mismatches(&outage_facts(monitor)).is_empty();
-        let rule = "must be labels of a monitor: none has all of them";
-        errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.labels"), rule);
+            |monitor: &Monitor| label_matcher.mismatches(&outage_attributes(monitor)).is_empty();
+        let message = "must be labels of a monitor: none has all of them";
+        errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.labels"), message);
     }
 }
 
@@ -260,28 +260,28 @@ fn check_suppressions(scenario: &Scenario, errors: &mut ValidationErrors) {
     for (path, entry) in scenario.suppressions() {
         let starts_in_time = to_millis(entry.at) < scenario.duration;
         errors.ensure(starts_in_time, format!("{path}.at"), "must be before the run ends");
-        let is_match = |monitor: &Monitor| entry.matchers.matches_incident(&outage_facts(monitor));
-        let rule = "must take a monitor: none matches all that they say";
-        errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.matchers"), rule);
+        let is_match = |monitor: &Monitor| entry.matchers.matches_incident(&outage_attributes(monitor));
+        let message = "must take a monitor: none matches all that they say";
+        errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.matchers"), message);
     }
 }
 
 /// Checks that `settle` fits within the run and is long enough for the monitors' policies.
-fn check_settle(scenario: &Scenario, errors: &mut ValidationErrors) {
+fn check_settle_time(scenario: &Scenario, errors: &mut ValidationErrors) {
     let remaining_ms = scenario.duration - scenario.last_disruption_at();
     if let Some(settle) = scenario.file.settle {
-        let rule = format!(
+        let message = format!(
             "must be at most what `duration` leaves after the last fault or change ({})",
             span_from_millis(remaining_ms.max(0))
         );
-        errors.ensure(scenario.settle_ms <= remaining_ms, "settle", rule);
+        errors.ensure(scenario.settle_ms <= remaining_ms, "settle", message);
 
         let minimum = settle_time::min_settle_time(scenario);
-        let rule = format!(
+        let message = format!(
             "must be at least {}: {}",
             span_from_millis(minimum.duration_ms),
             minimum.reason
         );
-        errors.ensure(to_millis(settle) >= minimum.duration_ms, "settle", rule);
+        errors.ensure(to_millis(settle) >= minimum.duration_ms, "settle", message);
     }
 }

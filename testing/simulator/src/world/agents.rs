@@ -72,8 +72,8 @@ impl World {
     }
 
     fn deliver_to_agent(&mut self, agent: AgentIndex, connection: u64, message: &DownlinkMessage) {
-        let current = self.agents[agent].process.as_ref().and_then(|process| process.connection);
-        if current == Some(connection) {
+        let current_connection = self.agents[agent].process.as_ref().and_then(|process| process.connection);
+        if current_connection == Some(connection) {
             let output = self.agents[agent].handle_message(&self.topology, message, self.now);
             self.apply_agent_output(agent, output);
         }
@@ -88,15 +88,15 @@ impl World {
     fn apply_agent_output(
         &mut self,
         agent: AgentIndex,
-        (actions, wake): (Vec<Action>, Option<i64>),
+        (actions, wake_at): (Vec<Action>, Option<i64>),
     ) {
         self.perform_actions(agent, actions);
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
-        let Some(wake) = wake else { return };
-        if process.wake_at.is_none_or(|at| wake < at || at <= self.now) {
-            process.wake_at = Some(wake);
-            self.queue.push(wake, Event::Wake { agent, epoch });
+        let Some(wake_at) = wake_at else { return };
+        if process.wake_at.is_none_or(|at| wake_at < at || at <= self.now) {
+            process.wake_at = Some(wake_at);
+            self.queue.push(wake_at, Event::Wake { agent, epoch });
         }
     }
 
@@ -163,7 +163,7 @@ impl World {
     fn connect_after(&mut self, agent: AgentIndex, delay_ms: i64) {
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
-        let attempt = process.reconnects.next_attempt();
+        let attempt = process.reconnect_backoff.next_attempt();
         let wait = if delay_ms >= 0 {
             delay_ms
         } else {
@@ -175,7 +175,7 @@ impl World {
 
     fn connect(&mut self, agent: AgentIndex) {
         let epoch = self.agents[agent].epoch;
-        self.counts.connects += 1;
+        self.counts.connection_attempts += 1;
         let is_partitioned = Links::partitioned_until(&self.truth, agent, self.now).is_some();
         let replica = if is_partitioned { None } else { self.control.pick_replica(self.now) };
         let Some(replica) = replica else {
@@ -189,17 +189,17 @@ impl World {
         };
 
         let connection = self.connections.len() as u64;
-        let accepted = Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
-        self.connections.push(accepted);
+        let new_connection = Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
+        self.connections.push(new_connection);
 
-        let up = self.links.arrival_time(
+        let uplink_arrival = self.links.arrival_time(
             &self.topology,
             &self.truth,
             agent,
             Direction::ToControlPlane,
             self.now,
         );
-        let down = self.links.arrival_time(
+        let downlink_arrival = self.links.arrival_time(
             &self.topology,
             &self.truth,
             agent,
@@ -207,7 +207,7 @@ impl World {
             self.now,
         );
         let round_trip =
-            up.zip(down).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
+            uplink_arrival.zip(downlink_arrival).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
         self.queue.push(self.now + round_trip, Event::Connected { agent, epoch, connection });
     }
 }

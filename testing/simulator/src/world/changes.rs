@@ -17,9 +17,9 @@ impl World {
         // Apply a monitor's changes in order. Each change creates one revision, so the revision
         // count shows whether all earlier changes have been applied.
         let monitor = self.scenario.changes[index].monitor;
-        let earlier =
+        let earlier_changes =
             self.scenario.changes[..index].iter().filter(|change| change.monitor == monitor);
-        let is_next = earlier.count() < self.control.db.monitor_revisions(monitor).count();
+        let is_next = earlier_changes.count() < self.control.db.monitor_revisions(monitor).count();
         let Some(replica) = replica.filter(|_| is_next) else {
             self.queue.push(self.now + RETRY_DELAY_MS, Event::Change(index));
             return;

@@ -68,7 +68,7 @@ impl World {
                 if let Some((work, attempt, delay)) = outcome.retry {
                     // Retries to acquire a lease or sign confirmation requests don't count as
                     // transaction conflicts.
-                    let is_waiting = matches!(work, Work::AcquireLease(_) | Work::SignOrders);
+                    let is_waiting = matches!(work, Work::AcquireLease(_) | Work::SignConfirmations);
                     self.counts.conflicts += u64::from(!is_waiting);
                     let retry = Event::Retry { replica, epoch, work, attempt };
                     self.queue.push(self.now + delay, retry);
@@ -96,14 +96,14 @@ impl World {
 
     /// Wakes the tasks that have new work as a result of `events`.
     pub(super) fn trigger_follow_up_work(&mut self, replica: usize, events: &[ControlEvent]) {
-        let has_new_intents = events
+        let has_new_notifications = events
             .iter()
-            .any(|event| matches!(event, ControlEvent::IntentChanged { outcome: None, .. }));
+            .any(|event| matches!(event, ControlEvent::NotificationRequestChanged { outcome: None, .. }));
         if events.iter().any(|event| matches!(event, ControlEvent::ConfirmationRequested { .. })) {
-            self.start_work(replica, Work::SignOrders, 1);
+            self.start_work(replica, Work::SignConfirmations, 1);
         }
-        if events.iter().any(|event| matches!(event, ControlEvent::OrdersSigned)) {
-            self.send_orders(replica);
+        if events.iter().any(|event| matches!(event, ControlEvent::ConfirmationsSigned)) {
+            self.send_confirmation_requests(replica);
         }
 
         let agents_changed = events.iter().any(|event| {
@@ -117,7 +117,7 @@ impl World {
         if assignments_changed {
             self.wake_task(replica, Task::SyncSessions);
         }
-        if has_new_intents {
+        if has_new_notifications {
             self.wake_task(replica, Task::Correlator);
         }
     }
@@ -127,18 +127,18 @@ impl World {
         work_items.into_iter().for_each(|work| self.start_work(replica, work, 1));
         if task == Task::SyncSessions {
             self.send_assignment_sets(replica);
-            self.send_orders(replica);
+            self.send_confirmation_requests(replica);
         }
     }
 
     /// Sends any unsent confirmation requests to the agents connected to the replica.
-    fn send_orders(&mut self, replica: usize) {
+    fn send_confirmation_requests(&mut self, replica: usize) {
         if self.control.is_database_reachable(self.now) {
-            let orders = self.control.take_unsent_orders(&self.topology, replica, self.now);
-            let send = |(connection, order)| {
-                self.send_to_agent(connection, DownlinkMessage::ConfirmationRequest(order))
+            let requests = self.control.take_unsent_confirmations(&self.topology, replica, self.now);
+            let send = |(connection, request)| {
+                self.send_to_agent(connection, DownlinkMessage::ConfirmationRequest(request))
             };
-            orders.into_iter().for_each(send);
+            requests.into_iter().for_each(send);
         }
     }
 
@@ -173,8 +173,8 @@ impl World {
     fn handle_agent_message(&mut self, replica: usize, connection: u64, message: UplinkMessage) {
         let Some(peer) = self.connection(connection) else { return };
         let agent = peer.agent;
-        if let UplinkMessage::Hello { boot_ms, set_version } = message {
-            return self.accept_session(replica, connection, agent, boot_ms, set_version);
+        if let UplinkMessage::Hello { boot_ms, assignments_version } = message {
+            return self.accept_session(replica, connection, agent, boot_ms, assignments_version);
         }
 
         let session = self.control.replicas[replica].sessions.get_mut(&agent);
@@ -208,7 +208,7 @@ impl World {
         connection: u64,
         agent: AgentIndex,
         boot_ms: i64,
-        set_version: i64,
+        assignments_version: i64,
     ) {
         if !self.control.is_database_reachable(self.now) {
             return self.send_to_agent(connection, DownlinkMessage::Closed);
@@ -220,7 +220,7 @@ impl World {
         }
         let session = Session {
             connection,
-            set_version,
+            assignments_version,
             has_pending_heartbeat: true,
             last_seen_at: self.now,
             ..Session::default()
@@ -253,8 +253,8 @@ impl World {
         let mut updates = Vec::new();
         for (agent, session) in &mut self.control.replicas[replica].sessions {
             let Some(set) = self.control.db.assignment_sets.get(agent) else { continue };
-            if set.version > session.set_version {
-                session.set_version = set.version;
+            if set.version > session.assignments_version {
+                session.assignments_version = set.version;
                 updates.push((session.connection, set.clone()));
             }
         }

@@ -17,8 +17,8 @@ impl World {
             }
             FaultKind::AgentSuspend => {
                 for agent in effect.agents {
-                    let asleep = &mut self.agents[agent].asleep_until;
-                    *asleep = (*asleep).max(Some(effect.until));
+                    let asleep_until = &mut self.agents[agent].asleep_until;
+                    *asleep_until = (*asleep_until).max(Some(effect.end_ms));
                 }
             }
             FaultKind::ControlCrash => {
@@ -29,8 +29,8 @@ impl World {
             }
             FaultKind::ControlPause => {
                 for replica in self.affected_replicas(fault.replica) {
-                    let paused = &mut self.control.replicas[replica].paused_until;
-                    *paused = (*paused).max(Some(effect.until));
+                    let paused_until = &mut self.control.replicas[replica].paused_until;
+                    *paused_until = (*paused_until).max(Some(effect.end_ms));
                 }
             }
             FaultKind::Database => {
@@ -38,7 +38,7 @@ impl World {
                 let from = outage
                     .filter(|(_, until)| self.now < *until)
                     .map_or(self.now, |period| period.0);
-                let until = outage.map_or(effect.until, |(_, until)| until.max(effect.until));
+                let until = outage.map_or(effect.end_ms, |(_, until)| until.max(effect.end_ms));
                 *outage = Some((from, until));
             }
             FaultKind::ControlClock => {
@@ -77,11 +77,11 @@ impl World {
     }
 
     /// Returns `true` if another fault of the given kind is active.
-    fn has_other_active_fault(&self, kind: FaultKind, except: usize, agent: Option<usize>) -> bool {
+    fn has_other_active_fault(&self, kind: FaultKind, excluded_index: usize, agent: Option<usize>) -> bool {
         self.truth.effects.iter().enumerate().any(|(index, effect)| {
-            index != except
+            index != excluded_index
                 && effect.kind == kind
-                && (effect.from..effect.until).contains(&self.now)
+                && (effect.start_ms..effect.end_ms).contains(&self.now)
                 && agent.is_none_or(|agent| effect.agents.contains(&agent))
         })
     }

@@ -73,7 +73,7 @@ impl Links {
         let partitions = truth
             .active_agent_faults(agent, now)
             .filter(|fault| fault.kind == FaultKind::Partition);
-        let until = partitions.map(|fault| fault.until).max()?;
+        let until = partitions.map(|fault| fault.end_ms).max()?;
         // Another partition may start just as this one ends.
         Self::partitioned_until(truth, agent, until).or(Some(until))
     }

@@ -127,7 +127,8 @@ pub struct RunStats {
     pub transactions: u64,
     /// Number of transactions retried after a conflict.
     pub conflicts: u64,
-    pub connects: u64,
+    #[serde(rename = "connects")]
+pub connection_attempts: u64,
 }
 
 /// The complete state of a simulation.
@@ -150,7 +151,7 @@ pub struct World {
     connected: Vec<bool>,
     probe_rng: Random,
     rules: Vec<Box<dyn Rule>>,
-    retries: Option<RetryPolicy>,
+    retry_policy: Option<RetryPolicy>,
 }
 
 impl World {
@@ -172,7 +173,7 @@ impl World {
             connected: vec![false; topology.agents.len()],
             probe_rng: Random::new(options.seed, Stream::Probes),
             rules: Vec::new(),
-            retries: None,
+            retry_policy: None,
             scenario: scenario.clone(),
             topology,
             truth,
@@ -193,8 +194,8 @@ impl World {
 
     fn schedule_initial_events(&mut self) {
         for (index, effect) in self.truth.effects.iter().enumerate() {
-            self.queue.push(effect.from, Event::FaultStarted(index));
-            self.queue.push(effect.until, Event::FaultEnded(index));
+            self.queue.push(effect.start_ms, Event::FaultStarted(index));
+            self.queue.push(effect.end_ms, Event::FaultEnded(index));
         }
         for (index, change) in self.scenario.changes.iter().enumerate() {
             self.queue.push(change.at, Event::Change(index));

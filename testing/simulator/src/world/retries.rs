@@ -19,15 +19,15 @@ pub struct RetryPolicy {
 
 impl World {
     /// Makes all agents retry failed checks.
-    pub fn set_retry_policy(&mut self, retries: RetryPolicy) {
-        self.retries = Some(retries);
+    pub fn set_retry_policy(&mut self, policy: RetryPolicy) {
+        self.retry_policy = Some(policy);
     }
 
     /// Runs a check starting now, including any retries, and returns the final response.
     pub(super) fn run_check(&mut self, monitor: MonitorIndex, agent: AgentIndex) -> CheckResponse {
         let mut elapsed = 0;
         let mut attempt = 1;
-        let mut wait = self.retries.map_or(0, |retries| retries.initial_delay_ms);
+        let mut wait = self.retry_policy.map_or(0, |retries| retries.initial_delay_ms);
         loop {
             let at = self.now + elapsed;
             let response =
@@ -36,7 +36,7 @@ impl World {
             elapsed += response.duration_ms;
 
             let failed = !matches!(response.outcome, Outcome::Ok | Outcome::Degraded);
-            let retry = self.retries.filter(|policy| failed && attempt < policy.max_attempts);
+            let retry = self.retry_policy.filter(|policy| failed && attempt < policy.max_attempts);
             let Some(retries) = retry else {
                 return CheckResponse { duration_ms: elapsed, ..response };
             };

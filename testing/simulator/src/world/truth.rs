@@ -38,8 +38,8 @@ pub struct FaultEffect {
     pub fault_index: usize,
     pub kind: FaultKind,
     /// Start time, in milliseconds since the start of the run.
-    pub from: i64,
-    pub until: i64,
+    pub start_ms: i64,
+    pub end_ms: i64,
     /// Fraction of requests affected.
     pub failure_rate: f64,
     /// The affected monitors, sorted by index. Empty except for target faults.
@@ -110,7 +110,7 @@ impl GroundTruth {
         until: i64,
     ) -> bool {
         self.faults_in_region(monitor, region)
-            .any(|effect| effect.from < until && effect.until > from)
+            .any(|effect| effect.start_ms < until && effect.end_ms > from)
     }
 
     /// Returns `true` if `monitor` fails intermittently in `region` at any time between `from` and
@@ -123,7 +123,7 @@ impl GroundTruth {
         until: i64,
     ) -> bool {
         let mut effects = self.faults_in_region(monitor, region);
-        effects.any(|effect| effect.is_intermittent() && effect.from < until && effect.until > from)
+        effects.any(|effect| effect.is_intermittent() && effect.start_ms < until && effect.end_ms > from)
     }
 
     /// Returns the faults that affect `monitor` in any region at time `at`.
@@ -156,7 +156,7 @@ impl GroundTruth {
         self.by_agent[agent]
             .iter()
             .map(|index| &self.effects[*index])
-            .filter(move |effect| (effect.from..effect.until).contains(&at))
+            .filter(move |effect| (effect.start_ms..effect.end_ms).contains(&at))
     }
 
     /// Returns `true` if `agent` had a fault matching `predicate` between `from` and `until`.
@@ -170,7 +170,7 @@ impl GroundTruth {
         self.by_agent[agent]
             .iter()
             .map(|index| &self.effects[*index])
-            .any(|effect| effect.from < until && effect.until >= from && predicate(effect.kind))
+            .any(|effect| effect.start_ms < until && effect.end_ms >= from && predicate(effect.kind))
     }
 
     /// Simulates a check that starts at time `at`.
@@ -202,7 +202,7 @@ impl GroundTruth {
                 None => extra_latency += effect.definition.latency.map_or(0, to_millis),
             }
         }
-        response_after(config, base_latency + extra_latency)
+        response_with_latency(config, base_latency + extra_latency)
     }
 }
 
@@ -220,13 +220,13 @@ impl FaultEffect {
     /// Returns `true` if the fault is active at time `at`. A flapping fault is only active in its
     /// down phases.
     pub fn is_active(&self, at: i64) -> bool {
-        if !(self.from..self.until).contains(&at) {
+        if !(self.start_ms..self.end_ms).contains(&at) {
             return false;
         }
         let (Some(down), Some(up)) = (self.definition.down, self.definition.up) else {
             return true;
         };
-        (at - self.from) % (to_millis(down) + to_millis(up)).max(1) < to_millis(down)
+        (at - self.start_ms) % (to_millis(down) + to_millis(up)).max(1) < to_millis(down)
     }
 }
 
@@ -251,8 +251,8 @@ fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultE
     let effect = FaultEffect {
         fault_index: index,
         kind: fault.kind,
-        from: fault.start_ms(),
-        until: fault.end_ms(),
+        start_ms: fault.start_ms(),
+        end_ms: fault.end_ms(),
         failure_rate: fault.failure_rate,
         monitors: Vec::new(),
         regions: Vec::new(),
@@ -280,9 +280,9 @@ fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultE
 
     let by_level = [FailureLevel::Down, FailureLevel::Degraded]
         .map(|failure| (failure, monitors_at_level(failure)));
-    let non_empty = by_level.into_iter().filter(|(_, monitors)| !monitors.is_empty());
+    let affected_levels = by_level.into_iter().filter(|(_, monitors)| !monitors.is_empty());
     let effects =
-        non_empty.map(|(failure, monitors)| FaultEffect { failure, monitors, ..effect.clone() });
+        affected_levels.map(|(failure, monitors)| FaultEffect { failure, monitors, ..effect.clone() });
     let effects: Vec<FaultEffect> = effects.collect();
     if effects.is_empty() { vec![effect] } else { effects }
 }
@@ -320,7 +320,7 @@ fn failure_level(fault: &Fault, monitor: &MonitorConfig) -> Option<FailureLevel>
         // ICMP checks don't open a connection, so they are unaffected.
         FaultKind::Refuse | FaultKind::Reset | FaultKind::Flap => down_if(spec.kind != Kind::Icmp),
         FaultKind::Slow => {
-            let response = response_after(
+            let response = response_with_latency(
                 monitor,
                 (monitor.max_response_ms / 5).saturating_add(fault.latency.map_or(0, to_millis)),
             );
@@ -335,7 +335,7 @@ fn failure_level(fault: &Fault, monitor: &MonitorConfig) -> Option<FailureLevel>
 }
 
 /// Returns the result of a check whose response takes `duration_ms`.
-fn response_after(monitor: &MonitorConfig, duration_ms: i64) -> CheckResponse {
+fn response_with_latency(monitor: &MonitorConfig, duration_ms: i64) -> CheckResponse {
     let spec = &monitor.monitor.spec;
     let exceeds = |limit: Option<_>| limit.is_some_and(|limit| duration_ms > to_millis(limit));
     let (outcome, reason) = if duration_ms >= monitor.timeout {

@@ -194,9 +194,9 @@ fn verdicts_match_documented_schema() {
                    since_ms integer, vote text";
     let verdicts = assert_array_schema(&report, "verdicts", schema);
     let is_shop_down = |verdict: &&Value| verdict["monitor"] == "shop" && verdict["to"] == "down";
-    let down: Vec<&Value> = verdicts.iter().filter(is_shop_down).collect();
-    assert_eq!(down.len(), 1, "{verdicts:?}");
-    assert_eq!(down[0]["scope"], "regional");
+    let down_verdicts: Vec<&Value> = verdicts.iter().filter(is_shop_down).collect();
+    assert_eq!(down_verdicts.len(), 1, "{verdicts:?}");
+    assert_eq!(down_verdicts[0]["scope"], "regional");
 }
 
 #[test]
@@ -216,16 +216,16 @@ fn incidents_and_groups_match_documented_schema() {
     let groups = assert_array_schema(&report, "groups", group_schema);
     let members = groups[0]["members"].as_array().unwrap();
     let is_member = |incident: &&Value| members.contains(&incident["id"]);
-    let grouped: Vec<&Value> = incidents.iter().filter(is_member).collect();
+    let grouped_incidents: Vec<&Value> = incidents.iter().filter(is_member).collect();
     let subjects: BTreeSet<&str> =
-        grouped.iter().flat_map(|incident| incident["subject"].as_str()).collect();
+        grouped_incidents.iter().flat_map(|incident| incident["subject"].as_str()).collect();
     assert_eq!(subjects, ["account", "shop"].into());
     assert!(
-        grouped
+        grouped_incidents
             .iter()
             .all(|incident| incident["widest_scope"] == "regional" && incident["paged"] == true)
     );
-    assert!(grouped.iter().all(|incident| incident["group"] == groups[0]["id"]));
+    assert!(grouped_incidents.iter().all(|incident| incident["group"] == groups[0]["id"]));
 
     let is_region_incident = |incident: &&Value| {
         incident["subject_kind"] == "region" && incident["subject"] == "ap-south"
@@ -239,11 +239,11 @@ fn notifications_match_documented_schema() {
     let schema = "at_ms integer, kind text, incident integer, group integer|null, subjects list, \
                 channels list, summary text, group_wait_ms integer, opening_included bool, \
                 quiet bool";
-    let pages = assert_array_schema(&report, "pages", schema);
-    let kinds: Vec<&Value> = pages.iter().map(|page| &page["kind"]).collect();
+    let notifications = assert_array_schema(&report, "pages", schema);
+    let kinds: Vec<&Value> = notifications.iter().map(|notification| &notification["kind"]).collect();
     assert_eq!(kinds, ["opened", "resolved"]);
-    assert_eq!(pages[0]["group"], report["groups"][0]["id"]);
-    assert_eq!(pages[0]["channels"], serde_json::json!(["default"]));
+    assert_eq!(notifications[0]["group"], report["groups"][0]["id"]);
+    assert_eq!(notifications[0]["channels"], serde_json::json!(["default"]));
     assert_array_schema(&report, "held", "at_ms integer, incident integer, kind text, reason text");
 }
 
@@ -294,7 +294,7 @@ fn unmet_expectation_exits_with_code_1() {
 }
 
 #[test]
-fn detection_expectation_fails_without_detectable_fault() {
+fn detected_within_expectation_fails_if_no_fault_reaches_quorum() {
     let single_region =
         SCENARIO.replace(r#"regions = ["eu-west", "us-east"]"#, r#"regions = ["eu-west"]"#);
     let file = TempFile::new("nothing.toml", &single_region);
@@ -305,9 +305,9 @@ fn detection_expectation_fails_without_detectable_fault() {
 
 #[test]
 fn invalid_scenario_exits_with_code_2_and_reports_field() {
-    let invalid = SCENARIO.replacen("at = \"4m\"", "at = \"4m\"\nby = \"3s\"", 1);
-    let invalid = invalid.replace("interval = \"30s\"", "intervall = \"30s\"");
-    let file = TempFile::new("wrong.toml", &invalid.replace("intervall", "interval"));
+    let invalid_scenario = SCENARIO.replacen("at = \"4m\"", "at = \"4m\"\nby = \"3s\"", 1);
+    let invalid_scenario = invalid_scenario.replace("interval = \"30s\"", "intervall = \"30s\"");
+    let file = TempFile::new("wrong.toml", &invalid_scenario.replace("intervall", "interval"));
     for command in ["run", "check"] {
         let output = run_simulator(&[command, file.path()]);
         assert_eq!(output.status.code(), Some(2));
@@ -317,14 +317,14 @@ fn invalid_scenario_exits_with_code_2_and_reports_field() {
         assert!(stderr.contains("faults[0].by is not for `refuse`"), "{stderr}");
     }
 
-    let misspelt = TempFile::new("misspelt.toml", &invalid);
-    let output = run_simulator(&["run", misspelt.path(), "--json"]);
+    let misspelt_file = TempFile::new("misspelt.toml", &invalid_scenario);
+    let output = run_simulator(&["run", misspelt_file.path(), "--json"]);
     assert_eq!((output.status.code(), as_utf8(&output.stdout)), (Some(2), ""));
-    let rule = "monitors[0].intervall is not a known field; did you mean `interval`?";
-    assert!(as_utf8(&output.stderr).contains(rule), "{}", as_utf8(&output.stderr));
+    let message = "monitors[0].intervall is not a known field; did you mean `interval`?";
+    assert!(as_utf8(&output.stderr).contains(message), "{}", as_utf8(&output.stderr));
 
-    let syntax = TempFile::new("syntax.toml", "regions = [");
-    assert_eq!(run_simulator(&["run", syntax.path()]).status.code(), Some(2));
+    let malformed_file = TempFile::new("syntax.toml", "regions = [");
+    assert_eq!(run_simulator(&["run", malformed_file.path()]).status.code(), Some(2));
 }
 
 #[test]

@@ -21,18 +21,18 @@ fn notification_snapshots_are_up_to_date() {
     for scenario in scenarios {
         let name = scenario.file_stem().unwrap().to_str().unwrap();
         let example = manifest_dir.join(format!("../../docs/reference/notifications/{name}.md"));
-        let committed = if example.exists() {
+        let snapshot_path = if example.exists() {
             example
         } else {
             manifest_dir.join(format!("tests/notifications/{name}.md"))
         };
-        let committed = std::fs::read_to_string(&committed).unwrap();
+        let snapshot = std::fs::read_to_string(&snapshot_path).unwrap();
 
         let rendered = render_page(&load(&scenario).unwrap());
         let first_difference =
-            committed.lines().zip(rendered.lines()).find(|(expected, actual)| expected != actual);
+            snapshot.lines().zip(rendered.lines()).find(|(expected, actual)| expected != actual);
         assert!(
-            committed == rendered,
+            snapshot == rendered,
             "{name}: `make notifications` writes it anew; first {first_difference:?}"
         );
     }

@@ -10,7 +10,7 @@ use hyperverge_sim::scenario::read;
 const FAULT_START_MS: i64 = 780_000;
 
 /// Returns the delay from the failure to the outage alert on the default channel, in milliseconds.
-fn alert_delay(regions: usize, failing: usize, offline: bool) -> Option<i64> {
+fn alert_delay(regions: usize, failing_regions: usize, has_offline_region: bool) -> Option<i64> {
     let names: Vec<String> = (1..=regions).map(|number| format!("r{number}")).collect();
     let toml_list = |names: &[String]| format!("{names:?}");
     let mut text = format!(
@@ -29,19 +29,19 @@ fn alert_delay(regions: usize, failing: usize, offline: bool) -> Option<i64> {
         regions = {}
         "#,
         toml_list(&names),
-        toml_list(&names[..failing])
+        toml_list(&names[..failing_regions])
     );
-    if offline {
-        let last = toml_list(&names[regions - 1..]);
+    if has_offline_region {
+        let last_region = toml_list(&names[regions - 1..]);
         text.push_str(&format!(
-            "\n[[faults]]\nkind = \"partition\"\nat = \"4m\"\nfor = \"17m\"\nregions = {last}\n"
+            "\n[[faults]]\nkind = \"partition\"\nat = \"4m\"\nfor = \"17m\"\nregions = {last_region}\n"
         ));
     }
 
     let report = simulate(&read(&text, "table").unwrap(), 1);
     assert_eq!(report.violations, Vec::<String>::new(), "{text}");
-    let mut pages = report.pages.iter();
-    let page = pages.find(|page| {
+    let mut notifications = report.notifications.iter();
+    let page = notifications.find(|page| {
         page.kind == "opened" && page.subjects.iter().any(|subject| subject == "shop")
     });
     page.map(|page| page.at_ms - FAULT_START_MS)
@@ -51,7 +51,7 @@ fn alert_delay(regions: usize, failing: usize, offline: bool) -> Option<i64> {
 fn alert_delays_match_documented_quorum_table() {
     const IMMEDIATELY: std::ops::Range<i64> = 0..60_000;
     const AFTER_TWO_MINUTES: std::ops::Range<i64> = 120_000..190_000;
-    for (regions, failing, online, with_one_offline) in [
+    for (regions, failing, delay_if_all_online, delay_if_one_offline) in [
         (1, 1, Some(IMMEDIATELY), None),
         (2, 1, None, Some(Some(AFTER_TWO_MINUTES))),
         (2, 2, Some(IMMEDIATELY), None),
@@ -61,7 +61,7 @@ fn alert_delays_match_documented_quorum_table() {
         (5, 2, None, Some(Some(AFTER_TWO_MINUTES))),
         (5, 3, Some(IMMEDIATELY), Some(Some(IMMEDIATELY))),
     ] {
-        for (offline, expected) in [(false, Some(online)), (true, with_one_offline)] {
+        for (offline, expected) in [(false, Some(delay_if_all_online)), (true, delay_if_one_offline)] {
             let Some(expected) = expected else { continue };
             let delay = alert_delay(regions, failing, offline);
             let context = format!("{failing} of {regions} fail, one offline: {offline}; {delay:?}");

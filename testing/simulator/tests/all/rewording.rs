@@ -45,12 +45,12 @@ fn spec() -> MonitorSpec {
 }
 
 fn failure_for_response(status: u16, body: &str) -> FailureMessage {
-    let judge = Evaluator::new(&spec()).unwrap();
+    let evaluator = Evaluator::new(&spec()).unwrap();
     let observation = Observation::new(Outcome::Ok, None, "");
-    let answer = ResponseData { body: body.as_bytes(), ..ResponseData::default() };
-    let failure = judge
+    let response = ResponseData { body: body.as_bytes(), ..ResponseData::default() };
+    let failure = evaluator
         .check_status(status)
-        .and_then(|()| judge.evaluate(&observation, &answer, 0))
+        .and_then(|()| evaluator.evaluate(&observation, &response, 0))
         .unwrap_err();
     FailureMessage { text: failure.message, metadata: failure.metadata }
 }
@@ -98,9 +98,9 @@ fn result_row(reason: Reason, message: FailureMessage, sample: &'static str) -> 
 /// Ingests the row, and returns its report as if the check had run in `slot`.
 fn ingest(row: &ResultRow, slot: i64) -> CheckReport {
     let slots = Slots::new(Timestamp::UNIX_EPOCH, INTERVAL);
-    let assigned =
+    let assigned_slots =
         AssignedSlots { monitor_id: MONITOR, revision: 1, slots, first_slot: 0, last_slot: None };
-    let validator = RowValidator::new([assigned], BTreeMap::new(), None, slot_start(2));
+    let validator = RowValidator::new([assigned_slots], BTreeMap::new(), None, slot_start(2));
     let Some(SlotReport::Check(check)) = validator.validate_row(row).unwrap().report else {
         unreachable!("a dated row always has a check report");
     };
@@ -136,7 +136,7 @@ fn alert_cause(row: &ResultRow) -> String {
 }
 
 #[test]
-fn rewording_does_not_change_causes() {
+fn rewording_failure_message_does_not_change_alert_cause() {
     let status = failure_for_response(502, "");
     let step = Context::Step { number: 2, name: "pay".to_owned() };
     let slow = Observed::ResponseTime { ms: 950, slow_phase: Some(SlowPhase::Connect) };
@@ -166,7 +166,7 @@ fn rewording_does_not_change_causes() {
 }
 
 #[test]
-fn rewording_does_not_change_grouping_by_server() {
+fn rewording_failure_message_still_identifies_failing_server() {
     let rule = FailureRateRule::new(&spec(), &[Some(REGION)]).unwrap();
     let message = failure_for_response(502, "").with_node("web-3");
 
@@ -179,31 +179,31 @@ fn rewording_does_not_change_grouping_by_server() {
             details: None,
             ..failure.clone()
         };
-        let mut recent = RecentChecks::default();
+        let mut recent_checks = RecentChecks::default();
         for slot in 1..=240 {
             let row = if slot % 3 == 0 { &failure } else { &success };
-            recent.record(REGION, &ingest(row, slot), &rule);
+            recent_checks.record(REGION, &ingest(row, slot), &rule);
         }
 
-        let summary = recent.message().unwrap();
+        let summary = recent_checks.message().unwrap();
         assert!(summary.contains("answers 502, always from web-3"), "{summary}");
     }
 }
 
 #[test]
-fn rewording_does_not_change_redaction() {
+fn rewording_failure_message_does_not_change_secret_redaction() {
     let body = json!({ "id": format!("é {API_KEY}"), "token": "b1" }).to_string();
     let step = Context::Step { number: 1, name: "pay".to_owned() };
     let assertion = failure_for_response(200, &body).with_context(step);
     let greeting = "auth.example:25 answered: build 20260101a wants token=k4Jq81LmZ".into();
 
-    for (message, ending) in [
+    for (message, expected_suffix) in [
         (assertion, r#".id is "é ***", response.json().token is "***""#),
         (greeting, "auth.example:25 answered: build 20260101a wants token=***"),
     ] {
         let mut reworded = result_row(Reason::Response, reword(&message), "");
         let original = result_row(Reason::Response, message, "");
-        assert!(original.message.ends_with(ending), "{}", original.message);
+        assert!(original.message.ends_with(expected_suffix), "{}", original.message);
 
         // Redact the row again, as the gateway does for the results of test runs.
         redact_row(&mut reworded);

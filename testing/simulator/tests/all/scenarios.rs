@@ -19,8 +19,8 @@ fn scenario_files(dir: &str) -> Vec<PathBuf> {
 fn run_and_verify(scenario: &Scenario) -> Report {
     let report = simulate(scenario, scenario.seed);
     assert_eq!(report.violations, [""; 0], "{}", scenario.name);
-    let unmet: Vec<_> = report.expectations.iter().filter(|expectation| !expectation.met).collect();
-    assert!(unmet.is_empty(), "{}: {unmet:?}", scenario.name);
+    let unmet_expectations: Vec<_> = report.expectations.iter().filter(|expectation| !expectation.met).collect();
+    assert!(unmet_expectations.is_empty(), "{}: {unmet_expectations:?}", scenario.name);
     report
 }
 
@@ -40,7 +40,7 @@ fn example_scenarios_meet_expectations() {
 }
 
 #[test]
-fn failing_quorum_stays_trusted_across_seeds() {
+fn agents_reporting_real_regional_outage_are_not_marked_faulty() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/regional-many.toml");
     let scenario = load(&path).unwrap();
     for seed in 1..=8 {
@@ -60,7 +60,7 @@ fn every_fault_kind_has_documented_example() {
     };
 
     let mut all_examples = BTreeSet::new();
-    let mut documented = BTreeSet::new();
+    let mut documented_kinds = BTreeSet::new();
     for row in faults.lines().filter(|line| line.starts_with("| `")) {
         let cells: Vec<&str> = row.trim_matches('|').split('|').collect();
         let kinds = code_spans(cells[0]);
@@ -72,16 +72,16 @@ fn every_fault_kind_has_documented_example() {
         }
         assert!(kinds.is_subset(&covered_kinds), "{kinds:?} are not all in {examples:?}");
         all_examples.extend(examples);
-        documented.extend(kinds);
+        documented_kinds.extend(kinds);
     }
 
     for path in scenario_files("scenarios") {
         let scenario = load(&path).unwrap();
         for fault in &scenario.faults {
-            assert!(documented.contains(&fault.kind.as_str()), "{}", scenario.name);
+            assert!(documented_kinds.contains(&fault.kind.as_str()), "{}", scenario.name);
         }
     }
-    assert_eq!(documented.len(), 21, "{documented:?}");
+    assert_eq!(documented_kinds.len(), 21, "{documented_kinds:?}");
 }
 
 /// The same fault can take one monitor down, degrade another and leave a third unaffected.
@@ -121,7 +121,7 @@ fn slow_fault_impact_depends_on_monitor_thresholds() {
     let names = |name: &str| vec![name.to_owned()];
     assert_eq!(effects, [(Some("down"), names("strict")), (Some("degraded"), names("patient"))]);
     let detections: Vec<_> =
-        report.detections.iter().map(|detection| (detection.failure, detection.detected)).collect();
+        report.detections.iter().map(|detection| (detection.failure, detection.detected_count)).collect();
     assert_eq!(detections, [("down", 1), ("degraded", 1)]);
     let outages = report
         .incidents
@@ -144,9 +144,9 @@ fn shared_upstream_outage_sends_one_alert() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/shared-upstream.toml");
     let text = std::fs::read_to_string(path).unwrap().replace("2800", "700");
     let report = run_and_verify(&read(&text, LARGE_SCENARIO).unwrap());
-    let opened: Vec<_> = report.pages.iter().filter(|page| page.kind == "opened").collect();
-    assert_eq!(opened.len(), 1);
-    assert!(opened[0].group.is_some());
+    let outage_alerts: Vec<_> = report.notifications.iter().filter(|page| page.kind == "opened").collect();
+    assert_eq!(outage_alerts.len(), 1);
+    assert!(outage_alerts[0].group.is_some());
 }
 
 #[test]
@@ -174,13 +174,13 @@ fn minimal_scenario_runs_without_incidents() {
         target = "https://shop.example.com"
     "#;
     let report = run_and_verify(&read(text, "minimal").unwrap());
-    assert_eq!((report.pages.len(), report.incidents.len()), (0, 0));
+    assert_eq!((report.notifications.len(), report.incidents.len()), (0, 0));
     assert!(report.counts.checks > 0);
 }
 
 /// Each case is an invalid scenario and the text that its error must contain.
 #[test]
-fn validation_errors_include_field_and_rule() {
+fn validation_errors_include_field_and_reason() {
     let scenario = |header: &str, monitor: &str, fault: &str| {
         format!(
             "{header}\nregions = [\"eu-west\", \"us-east\"]\n[[monitors]]\nname = \"shop\"\n\

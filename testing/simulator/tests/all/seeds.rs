@@ -12,10 +12,10 @@ fn assert_invariants_hold(seeds: Range<u64>) {
     assert_eq!(summary.seeds, count);
 
     for (label, count) in [
-        ("notices", summary.pages),
+        ("notices", summary.notifications_sent),
         ("checks of bursts", summary.confirmation_checks),
         ("conflicts", summary.conflicts),
-        ("votes lost", summary.votes_lost),
+        ("votes lost", summary.agents_distrusted),
         ("incidents about agents", summary.agent_incidents),
         ("incidents about regions", summary.region_incidents),
         ("groups", summary.groups),
@@ -65,7 +65,7 @@ fn partial_outages_are_notified_once() {
 fn hourly_monitor_recovers_within_minutes() {
     let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/recheck.toml");
     let report = command::simulate(&command::load(&file).unwrap(), 1);
-    let [opened, resolved] = &report.pages[..] else { panic!("{:?}", report.pages) };
-    assert!(resolved.at_ms - opened.at_ms < 360_000, "{:?}", report.pages);
+    let [opened, resolved] = &report.notifications[..] else { panic!("{:?}", report.notifications) };
+    assert!(resolved.at_ms - opened.at_ms < 360_000, "{:?}", report.notifications);
     assert!(report.confirmations_requested <= 8, "{}", report.confirmations_requested);
 }

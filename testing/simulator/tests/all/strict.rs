@@ -208,7 +208,7 @@ fn rejects_faults_that_affect_no_monitor() {
 
 /// A fault only affects monitors whose protocol it applies to and whose expectations it violates.
 #[test]
-fn fault_kind_must_apply_to_monitor() {
+fn rejects_fault_kind_that_cannot_affect_monitor() {
     let monitor = |extra: &str| format!("{REGIONS}[[monitors]]\nname = \"a\"\n{extra}\n");
     let fault = |kind: &str| {
         format!("[[faults]]\nkind = \"{kind}\"\nat = \"5m\"\nfor = \"1m\"\nmonitors = [\"a\"]\n")
@@ -229,9 +229,9 @@ fn fault_kind_must_apply_to_monitor() {
         "faults[0].monitors names `a`, which `status`",
     );
 
-    let tolerant = monitor("target = \"http://a.example\"\nexpect.status = [\"200-599\"]");
+    let accepts_any_status = monitor("target = \"http://a.example\"\nexpect.status = [\"200-599\"]");
     assert_rejected(
-        &format!("{tolerant}{}", fault("status")),
+        &format!("{accepts_any_status}{}", fault("status")),
         "faults[0].monitors names `a`, which `status`",
     );
 }
@@ -275,31 +275,31 @@ fn rejects_monitor_settings_ignored_by_simulator() {
 }
 
 #[test]
-fn rejects_inconsistent_simulator_keys() {
+fn rejects_conflicting_monitor_host_and_address_settings() {
     let scenario =
         |extra: &str| format!("{REGIONS}[[monitors]]\nname = \"a\"\ninterval = \"30s\"\n{extra}\n");
-    let templated = "target = \"http://www.site-#.example\"";
-    let plain = "target = \"http://www.site.example\"";
+    let templated_target = "target = \"http://www.site-#.example\"";
+    let plain_target = "target = \"http://www.site.example\"";
     for (text, expected) in [
         (
-            scenario(&format!("{plain}\nhosts = 3")),
+            scenario(&format!("{plain_target}\nhosts = 3")),
             "monitors[0].hosts must have `copies` beside it",
         ),
         (
-            scenario(&format!("{templated}\ncopies = 3\nhosts = 4")),
+            scenario(&format!("{templated_target}\ncopies = 3\nhosts = 4")),
             "monitors[0].hosts must be from 1 to `copies`",
         ),
         (
-            scenario(&format!("{plain}\ncopies = 3\nhosts = 3")),
+            scenario(&format!("{plain_target}\ncopies = 3\nhosts = 3")),
             "monitors[0].target must have a `#`",
         ),
         (
-            scenario(&format!("{templated}\ncopies = 3")),
+            scenario(&format!("{templated_target}\ncopies = 3")),
             "monitors[0].target must have no `#` without `hosts`",
         ),
-        (scenario(&format!("{plain}\ncopies = 0")), "monitors[0].copies must be from 1"),
+        (scenario(&format!("{plain_target}\ncopies = 0")), "monitors[0].copies must be from 1"),
         (
-            scenario(&format!("{plain}\ncertificate = \"wild\"")),
+            scenario(&format!("{plain_target}\ncertificate = \"wild\"")),
             "monitors[0].certificate is shown only where TLS is spoken",
         ),
         (
@@ -317,13 +317,13 @@ fn rejects_inconsistent_simulator_keys() {
         assert_rejected(&text, expected);
     }
     assert_accepted(&scenario(&format!(
-        "{templated}\ncopies = 6\nhosts = 3\naddress = \"192.0.2.#\""
+        "{templated_target}\ncopies = 6\nhosts = 3\naddress = \"192.0.2.#\""
     )));
-    assert_accepted(&scenario(&format!("{plain}\ncopies = 3")));
+    assert_accepted(&scenario(&format!("{plain_target}\ncopies = 3")));
 }
 
 #[test]
-fn name_errors_include_entry_index() {
+fn unknown_or_duplicate_name_errors_include_list_index() {
     let text = format!(
         "{REGIONS}{HTTPS_MONITOR}{}",
         HTTPS_MONITOR.replace("\"shop\"", "\"b\"\nnotify = [\"defualt\"]")
@@ -408,7 +408,7 @@ fn type_errors_describe_expected_type() {
 }
 
 #[test]
-fn rejects_reversed_expectation_range() {
+fn rejects_expected_range_with_min_above_max() {
     let text = format!("{REGIONS}{HTTPS_MONITOR}[expect]\nopened = [3, 1]");
     assert_rejected(&text, "expect.opened must be [least, most]");
 }
@@ -416,7 +416,7 @@ fn rejects_reversed_expectation_range() {
 /// The minimum recovery period after the last fault (`settle`) is derived from the monitors'
 /// policies.
 #[test]
-fn rejects_settle_time_shorter_than_policies_require() {
+fn rejects_recovery_period_shorter_than_monitor_policies_need() {
     let scenario = |header: &str, monitor: &str, faults: &str| {
         format!("{header}{REGIONS}{HTTPS_MONITOR}{monitor}\n{faults}")
     };
@@ -485,15 +485,15 @@ fn rejects_settle_time_shorter_than_policies_require() {
 
 /// If `settle` is omitted, it defaults to at least the time that the policies need.
 #[test]
-fn default_settle_time_grows_with_interval() {
-    let settle = |interval: &str| {
+fn default_recovery_period_grows_with_check_interval() {
+    let settle_ms_for = |interval: &str| {
         let shop = HTTPS_MONITOR.replace("30s", interval);
         let fault =
             "[[faults]]\nkind = \"refuse\"\nat = \"5h\"\nfor = \"5h\"\nmonitors = [\"shop\"]\n";
         read_strict(&format!("{REGIONS}{shop}{fault}"), "usual").unwrap().settle_ms
     };
-    assert_eq!(settle("30s"), 15 * 60_000);
-    assert_eq!(settle("1h"), 2 * 3_600_000 + 60_000);
+    assert_eq!(settle_ms_for("30s"), 15 * 60_000);
+    assert_eq!(settle_ms_for("1h"), 2 * 3_600_000 + 60_000);
 }
 
 /// Generated scenarios can contain settings that have no effect. Serialising must drop them without
@@ -510,7 +510,7 @@ fn serialised_scenario_omits_unused_settings() {
             stripped_count += 1;
             let run_to_json = |scenario| {
                 let report = hyperverge_sim::command::simulate(scenario, seed);
-                serde_json::to_string(&(report.verdicts, report.incidents, report.pages)).unwrap()
+                serde_json::to_string(&(report.verdicts, report.incidents, report.notifications)).unwrap()
             };
             assert_eq!(run_to_json(&generated), run_to_json(&reparsed), "seed {seed}");
         }

@@ -24,9 +24,9 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     }
 
     for (line, number) in text.lines().zip(1..) {
-        let missing = extract_paths(line).into_iter().filter(|path| !path_exists(tree, path));
+        let missing_paths = extract_paths(line).into_iter().filter(|path| !path_exists(tree, path));
         findings.extend(
-            missing.map(|path| Finding::at_line(PAGE, number, format!("`{path}` does not exist"))),
+            missing_paths.map(|path| Finding::at_line(PAGE, number, format!("`{path}` does not exist"))),
         );
     }
     findings
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_missing_paths() {
+    fn reports_nonexistent_paths_in_architecture_doc() {
         assert_eq!(
             check_page("`agent/core/` and `/api/v1/monitors`, `a | b`, `agent/core/src/lib.rs`"),
             [""; 0]
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_page_over_line_limit() {
+    fn reports_architecture_doc_over_line_limit() {
         assert_eq!(check_page(&"line\n".repeat(201)).len(), 1);
     }
 }

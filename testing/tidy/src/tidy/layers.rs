@@ -77,9 +77,9 @@ fn check_crate(tree: &Tree, dir: &str, layers: Layers) -> Vec<Finding> {
         sources.iter().flat_map(|source| check_file(source, layers, &macros)).collect();
 
     let is_missing = |name: &&&str| sources.iter().all(|source| source.top_module != **name);
-    let missing = layers.iter().copied().flatten().filter(is_missing);
+    let missing_modules = layers.iter().copied().flatten().filter(is_missing);
     findings.extend(
-        missing.map(|name| Finding::for_path(dir, format!("`{name}` has a layer but no file"))),
+        missing_modules.map(|name| Finding::for_path(dir, format!("`{name}` has a layer but no file"))),
     );
     findings
 }
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn exported_macro_belongs_to_defining_layer() {
+    fn macro_import_counts_as_import_of_its_defining_module() {
         let files = [
             ("src/store/mod.rs", "#[macro_export]\nmacro_rules! params { () => {} }"),
             ("src/tasks.rs", "use crate::params;"),
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_unlisted_and_missing_modules() {
+    fn reports_mismatch_between_layer_list_and_source_modules() {
         let findings = check_files(&[("src/mail/send.rs", "")]);
         assert!(
             matches!(&findings[..], [message] if message.contains("`mail` has no layer")),

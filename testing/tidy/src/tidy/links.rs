@@ -18,7 +18,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
             let problem = if !file.is_empty() && !tree.exists(&file) {
                 "leads nowhere".to_owned()
             } else if !anchor.is_empty()
-                && file_anchors.is_some_and(|known| !known.contains(anchor))
+                && file_anchors.is_some_and(|known_anchors| !known_anchors.contains(anchor))
             {
                 format!("names no heading of {file}")
             } else {

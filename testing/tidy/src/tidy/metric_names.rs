@@ -32,16 +32,16 @@ const HISTOGRAM_SUFFIXES: [&str; 3] = ["_bucket", "_sum", "_count"];
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = check_queries(tree);
     for (title, paths) in EXPORTERS {
-        let listed = documented_metrics(section(
+        let documented_names = documented_metrics(section(
             tree.contents(METRICS_REFERENCE).unwrap_or_default(),
             title,
         ));
         let files = tree
             .files_under("")
             .filter(|(path, _)| paths.iter().any(|prefix| path.starts_with(prefix)));
-        let exported: BTreeSet<&str> = files.flat_map(|(_, code)| exported_metrics(code)).collect();
-        findings.extend(listed.symmetric_difference(&exported).map(|name| {
-            let problem = if listed.contains(name) { "has the unknown metric" } else { "lacks" };
+        let exported_names: BTreeSet<&str> = files.flat_map(|(_, code)| exported_metrics(code)).collect();
+        findings.extend(documented_names.symmetric_difference(&exported_names).map(|name| {
+            let problem = if documented_names.contains(name) { "has the unknown metric" } else { "lacks" };
             Finding::for_path(METRICS_REFERENCE, format!("{title} {problem} `{name}`"))
         }));
     }
@@ -59,9 +59,9 @@ fn exported_metrics(code: &str) -> impl Iterator<Item = &str> {
 fn check_queries(tree: &Tree) -> Vec<Finding> {
     let query_files: Vec<(&str, &str)> =
         QUERY_DIRS.iter().flat_map(|dir| tree.files_under(dir)).collect();
-    let mut known: BTreeSet<&str> =
+    let mut known_metrics: BTreeSet<&str> =
         tree.contents(METRICS_REFERENCE).map(documented_metrics).unwrap_or_default();
-    known.extend(
+    known_metrics.extend(
         query_files
             .iter()
             .flat_map(|(_, text)| text.lines().filter_map(|line| value_after_key(line, "record:"))),
@@ -73,9 +73,9 @@ fn check_queries(tree: &Tree) -> Vec<Finding> {
             extract_expressions(text).into_iter().map(move |(number, text)| (*path, number, text))
         })
         .flat_map(|(path, number, expression)| {
-            let unknown: Vec<Finding> = extract_metrics(&expression)
+            let findings: Vec<Finding> = extract_metrics(&expression)
                 .into_iter()
-                .filter(|name| !is_known(name, &known))
+                .filter(|name| !is_known(name, &known_metrics))
                 .map(|name| {
                     Finding::at_line(
                         path,
@@ -84,15 +84,15 @@ fn check_queries(tree: &Tree) -> Vec<Finding> {
                     )
                 })
                 .collect();
-            unknown
+            findings
         })
         .collect()
 }
 
-fn is_known(name: &str, known: &BTreeSet<&str>) -> bool {
+fn is_known(name: &str, known_metrics: &BTreeSet<&str>) -> bool {
     let bases = HISTOGRAM_SUFFIXES.iter().filter_map(|suffix| name.strip_suffix(suffix));
     BUILT_IN_METRICS.contains(&name)
-        || std::iter::once(name).chain(bases).any(|name| known.contains(name))
+        || std::iter::once(name).chain(bases).any(|name| known_metrics.contains(name))
 }
 
 fn documented_metrics(page: &str) -> BTreeSet<&str> {
@@ -160,14 +160,14 @@ mod tests {
     }
 
     #[test]
-    fn allows_histogram_and_recorded_series() {
+    fn queries_may_use_histogram_suffixes_and_recording_rules() {
         let rules =
             "- record: a:b\n  expr: rate(ingest_seconds_bucket[5m])\n- alert: A\n  expr: a:b > 0\n";
         assert_eq!(check_file("deploy/prometheus/rules.yaml", rules), []);
     }
 
     #[test]
-    fn reports_mismatch_between_reference_and_code() {
+    fn reports_mismatch_between_documented_and_exported_metrics() {
         let page = "# Metrics\n\n## Agent\n- `agent_up{lane}`, `agent_gone`: not `agent_new`\n";
         let code = r#"gauge("agent_up", "lane"); gauge("agent_new"); #[cfg(test)] "agent_test""#;
         let tree = Tree::from_files(&[(METRICS_REFERENCE, page), ("agent/src/metrics.rs", code)]);

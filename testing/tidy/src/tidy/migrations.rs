@@ -20,7 +20,7 @@ const ROLLING_UPGRADE_BASELINE: usize = 33;
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = check_backends_match(tree);
     findings.extend(BACKEND_DIRS.iter().flat_map(|dir| check_numbers(tree, dir)));
-    findings.extend(check_released(tree));
+    findings.extend(check_released_checksums(tree));
     findings.extend(check_backward_compatible(tree));
     findings
 }
@@ -92,7 +92,7 @@ fn check_numbers(tree: &Tree, dir: &str) -> Vec<Finding> {
         .collect()
 }
 
-fn check_released(tree: &Tree) -> Vec<Finding> {
+fn check_released_checksums(tree: &Tree) -> Vec<Finding> {
     let Some(list) = tree.contents(CHECKSUMS_FILE) else {
         return vec![Finding::for_path(
             CHECKSUMS_FILE,
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn reports_backward_incompatible_migration() {
-        let earlier: Vec<String> = (1..=ROLLING_UPGRADE_BASELINE)
+        let baseline_migrations: Vec<String> = (1..=ROLLING_UPGRADE_BASELINE)
             .map(|n| format!("migrations/postgres/{n:04}_a.sql"))
             .collect();
         for (name, sql, expected_count) in [
@@ -151,7 +151,7 @@ mod tests {
         ] {
             let path = format!("migrations/postgres/0099_{name}.sql");
             let mut files: Vec<(&str, &str)> =
-                earlier.iter().map(|file| (&**file, "DROP TABLE t;")).collect();
+                baseline_migrations.iter().map(|file| (&**file, "DROP TABLE t;")).collect();
             files.push((&path, sql));
             assert_eq!(
                 check_backward_compatible(&Tree::from_files(&files)).len(),

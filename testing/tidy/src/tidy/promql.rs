@@ -30,15 +30,15 @@ pub(super) fn extract_metrics(expression: &str) -> Vec<&str> {
     let mut metrics = Vec::new();
     let mut rest = expression;
     let mut expect_label_list = false;
-    while let Some(first) = rest.chars().next() {
-        if is_name_start(first) {
+    while let Some(first_char) = rest.chars().next() {
+        if is_name_start(first_char) {
             let end = rest.find(|c| !is_name_char(c)).unwrap_or(rest.len());
             let (word, tail) = rest.split_at(end);
             rest = tail;
-            let lower = word.to_ascii_lowercase();
+            let lowercase_word = word.to_ascii_lowercase();
             let is_keyword =
-                KEYWORDS.contains(&lower.as_str()) || MORE_KEYWORDS.contains(&lower.as_str());
-            expect_label_list = LABEL_LIST_KEYWORDS.contains(&lower.as_str());
+                KEYWORDS.contains(&lowercase_word.as_str()) || MORE_KEYWORDS.contains(&lowercase_word.as_str());
+            expect_label_list = LABEL_LIST_KEYWORDS.contains(&lowercase_word.as_str());
 
             // A word followed by `(`, `by` or `without` is a function, as in `sum (x)` and
             // `sum by (y) (x)`.
@@ -51,18 +51,18 @@ pub(super) fn extract_metrics(expression: &str) -> Vec<&str> {
             continue;
         }
 
-        rest = match first {
+        rest = match first_char {
             '{' => skip_past(rest, '}'),
             '[' => skip_past(rest, ']'),
             '(' if expect_label_list => skip_past(rest, ')'),
-            '"' | '\'' => skip_past(&rest[1..], first),
+            '"' | '\'' => skip_past(&rest[1..], first_char),
             // Skip a number together with any letters in it, as in `5m`, `1e3` and `0x1f`.
             '0'..='9' | '.' => {
                 &rest[rest.find(|c: char| !is_name_char(c) && c != '.').unwrap_or(rest.len())..]
             }
             other => &rest[other.len_utf8()..],
         };
-        expect_label_list = expect_label_list && first.is_whitespace();
+        expect_label_list = expect_label_list && first_char.is_whitespace();
     }
     metrics
 }
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn extracts_only_metric_names() {
+    fn promql_parser_extracts_only_metric_names() {
         let cases: [(&str, &[&str]); 6] = [
             ("up == 0", &["up"]),
             ("sum by (region) (rate(probe_total{kind=\"http\"}[5m])) > 1e3", &["probe_total"]),

@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reports_clocks_and_hash_maps_only_in_pure_crates() {
+    fn clocks_and_hash_maps_are_rejected_only_in_deterministic_crates() {
         let text =
             "//! Not a HashMap.\nuse std::collections::HashMap;\nlet now = SystemTime::now();\n";
         let tree = Tree::from_files(&[

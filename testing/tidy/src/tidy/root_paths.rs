@@ -50,8 +50,8 @@ fn scan(stream: TokenStream, depth: usize, paths: &mut Vec<RootPath>) {
 fn scan_quoted(literal: &str, line: usize, depth: usize, paths: &mut Vec<RootPath>) {
     let text = literal.trim_matches('"');
     if text.starts_with("crate::") || text.starts_with("super::") {
-        let quoted = root_paths(text, depth).unwrap_or_default();
-        paths.extend(quoted.into_iter().map(|path| RootPath { line, ..path }));
+        let quoted_paths = root_paths(text, depth).unwrap_or_default();
+        paths.extend(quoted_paths.into_iter().map(|path| RootPath { line, ..path }));
     }
 }
 
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_super_paths_only_if_they_reach_root() {
+    fn finds_super_paths_only_if_they_resolve_to_crate_root() {
         for (text, depth, expected) in [
             ("use super::api;", 1, &["api"][..]),
             ("use super::api;", 2, &[]),
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn ignores_comments_strings_and_visibility() {
+    fn path_scan_ignores_comments_strings_and_visibility_modifiers() {
         let text = "//! [`crate::api`]\n/// crate::api\n/* crate::api */\n\
             pub(crate) fn f() { g(\"crate::api\"); } // crate::api\npub(super) struct S;";
         assert_eq!(names(text, 1), [""; 0]);

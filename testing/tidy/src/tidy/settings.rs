@@ -23,14 +23,14 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let page = tree.contents(PAGE).unwrap_or_default();
     let mut messages = Vec::new();
     for (title, file) in CONFIG_FILES {
-        let shipped = parse_shipped_defaults(tree.contents(file).unwrap_or_default());
-        let mut documented = parse_documented_defaults(section(page, title));
-        for (key, default) in shipped {
-            if documented.remove(&key) != Some(default) {
+        let shipped_defaults = parse_shipped_defaults(tree.contents(file).unwrap_or_default());
+        let mut documented_defaults = parse_documented_defaults(section(page, title));
+        for (key, default) in shipped_defaults {
+            if documented_defaults.remove(&key) != Some(default) {
                 messages.push(format!("{title} must list `{key}` with the default `{default}`"));
             }
         }
-        messages.extend(documented.keys().map(|key| format!("`{key}` is not in {file}")));
+        messages.extend(documented_defaults.keys().map(|key| format!("`{key}` is not in {file}")));
     }
     messages.into_iter().map(|message| Finding::for_path(PAGE, message)).collect()
 }
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn accepts_complete_reference() {
+    fn accepts_docs_that_list_all_settings_and_defaults() {
         let list = "- `dir` (`/var`): not `x`\n- `log.hide`†, `log.level` (`info`): logs\n";
         assert_eq!(messages(list), [""; 0]);
     }

@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parent_directories_of_files_exist() {
+    fn exists_returns_true_for_parent_directories() {
         let tree = Tree::from_files(&[("agent/core/src/lib.rs", "")]);
         assert!(tree.exists("agent/core/") && tree.exists("agent/core/src/lib.rs"));
         assert!(!tree.exists("agent/cor"));

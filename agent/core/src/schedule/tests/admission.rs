@@ -27,17 +27,17 @@ struct Simulation {
     now_ms: i64,
     completions: BinaryHeap<Reverse<(i64, Ticket)>>,
     /// `(monitor index, start delay in milliseconds)` for each started check.
-    started: Vec<(i64, i64)>,
-    missed: Vec<MissedRange>,
+    started_checks: Vec<(i64, i64)>,
+    missed_ranges: Vec<MissedRange>,
 }
 
 impl Simulation {
-    fn new(limits: ConcurrencyLimits, set: Vec<AssignedMonitor<()>>) -> Self {
+    fn new(limits: ConcurrencyLimits, assignments: Vec<AssignedMonitor<()>>) -> Self {
         let mut schedule = Schedule::new(limits, ResumeState::default());
-        schedule.set_assignments(set, 0, i64::MAX, at(0));
-        let started = Vec::new();
-        let missed = Vec::new();
-        Self { schedule, now_ms: 0, completions: BinaryHeap::new(), started, missed }
+        schedule.set_assignments(assignments, 0, i64::MAX, time_at(0));
+        let started_checks = Vec::new();
+        let missed_ranges = Vec::new();
+        Self { schedule, now_ms: 0, completions: BinaryHeap::new(), started_checks, missed_ranges }
     }
 
     fn tick(&mut self, duration_ms: impl Fn(&DueCheck<()>) -> i64) {
@@ -45,16 +45,16 @@ impl Simulation {
             self.completions.peek().copied().filter(|Reverse((end, _))| *end <= self.now_ms)
         {
             self.completions.pop();
-            self.schedule.handle_finished(ticket, Outcome::Ok, at(self.now_ms));
+            self.schedule.handle_finished(ticket, Outcome::Ok, time_at(self.now_ms));
         }
 
-        self.schedule.handle_timeout(at(self.now_ms));
-        let (started, missed) = drain(&mut self.schedule);
+        self.schedule.handle_timeout(time_at(self.now_ms));
+        let (started, missed) = drain_effects(&mut self.schedule);
         for due in started {
-            self.started.push((monitor_index(&due), self.now_ms - due.due_ms));
+            self.started_checks.push((monitor_index(&due), self.now_ms - due.due_ms));
             self.completions.push(Reverse((self.now_ms + duration_ms(&due), due.ticket)));
         }
-        self.missed.extend(missed);
+        self.missed_ranges.extend(missed);
     }
 
     /// Ticks once per millisecond until `end_ms`.
@@ -77,14 +77,14 @@ fn hung_targets_do_not_delay_healthy_targets() {
     );
     sim.run_until(3 * INTERVAL, |due| if hangs(monitor_index(due)) { INTERVAL } else { 2 });
 
-    let healthy = sim.started.iter().filter(|(monitor, _)| !hangs(*monitor));
-    assert!(healthy.clone().all(|(_, late)| *late == 0));
-    assert_eq!(healthy.count() as i64, 3 * COUNT * 19 / 20);
-    assert!(sim.missed.is_empty(), "{:?}", sim.missed.first());
+    let healthy_starts = sim.started_checks.iter().filter(|(monitor, _)| !hangs(*monitor));
+    assert!(healthy_starts.clone().all(|(_, delay_ms)| *delay_ms == 0));
+    assert_eq!(healthy_starts.count() as i64, 3 * COUNT * 19 / 20);
+    assert!(sim.missed_ranges.is_empty(), "{:?}", sim.missed_ranges.first());
 }
 
 #[test]
-fn slow_quota_protects_healthy_monitors_when_half_hang() {
+fn healthy_monitors_stay_on_schedule_when_half_of_targets_hang() {
     const COUNT: i64 = 1_000;
     const INTERVAL: i64 = 10_000;
     let hangs = |monitor: i64| monitor % 2 == 0;
@@ -94,19 +94,19 @@ fn slow_quota_protects_healthy_monitors_when_half_hang() {
     );
     let duration_ms = |due: &DueCheck<()>| if hangs(monitor_index(due)) { INTERVAL } else { 5 };
     sim.run_until(6 * INTERVAL, duration_ms);
-    sim.started.clear();
-    sim.missed.clear();
+    sim.started_checks.clear();
+    sim.missed_ranges.clear();
     sim.run_until(12 * INTERVAL, duration_ms);
 
-    let late: Vec<_> =
-        sim.started.iter().filter(|(monitor, late)| !hangs(*monitor) && *late > 0).collect();
-    assert!(late.is_empty(), "{late:?}");
-    let missed_healthy = sim.missed.iter().filter(|missed| !hangs(missed.monitor.as_u128() as i64));
+    let delayed_starts: Vec<_> =
+        sim.started_checks.iter().filter(|(monitor, delay_ms)| !hangs(*monitor) && *delay_ms > 0).collect();
+    assert!(delayed_starts.is_empty(), "{delayed_starts:?}");
+    let missed_healthy = sim.missed_ranges.iter().filter(|missed| !hangs(missed.monitor.as_u128() as i64));
     assert_eq!(missed_healthy.count(), 0);
 
     // The 500 hanging monitors share the 150 concurrent checks that slow monitors are allowed.
     let mut starts_by_monitor: BTreeMap<i64, u32> = BTreeMap::new();
-    for (monitor, _) in sim.started.iter().filter(|(monitor, _)| hangs(*monitor)) {
+    for (monitor, _) in sim.started_checks.iter().filter(|(monitor, _)| hangs(*monitor)) {
         *starts_by_monitor.entry(*monitor).or_default() += 1;
     }
     assert_eq!(starts_by_monitor.len(), 500, "every one gets its turn");
@@ -118,9 +118,9 @@ fn slow_quota_protects_healthy_monitors_when_half_hang() {
 
 #[test]
 fn per_target_limit_delays_only_that_target() {
-    let with_shared_host = |mut set: Vec<AssignedMonitor<()>>| {
-        set.iter_mut().take(100).for_each(|assignment| assignment.target = "hung.example".into());
-        set
+    let with_shared_host = |mut assignments: Vec<AssignedMonitor<()>>| {
+        assignments.iter_mut().take(100).for_each(|assignment| assignment.target = "hung.example".into());
+        assignments
     };
     let mut sim = Simulation::new(
         ConcurrencyLimits { in_flight: 1_000, per_target: 8 },
@@ -129,16 +129,16 @@ fn per_target_limit_delays_only_that_target() {
     let mut peak_in_flight = 0;
     for _ in 0..20_000 {
         sim.tick(|due| if monitor_index(due) < 100 { 1_000 } else { 3 });
-        let hung =
-            sim.schedule.running.values().filter(|check| &*check.host == "hung.example").count();
-        peak_in_flight = peak_in_flight.max(hung);
+        let hung_count =
+            sim.schedule.running_checks.values().filter(|check| &*check.host == "hung.example").count();
+        peak_in_flight = peak_in_flight.max(hung_count);
         sim.now_ms += 1;
     }
 
     assert_eq!(peak_in_flight, 8);
-    assert!(sim.started.iter().all(|(monitor, late)| *monitor < 100 || *late == 0));
+    assert!(sim.started_checks.iter().all(|(monitor, delay_ms)| *monitor < 100 || *delay_ms == 0));
     let mut starts_by_monitor: BTreeMap<i64, u32> = BTreeMap::new();
-    sim.started
+    sim.started_checks
         .iter()
         .filter(|(monitor, _)| *monitor < 100)
         .for_each(|(monitor, _)| *starts_by_monitor.entry(*monitor).or_default() += 1);
@@ -149,34 +149,34 @@ fn per_target_limit_delays_only_that_target() {
 }
 
 #[test]
-fn parked_slot_starts_when_target_has_capacity() {
+fn blocked_check_starts_when_target_has_capacity() {
     let limits = ConcurrencyLimits { in_flight: 10, per_target: 1 };
     let mut schedule = Schedule::new(limits, ResumeState::default());
     schedule.set_assignments(
         vec![test_assignment(1, 1, 60_000), test_assignment(4, 1, 60_000)],
         0,
         i64::MAX,
-        at(0),
+        time_at(0),
     );
-    let (first, _) = drain(&mut schedule);
-    assert_eq!(first.len(), 1, "both watch the same host");
+    let (first_checks, _) = drain_effects(&mut schedule);
+    assert_eq!(first_checks.len(), 1, "both watch the same host");
     assert!(!schedule.is_throttled());
     // Replacing the assignments must preserve both the running check and the waiting check.
     schedule.set_assignments(
         vec![test_assignment(4, 1, 60_000), test_assignment(1, 1, 60_000)],
         10,
         i64::MAX,
-        at(10),
+        time_at(10),
     );
-    assert!(drain(&mut schedule).0.is_empty());
-    schedule.handle_finished(first[0].ticket, Outcome::Ok, at(20));
-    let (second, _) = drain(&mut schedule);
-    assert_eq!(second.len(), 1);
-    assert_ne!(second[0].monitor, first[0].monitor);
+    assert!(drain_effects(&mut schedule).0.is_empty());
+    schedule.handle_finished(first_checks[0].ticket, Outcome::Ok, time_at(20));
+    let (second_checks, _) = drain_effects(&mut schedule);
+    assert_eq!(second_checks.len(), 1);
+    assert_ne!(second_checks[0].monitor, first_checks[0].monitor);
 }
 
 #[test]
-fn parked_fast_monitor_is_not_blocked_by_slow_monitors() {
+fn fast_monitor_is_not_blocked_behind_slow_monitors() {
     let entry = |target| {
         let mut entry = Entry::new(test_assignment(1, 1, 60_000), 0, None);
         entry.target_index = target;
@@ -184,9 +184,9 @@ fn parked_fast_monitor_is_not_blocked_by_slow_monitors() {
     };
     // Entries 0 to 3 share target 0, and entry 4 uses target 1.
     let entries: Vec<_> = [0, 0, 0, 0, 1].map(entry).into_iter().collect();
-    let mut admission = Admission::new(ConcurrencyLimits { in_flight: 2, per_target: 1 });
+    let mut admission = AdmissionControl::new(ConcurrencyLimits { in_flight: 2, per_target: 1 });
     admission.clear(2);
-    let start = |admission: &mut Admission, target, slow| {
+    let start = |admission: &mut AdmissionControl, target, slow| {
         admission.start_tick();
         let next = admission.pop_ready(&entries);
         next.inspect(|_| admission.on_check_started(target, slow))
@@ -206,17 +206,17 @@ fn parked_fast_monitor_is_not_blocked_by_slow_monitors() {
 }
 
 #[test]
-fn new_assignment_set_preserves_queue_order() {
+fn updating_assignments_preserves_queue_order() {
     let limits = ConcurrencyLimits { in_flight: 1, per_target: 1 };
     let mut schedule = Schedule::new(limits, ResumeState::default());
-    let set = |order: [u128; 4]| order.map(|monitor| test_assignment(monitor, 1, 60_000)).to_vec();
-    schedule.set_assignments(set([3, 1, 4, 2]), 0, i64::MAX, at(0));
+    let assignments_in_order = |order: [u128; 4]| order.map(|monitor| test_assignment(monitor, 1, 60_000)).to_vec();
+    schedule.set_assignments(assignments_in_order([3, 1, 4, 2]), 0, i64::MAX, time_at(0));
     let mut order = Vec::new();
     for ms in 1..5 {
-        let (started, _) = drain(&mut schedule);
+        let (started, _) = drain_effects(&mut schedule);
         order.extend(started.iter().map(|due| due.monitor.as_u128()));
-        schedule.set_assignments(set([1, 2, 3, 4]), ms, i64::MAX, at(ms));
-        schedule.handle_finished(started[0].ticket, Outcome::Ok, at(ms));
+        schedule.set_assignments(assignments_in_order([1, 2, 3, 4]), ms, i64::MAX, time_at(ms));
+        schedule.handle_finished(started[0].ticket, Outcome::Ok, time_at(ms));
     }
     assert_eq!(order, [3, 1, 4, 2]);
 }
@@ -233,10 +233,10 @@ struct SimulatedCpu {
 impl SimulatedCpu {
     fn tick(&mut self) {
         self.sim.now_ms = self.now_us / 1_000;
-        let before = self.sim.started.len();
+        let previous_count = self.sim.started_checks.len();
         self.sim.tick(|_| 2);
-        let started = (self.sim.started.len() - before) as i64;
-        let elapsed_us = (started * self.cost_us).max(50);
+        let started_count = (self.sim.started_checks.len() - previous_count) as i64;
+        let elapsed_us = (started_count * self.cost_us).max(50);
         self.longest_tick_us = self.longest_tick_us.max(elapsed_us);
         self.now_us += elapsed_us;
         if self.sim.schedule.is_throttled() {
@@ -246,7 +246,7 @@ impl SimulatedCpu {
 }
 
 #[test]
-fn cpu_overload_sheds_evenly_and_keeps_ticks_short() {
+fn cpu_overload_skips_checks_evenly_across_monitors() {
     const COUNT: i64 = 1_000;
     // Schedule 2,000 checks per second on a core that can handle 1,000.
     let sim = Simulation::new(
@@ -259,21 +259,21 @@ fn cpu_overload_sheds_evenly_and_keeps_ticks_short() {
     }
 
     cpu.longest_tick_us = 0;
-    cpu.sim.started.clear();
-    cpu.sim.missed.clear();
+    cpu.sim.started_checks.clear();
+    cpu.sim.missed_ranges.clear();
     while cpu.now_us < 35_000_000 {
         cpu.tick();
     }
 
     assert!(cpu.longest_tick_us <= TARGET_TICK_US * 2, "{} µs", cpu.longest_tick_us);
-    let done = cpu.sim.started.len() as i64;
-    assert!((29_000..=30_100).contains(&done), "the core is used: {done}");
-    let missed: u64 = cpu.sim.missed.iter().map(MissedRange::slot_count).sum();
+    let started_count = cpu.sim.started_checks.len() as i64;
+    assert!((29_000..=30_100).contains(&started_count), "the core is used: {started_count}");
+    let missed: u64 = cpu.sim.missed_ranges.iter().map(MissedRange::slot_count).sum();
     assert!((28_000..=31_000).contains(&missed), "{missed}");
-    assert!(cpu.sim.missed.iter().all(|missed| missed.reason == MissedReason::Overload));
+    assert!(cpu.sim.missed_ranges.iter().all(|missed| missed.reason == MissedReason::Overload));
 
     let mut starts_by_monitor: BTreeMap<i64, u32> = BTreeMap::new();
-    for (monitor, _) in &cpu.sim.started {
+    for (monitor, _) in &cpu.sim.started_checks {
         *starts_by_monitor.entry(*monitor).or_default() += 1;
     }
     let min = starts_by_monitor.values().min();
@@ -293,24 +293,24 @@ fn checks_start_on_time_below_cpu_capacity() {
     while cpu.now_us < 20_000_000 {
         cpu.tick();
     }
-    assert!(cpu.sim.missed.is_empty());
-    assert!(cpu.sim.started.iter().all(|(_, late)| *late <= 5));
+    assert!(cpu.sim.missed_ranges.is_empty());
+    assert!(cpu.sim.started_checks.iter().all(|(_, delay_ms)| *delay_ms <= 5));
 }
 
 #[test]
-fn start_limit_adapts_to_tick_duration() {
-    let simultaneous: Vec<_> = staggered_assignments(1_000, 60_000)
+fn scheduler_starts_fewer_checks_after_slow_ticks() {
+    let simultaneous_assignments: Vec<_> = staggered_assignments(1_000, 60_000)
         .into_iter()
         .map(|assignment| AssignedMonitor { anchor_ms: 0, ..assignment })
         .collect();
     let mut sim =
-        Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, simultaneous);
+        Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, simultaneous_assignments);
     let mut tick = |elapsed_us| {
-        let before = sim.started.len();
+        let previous_count = sim.started_checks.len();
         sim.tick(|_| 1);
         assert!(sim.schedule.is_throttled());
         sim.schedule.record_tick_duration(elapsed_us);
-        sim.started.len() - before
+        sim.started_checks.len() - previous_count
     };
 
     // The first count is doubled, because applying the assignments also ran a scheduler tick.

@@ -8,7 +8,7 @@ mod time;
 use super::*;
 use proptest::prelude::*;
 
-fn at(control_ms: i64) -> Now {
+fn time_at(control_ms: i64) -> Now {
     Now { control_ms, boot_ms: control_ms }
 }
 
@@ -32,7 +32,7 @@ fn test_assignment(monitor: u128, revision: u64, interval_ms: i64) -> AssignedMo
     }
 }
 
-fn drain(schedule: &mut Schedule<()>) -> (Vec<DueCheck<()>>, Vec<MissedRange>) {
+fn drain_effects(schedule: &mut Schedule<()>) -> (Vec<DueCheck<()>>, Vec<MissedRange>) {
     let mut started = vec![];
     let mut missed = vec![];
     while let Some(effect) = schedule.poll_effect() {
@@ -53,10 +53,10 @@ fn run_for(
     let mut slots = vec![];
     let mut misses = vec![];
     for step in 0..=duration_ms / 10 {
-        let now = at(start_ms + step * 10);
+        let now = time_at(start_ms + step * 10);
         loop {
             schedule.handle_timeout(now);
-            let (started, missed) = drain(schedule);
+            let (started, missed) = drain_effects(schedule);
             misses.extend(missed);
             for due in started {
                 slots.push(due.slot);
@@ -71,16 +71,16 @@ fn run_for(
 }
 
 #[test]
-fn due_slots_start_and_advance_complete_through() {
+fn progress_watermark_advances_only_after_check_finishes() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
     assert_eq!(schedule.complete_through(i64::MAX), None);
-    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 0, i64::MAX, at(0));
-    let (started, _) = drain(&mut schedule);
+    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 0, i64::MAX, time_at(0));
+    let (started, _) = drain_effects(&mut schedule);
     assert_eq!((started.len(), started[0].slot), (1, 0));
     assert_eq!(schedule.next_wakeup(), Some(1_000));
-    schedule.handle_timeout(at(500));
+    schedule.handle_timeout(time_at(500));
     assert_eq!(schedule.complete_through(i64::MAX), Some(-1), "the probe in flight holds it back");
-    schedule.handle_finished(started[0].ticket, Outcome::Ok, at(600));
+    schedule.handle_finished(started[0].ticket, Outcome::Ok, time_at(600));
     assert_eq!(schedule.complete_through(i64::MAX), Some(500));
 }
 
@@ -91,21 +91,21 @@ fn hung_check_does_not_affect_other_monitors() {
         vec![test_assignment(1, 1, 1_000), test_assignment(2, 1, 1_000)],
         0,
         i64::MAX,
-        at(0),
+        time_at(0),
     );
-    let (started, _) = drain(&mut schedule);
-    let hung = started.iter().find(|due| due.monitor == Uuid::from_u128(1)).expect("both start");
-    let other = started.iter().find(|due| due.ticket != hung.ticket).expect("both start");
-    schedule.handle_finished(other.ticket, Outcome::Ok, at(5));
+    let (started, _) = drain_effects(&mut schedule);
+    let hung_check = started.iter().find(|due| due.monitor == Uuid::from_u128(1)).expect("both start");
+    let healthy_check = started.iter().find(|due| due.ticket != hung_check.ticket).expect("both start");
+    schedule.handle_finished(healthy_check.ticket, Outcome::Ok, time_at(5));
 
     let (slots, missed) = run_for(&mut schedule, 1_000, 2_400);
     assert_eq!(slots, [1, 2, 3], "the other monitor runs on");
     let ranges: Vec<_> =
-        missed.iter().map(|range| (range.first, range.last, range.reason)).collect();
+        missed.iter().map(|range| (range.first_slot, range.last_slot, range.reason)).collect();
     assert_eq!(ranges, [(1, 1, MissedReason::Overload), (2, 2, MissedReason::Overload)]);
 
-    schedule.handle_finished(hung.ticket, Outcome::Ok, at(3_450));
-    let (started, _) = drain(&mut schedule);
+    schedule.handle_finished(hung_check.ticket, Outcome::Ok, time_at(3_450));
+    let (started, _) = drain_effects(&mut schedule);
     assert_eq!(started.iter().map(|due| due.slot).collect::<Vec<_>>(), [3], "still in time");
 }
 
@@ -116,21 +116,21 @@ fn overload_is_shared_fairly_between_monitors() {
         (1..=10).map(|id| test_assignment(id, 1, 1_000)).collect(),
         0,
         i64::MAX,
-        at(0),
+        time_at(0),
     );
-    let mut running: VecDeque<DueCheck<()>> = VecDeque::new();
+    let mut running_checks: VecDeque<DueCheck<()>> = VecDeque::new();
     let mut starts_by_monitor: BTreeMap<Uuid, u32> = BTreeMap::new();
     for ms in (0..10_000).step_by(250) {
-        let now = at(ms);
+        let now = time_at(ms);
         schedule.handle_timeout(now);
-        if let Some(done) = running.pop_front() {
-            schedule.handle_finished(done.ticket, Outcome::Ok, now);
+        if let Some(finished_check) = running_checks.pop_front() {
+            schedule.handle_finished(finished_check.ticket, Outcome::Ok, now);
         }
-        for due in drain(&mut schedule).0 {
+        for due in drain_effects(&mut schedule).0 {
             *starts_by_monitor.entry(due.monitor).or_default() += 1;
-            running.push_back(due);
+            running_checks.push_back(due);
         }
-        assert!(running.len() <= 2);
+        assert!(running_checks.len() <= 2);
     }
 
     assert_eq!(starts_by_monitor.len(), 10);
@@ -146,17 +146,17 @@ fn checks_are_rate_limited_after_suspend() {
         (0..500).map(|id| test_assignment(id, 1, 60_000)).collect(),
         0,
         i64::MAX,
-        at(0),
+        time_at(0),
     );
     run_for(&mut schedule, 0, 100);
 
-    schedule.handle_timeout(at(10 * 60_000 + 30_000));
-    let (started, missed) = drain(&mut schedule);
+    schedule.handle_timeout(time_at(10 * 60_000 + 30_000));
+    let (started, missed) = drain_effects(&mut schedule);
     assert!(started.len() <= 2, "{} at once", started.len());
     assert!(
         missed
             .iter()
-            .all(|range| (range.first, range.last, range.reason) == (1, 9, MissedReason::Suspend))
+            .all(|range| (range.first_slot, range.last_slot, range.reason) == (1, 9, MissedReason::Suspend))
     );
     assert_eq!(missed.len(), 500);
 
@@ -166,61 +166,61 @@ fn checks_are_rate_limited_after_suspend() {
 }
 
 #[test]
-fn expired_set_stops_checks_and_complete_through() {
+fn expired_assignments_stop_checks_until_renewed() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
-    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 0, 2_500, at(0));
+    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 0, 2_500, time_at(0));
     let (slots, _) = run_for(&mut schedule, 0, 6_000);
     assert_eq!(slots, [0, 1, 2]);
     assert!(schedule.is_idle());
     assert_eq!(schedule.next_wakeup(), None);
     assert_eq!(schedule.complete_through(i64::MAX), Some(2_490));
 
-    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 7_100, i64::MAX, at(7_100));
-    let (started, missed) = drain(&mut schedule);
+    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 7_100, i64::MAX, time_at(7_100));
+    let (started, missed) = drain_effects(&mut schedule);
     assert_eq!(started[0].slot, 7);
     assert_eq!(
         missed,
         [MissedRange {
             monitor: Uuid::from_u128(1),
             revision: 1,
-            first: 3,
-            last: 6,
+            first_slot: 3,
+            last_slot: 6,
             reason: MissedReason::Stopped
         }]
     );
 }
 
 #[test]
-fn restart_reports_slots_missed_while_stopped() {
+fn restart_reports_checks_missed_while_stopped() {
     let monitor = Uuid::from_u128(1);
     let resume = ResumeState {
         complete_through_ms: Some(4_500),
         reported_slots: BTreeSet::from([(monitor, 1, 6), (monitor, 1, 9)]),
     };
     let mut schedule = Schedule::new(limits(8), resume);
-    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 9_200, i64::MAX, at(9_200));
-    let (started, missed) = drain(&mut schedule);
+    schedule.set_assignments(vec![test_assignment(1, 1, 1_000)], 9_200, i64::MAX, time_at(9_200));
+    let (started, missed) = drain_effects(&mut schedule);
     assert!(started.is_empty(), "slot 9 is sealed");
     let ranges: Vec<_> =
-        missed.iter().map(|range| (range.first, range.last, range.reason)).collect();
+        missed.iter().map(|range| (range.first_slot, range.last_slot, range.reason)).collect();
     assert_eq!(ranges, [(5, 5, MissedReason::Stopped), (7, 8, MissedReason::Stopped)]);
     assert_eq!(schedule.complete_through(i64::MAX), Some(9_200));
 }
 
 #[test]
-fn stop_reports_unfinished_slots_as_missed() {
+fn stopping_scheduler_reports_unfinished_checks_as_missed() {
     let mut schedule = Schedule::new(limits(1), ResumeState::default());
     schedule.set_assignments(
         vec![test_assignment(1, 1, 1_000), test_assignment(2, 1, 1_000)],
         0,
         i64::MAX,
-        at(0),
+        time_at(0),
     );
-    let (started, _) = drain(&mut schedule);
+    let (started, _) = drain_effects(&mut schedule);
     schedule.stop();
-    schedule.handle_abandoned(started[0].ticket, MissedReason::Stopped, at(10));
-    schedule.handle_timeout(at(5_000));
-    let (started, missed) = drain(&mut schedule);
+    schedule.handle_abandoned(started[0].ticket, MissedReason::Stopped, time_at(10));
+    schedule.handle_timeout(time_at(5_000));
+    let (started, missed) = drain_effects(&mut schedule);
     assert!(started.is_empty());
     assert_eq!(missed.iter().filter(|range| range.reason == MissedReason::Stopped).count(), 2);
     assert_eq!(schedule.complete_through(i64::MAX), Some(0));

@@ -42,39 +42,39 @@ struct Model {
     now: Now,
     /// The latest time that was passed to the schedule.
     max_time_ms: i64,
-    started: Slots,
-    missed: Slots,
+    started_slots: Slots,
+    missed_slots: Slots,
     /// The start of each range of missed checks that is too long to track individually, as
     /// `(monitor, revision, first, last)`.
     long_missed_ranges: Vec<(u128, u64, i64, i64)>,
     /// Running checks, with their start times on the boot clock.
-    running: Vec<(DueCheck<()>, i64)>,
+    running_checks: Vec<(DueCheck<()>, i64)>,
     assignments: BTreeMap<u128, AssignedMonitor<()>>,
     /// Removed assignments, each with the number of its last check.
-    retired: Vec<(AssignedMonitor<()>, i64)>,
+    removed_assignments: Vec<(AssignedMonitor<()>, i64)>,
     revision: u64,
     confirmations: ConfirmationModel,
 }
 
 /// Returns the number of the last check that the previous agent runs if the monitor is reassigned
 /// at `now_ms`.
-fn last_slot_before_handover(assigned: &AssignedMonitor<()>, now_ms: i64) -> i64 {
-    assigned.slot_at(now_ms + assigned.interval_ms.min(2_000))
+fn last_slot_before_handover(assignment: &AssignedMonitor<()>, now_ms: i64) -> i64 {
+    assignment.slot_at(now_ms + assignment.interval_ms.min(2_000))
 }
 
 impl Model {
     fn new(limits: ConcurrencyLimits) -> Self {
-        let now = at(1_000_000);
+        let now = time_at(1_000_000);
         let mut model = Self {
             schedule: Schedule::new(limits, ResumeState::default()),
             now,
             max_time_ms: now.control_ms,
-            started: Slots::new(),
-            missed: Slots::new(),
+            started_slots: Slots::new(),
+            missed_slots: Slots::new(),
             long_missed_ranges: Vec::new(),
-            running: Vec::new(),
+            running_checks: Vec::new(),
             assignments: BTreeMap::new(),
-            retired: Vec::new(),
+            removed_assignments: Vec::new(),
             revision: 0,
             confirmations: ConfirmationModel::default(),
         };
@@ -83,55 +83,55 @@ impl Model {
     }
 
     fn record_effects(&mut self) -> Result<(), TestCaseError> {
-        let (started, missed) = drain(&mut self.schedule);
+        let (started, missed) = drain_effects(&mut self.schedule);
         for due in started {
             let series = (due.monitor, due.revision);
-            let concurrent: Vec<_> = self
-                .running
+            let concurrent_checks: Vec<_> = self
+                .running_checks
                 .iter()
                 .filter(|(check, _)| (check.monitor, check.revision) == series)
                 .collect();
             if due.confirmation.is_some() {
                 let hangs = |check: &&(DueCheck<()>, i64)| self.now.boot_ms - check.1 >= 1_000;
-                prop_assert!(concurrent.len() <= 1 && concurrent.iter().all(hangs));
+                prop_assert!(concurrent_checks.len() <= 1 && concurrent_checks.iter().all(hangs));
                 let assignment = self.assignments.get(&due.monitor.as_u128());
                 self.confirmations.on_check_started(&due, assignment, self.now.control_ms)?;
             } else {
-                prop_assert!(concurrent.is_empty(), "a slot beside another check: {due:?}");
+                prop_assert!(concurrent_checks.is_empty(), "a slot beside another check: {due:?}");
                 let key = (due.monitor.as_u128(), due.revision, due.slot);
-                prop_assert!(!self.missed.contains(&key), "{key:?} missed, then started");
-                prop_assert!(self.started.insert(key), "{key:?} started twice");
+                prop_assert!(!self.missed_slots.contains(&key), "{key:?} missed, then started");
+                prop_assert!(self.started_slots.insert(key), "{key:?} started twice");
             }
-            self.running.push((due, self.now.boot_ms));
+            self.running_checks.push((due, self.now.boot_ms));
         }
 
         for range in missed {
-            let first_tracked = range.first.max(range.last - 200);
+            let first_tracked = range.first_slot.max(range.last_slot - 200);
             let monitor = range.monitor.as_u128();
             let revision = range.revision;
-            if range.first < first_tracked {
-                self.long_missed_ranges.push((monitor, revision, range.first, first_tracked - 1));
+            if range.first_slot < first_tracked {
+                self.long_missed_ranges.push((monitor, revision, range.first_slot, first_tracked - 1));
             }
-            for slot in first_tracked..=range.last {
+            for slot in first_tracked..=range.last_slot {
                 let key = (range.monitor.as_u128(), range.revision, slot);
-                prop_assert!(!self.started.contains(&key), "{key:?} started, then missed");
-                prop_assert!(self.missed.insert(key), "{key:?} missed twice");
+                prop_assert!(!self.started_slots.contains(&key), "{key:?} started, then missed");
+                prop_assert!(self.missed_slots.insert(key), "{key:?} missed twice");
             }
         }
         Ok(())
     }
 
-    fn finish(&mut self, due: &DueCheck<()>, succeeded: bool) {
+    fn finish(&mut self, due_check: &DueCheck<()>, succeeded: bool) {
         let outcome = if succeeded { Outcome::Ok } else { Outcome::Fail };
-        self.confirmations.on_check_finished(due, succeeded, self.now.control_ms);
-        self.schedule.handle_finished(due.ticket, outcome, self.now);
+        self.confirmations.on_check_finished(due_check, succeeded, self.now.control_ms);
+        self.schedule.handle_finished(due_check.ticket, outcome, self.now);
     }
 
     /// Asserts that no host has more than `limit` concurrent checks.
     fn assert_per_target_limit(&self, limit: usize) -> Result<(), TestCaseError> {
         for host in 0..3 {
             let targets_host = |check: &&(DueCheck<()>, i64)| check.0.monitor.as_u128() % 3 == host;
-            prop_assert!(self.running.iter().filter(targets_host).count() <= limit);
+            prop_assert!(self.running_checks.iter().filter(targets_host).count() <= limit);
         }
         Ok(())
     }
@@ -141,7 +141,7 @@ impl Model {
     fn assign(&mut self, monitors: &[(u128, i64)], bump_revision: bool) {
         self.revision += 1;
         let now_ms = self.now.control_ms;
-        let mut next = BTreeMap::new();
+        let mut new_assignments = BTreeMap::new();
         for (monitor, seconds) in monitors {
             let unchanged =
                 if bump_revision { None } else { self.assignments.get(monitor).cloned() };
@@ -150,17 +150,17 @@ impl Model {
                 assignment.first_slot = last_slot_before_handover(&assignment, now_ms) + 1;
                 assignment
             };
-            next.insert(*monitor, unchanged.unwrap_or_else(new_assignment));
+            new_assignments.insert(*monitor, unchanged.unwrap_or_else(new_assignment));
         }
 
-        for (monitor, old) in std::mem::replace(&mut self.assignments, next) {
+        for (monitor, old) in std::mem::replace(&mut self.assignments, new_assignments) {
             if self
                 .assignments
                 .get(&monitor)
                 .is_none_or(|assignment| assignment.revision != old.revision)
             {
-                let last = last_slot_before_handover(&old, now_ms);
-                self.retired.push((old, last));
+                let last_slot = last_slot_before_handover(&old, now_ms);
+                self.removed_assignments.push((old, last_slot));
             }
         }
         self.apply_assignments();
@@ -182,28 +182,28 @@ impl Model {
 
         // After the clock steps back, checks that are in the future again may be repeated, and
         // assignments that start in the future are moved earlier.
-        let retired = self.retired.iter().map(|(retired, _)| retired);
-        let latest: BTreeMap<_, _> = (self.assignments.values().chain(retired))
+        let retired = self.removed_assignments.iter().map(|(retired, _)| retired);
+        let latest_slots: BTreeMap<_, _> = (self.assignments.values().chain(retired))
             .map(|assignment| {
                 ((assignment.monitor.as_u128(), assignment.revision), assignment.slot_at(now_ms))
             })
             .collect();
-        let latest = |monitor, revision| latest.get(&(monitor, revision)).copied();
+        let latest_slot_for = |monitor, revision| latest_slots.get(&(monitor, revision)).copied();
         let is_in_past =
-            |key: &(u128, u64, i64)| latest(key.0, key.1).is_none_or(|latest| key.2 <= latest);
-        self.started.retain(is_in_past);
-        self.missed.retain(is_in_past);
+            |key: &(u128, u64, i64)| latest_slot_for(key.0, key.1).is_none_or(|latest| key.2 <= latest);
+        self.started_slots.retain(is_in_past);
+        self.missed_slots.retain(is_in_past);
         for range in &mut self.long_missed_ranges {
-            range.3 = latest(range.0, range.1).map_or(range.3, |latest| range.3.min(latest));
+            range.3 = latest_slot_for(range.0, range.1).map_or(range.3, |latest| range.3.min(latest));
         }
 
-        for (retired, last) in &mut self.retired {
+        for (retired, last) in &mut self.removed_assignments {
             *last = retired.slot_at(now_ms).min(*last);
         }
         for assignment in self.assignments.values_mut() {
-            let first = last_slot_before_handover(assignment, now_ms) + 1;
-            if assignment.due_ms(assignment.first_slot) > assignment.due_ms(first) + 3_000 {
-                assignment.first_slot = first;
+            let first_slot = last_slot_before_handover(assignment, now_ms) + 1;
+            if assignment.due_ms(assignment.first_slot) > assignment.due_ms(first_slot) + 3_000 {
+                assignment.first_slot = first_slot;
             }
         }
     }
@@ -220,12 +220,12 @@ impl Model {
                 self.record_effects()?;
                 self.apply_assignments();
             }
-            Step::FinishOldest(succeeded) if !self.running.is_empty() => {
-                let (due, _) = self.running.remove(0);
+            Step::FinishOldest(succeeded) if !self.running_checks.is_empty() => {
+                let (due, _) = self.running_checks.remove(0);
                 self.finish(&due, succeeded);
             }
             Step::FinishLatest(succeeded) => {
-                if let Some((due, _)) = self.running.pop() {
+                if let Some((due, _)) = self.running_checks.pop() {
                     self.finish(&due, succeeded);
                 }
             }
@@ -237,7 +237,7 @@ impl Model {
                 let monitor = Uuid::from_u128(monitor);
                 let requested_at_ms = self.now.control_ms - age;
                 let expires_ms = requested_at_ms + lifetime;
-                let order = ConfirmationRound {
+                let request = ConfirmationRound {
                     id,
                     monitor,
                     revision,
@@ -245,7 +245,7 @@ impl Model {
                     requested_at_ms,
                     expires_ms,
                 };
-                self.confirmations.submit(&mut self.schedule, order, self.now)?;
+                self.confirmations.submit(&mut self.schedule, request, self.now)?;
             }
             Step::Replace(monitors, bump_revision) => self.assign(&monitors, bump_revision),
         }
@@ -259,52 +259,52 @@ impl Model {
     /// Asserts that every check in the period that the schedule reports as complete has finished or
     /// been reported as missed.
     fn assert_no_lost_slots(&mut self) -> Result<(), TestCaseError> {
-        let through = self.schedule.complete_through(self.now.control_ms).expect("a set came");
-        prop_assert!(through <= self.now.control_ms);
+        let complete_through_ms = self.schedule.complete_through(self.now.control_ms).expect("a set came");
+        prop_assert!(complete_through_ms <= self.now.control_ms);
         let is_running = |key| {
             let matches_key = |check: &(DueCheck<()>, i64)| {
                 check.0.confirmation.is_none()
                     && (check.0.monitor.as_u128(), check.0.revision, check.0.slot) == key
             };
-            self.running.iter().any(matches_key)
+            self.running_checks.iter().any(matches_key)
         };
 
-        let current = self.assignments.values().map(|assignment| (assignment, i64::MAX));
-        let ended = self.retired.iter().map(|(ended, last)| (ended, *last));
-        for (owned, last) in current.chain(ended) {
-            let last = last.min(owned.slot_at(through));
-            for slot in owned.first_slot.max(last - 20)..=last {
-                let key = (owned.monitor.as_u128(), owned.revision, slot);
-                let finished = self.started.contains(&key) && !is_running(key);
+        let current_assignments = self.assignments.values().map(|assignment| (assignment, i64::MAX));
+        let ended = self.removed_assignments.iter().map(|(ended, last)| (ended, *last));
+        for (assignment, last) in current_assignments.chain(ended) {
+            let last = last.min(assignment.slot_at(complete_through_ms));
+            for slot in assignment.first_slot.max(last - 20)..=last {
+                let key = (assignment.monitor.as_u128(), assignment.revision, slot);
+                let finished = self.started_slots.contains(&key) && !is_running(key);
                 let contains_slot = |range: &(u128, u64, i64, i64)| {
                     (range.0, range.1) == (key.0, key.1) && (range.2..=range.3).contains(&slot)
                 };
                 let missed =
-                    self.missed.contains(&key) || self.long_missed_ranges.iter().any(contains_slot);
+                    self.missed_slots.contains(&key) || self.long_missed_ranges.iter().any(contains_slot);
                 prop_assert!(finished || missed, "{key:?} lost");
             }
         }
 
         // Forget removed assignments once all their checks have been verified.
-        self.retired.retain(|(ended, last)| ended.slot_at(through) < *last);
+        self.removed_assignments.retain(|(ended, last)| ended.slot_at(complete_through_ms) < *last);
         Ok(())
     }
 
     /// Asserts that every monitor is checked again once the running checks finish.
     fn assert_no_starvation(&mut self) -> Result<(), TestCaseError> {
-        while !self.running.is_empty() {
+        while !self.running_checks.is_empty() {
             self.apply(Step::FinishOldest(true))?;
         }
-        let mut checked = BTreeSet::new();
+        let mut checked_monitors = BTreeSet::new();
         for _ in 0..60 {
             self.apply(Step::Advance(200))?;
-            while let Some((due, _)) = self.running.first() {
-                checked.extend(due.confirmation.is_none().then_some(due.monitor.as_u128()));
+            while let Some((due, _)) = self.running_checks.first() {
+                checked_monitors.extend(due.confirmation.is_none().then_some(due.monitor.as_u128()));
                 self.apply(Step::FinishOldest(true))?;
             }
         }
         prop_assert!(
-            self.assignments.keys().all(|monitor| checked.contains(monitor)),
+            self.assignments.keys().all(|monitor| checked_monitors.contains(monitor)),
             "{:?}",
             self.assignments
         );
@@ -318,7 +318,7 @@ proptest! {
     /// No scheduled check is repeated or lost, regardless of clock steps, assignment changes and
     /// confirmations. Confirmation checks run as requested and respect the concurrency limits.
     #[test]
-    fn every_slot_is_started_or_missed_exactly_once(
+    fn every_scheduled_check_is_started_or_missed_exactly_once(
         steps in prop::collection::vec(arb_step(), 1..120),
         max_in_flight in 1usize..6,
         per_target in 1usize..4,
@@ -327,7 +327,7 @@ proptest! {
         model.record_effects()?;
         for step in steps {
             model.apply(step)?;
-            prop_assert!(model.running.len() <= max_in_flight);
+            prop_assert!(model.running_checks.len() <= max_in_flight);
             model.assert_per_target_limit(per_target)?;
             model.assert_no_lost_slots()?;
         }

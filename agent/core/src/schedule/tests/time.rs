@@ -14,14 +14,14 @@ fn clocks(control_ms: i64, boot_ms: i64) -> Now {
 
 #[test]
 fn checks_continue_after_backward_clock_step() {
-    for ahead in [YEAR, HOUR, 8 * SECOND] {
+    for jump_ms in [YEAR, HOUR, 8 * SECOND] {
         let mut schedule = Schedule::new(limits(8), ResumeState::default());
         let start = 10 * YEAR;
-        let set = || vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, 600 * SECOND)];
-        schedule.set_assignments(set(), start, i64::MAX, clocks(start, 0));
+        let assignments = || vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, 600 * SECOND)];
+        schedule.set_assignments(assignments(), start, i64::MAX, clocks(start, 0));
         run_for(&mut schedule, start, SECOND);
-        run_for(&mut schedule, start + ahead, 2 * SECOND);
-        assert_eq!(schedule.complete_through(i64::MAX), Some(start + ahead + 2 * SECOND));
+        run_for(&mut schedule, start + jump_ms, 2 * SECOND);
+        assert_eq!(schedule.complete_through(i64::MAX), Some(start + jump_ms + 2 * SECOND));
 
         let rewound_ms = start + 3 * SECOND;
         assert_eq!(
@@ -32,33 +32,33 @@ fn checks_continue_after_backward_clock_step() {
         schedule.handle_timeout(clocks(rewound_ms, 3 * SECOND));
         assert_eq!(schedule.complete_through(rewound_ms), Some(rewound_ms));
         let (slots, missed) = run_for(&mut schedule, rewound_ms, 5 * SECOND);
-        assert!(slots.len() >= 5, "{ahead}: {slots:?}");
+        assert!(slots.len() >= 5, "{jump_ms}: {slots:?}");
         assert!(missed.is_empty(), "{missed:?}");
     }
 }
 
 #[test]
-fn backward_step_during_hung_check_misses_no_slots() {
+fn backward_clock_step_during_hung_check_skips_no_checks() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
     let start = YEAR;
-    schedule.set_assignments(vec![test_assignment(1, 1, 60 * SECOND)], start, i64::MAX, at(start));
+    schedule.set_assignments(vec![test_assignment(1, 1, 60 * SECOND)], start, i64::MAX, time_at(start));
     run_for(&mut schedule, start, 120 * SECOND);
     // Step the clock back while a check hangs, so that the check queued behind it is now in the
     // future.
-    schedule.handle_timeout(at(start + 180 * SECOND));
-    let (hung, _) = drain(&mut schedule);
-    schedule.handle_timeout(at(start + 241 * SECOND));
+    schedule.handle_timeout(time_at(start + 180 * SECOND));
+    let (hung_checks, _) = drain_effects(&mut schedule);
+    schedule.handle_timeout(time_at(start + 241 * SECOND));
     let rewound_ms = start - HOUR;
-    schedule.handle_timeout(at(rewound_ms));
-    assert!(drain(&mut schedule).1.iter().all(|missed| missed.last == hung[0].slot + 1));
-    schedule.handle_finished(hung[0].ticket, Outcome::Ok, at(rewound_ms + 10));
+    schedule.handle_timeout(time_at(rewound_ms));
+    assert!(drain_effects(&mut schedule).1.iter().all(|missed| missed.last_slot == hung_checks[0].slot + 1));
+    schedule.handle_finished(hung_checks[0].ticket, Outcome::Ok, time_at(rewound_ms + 10));
     let (slots, missed) = run_for(&mut schedule, rewound_ms + 20, 180 * SECOND);
     assert_eq!(slots.len(), 3);
     assert!(missed.is_empty());
 }
 
 #[test]
-fn future_resume_state_is_ignored() {
+fn saved_progress_with_future_timestamp_is_ignored() {
     let now = YEAR;
     let monitor = Uuid::from_u128(1);
     let future_slot = (now + HOUR) / SECOND;
@@ -67,7 +67,7 @@ fn future_resume_state_is_ignored() {
         reported_slots: (0..10).map(|offset| (monitor, 1, future_slot + offset)).collect(),
     };
     let mut schedule = Schedule::new(limits(8), resume);
-    schedule.set_assignments(vec![test_assignment(1, 1, SECOND)], now, i64::MAX, at(now + 500));
+    schedule.set_assignments(vec![test_assignment(1, 1, SECOND)], now, i64::MAX, time_at(now + 500));
     let (slots, missed) = run_for(&mut schedule, now + 510, 5 * SECOND);
     assert_eq!(slots.len(), 5);
     assert!(missed.is_empty());
@@ -77,18 +77,18 @@ fn future_resume_state_is_ignored() {
 }
 
 #[test]
-fn future_first_slot_can_be_brought_forward() {
+fn updated_assignment_can_move_first_check_earlier() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
-    let set = |first_slot| vec![AssignedMonitor { first_slot, ..test_assignment(1, 1, SECOND) }];
+    let assignments_starting_at = |first_slot| vec![AssignedMonitor { first_slot, ..test_assignment(1, 1, SECOND) }];
     let now = YEAR;
-    let ahead = YEAR + HOUR;
-    schedule.set_assignments(set(ahead / SECOND + 3), ahead, i64::MAX, at(ahead));
+    let future_ms = YEAR + HOUR;
+    schedule.set_assignments(assignments_starting_at(future_ms / SECOND + 3), future_ms, i64::MAX, time_at(future_ms));
     assert!(run_for(&mut schedule, now, 5 * SECOND).0.is_empty());
     schedule.set_assignments(
-        set(now / SECOND + 8),
+        assignments_starting_at(now / SECOND + 8),
         now + 5 * SECOND,
         i64::MAX,
-        at(now + 5 * SECOND),
+        time_at(now + 5 * SECOND),
     );
     let (slots, missed) = run_for(&mut schedule, now + 5_010, 5 * SECOND);
     assert_eq!(slots, [8, 9, 10].map(|slot| now / SECOND + slot));
@@ -97,45 +97,45 @@ fn future_first_slot_can_be_brought_forward() {
 
 /// Ticks the schedule once per second over the given range.
 fn tick_seconds(schedule: &mut Schedule<()>, seconds: std::ops::RangeInclusive<i64>) {
-    seconds.for_each(|second| schedule.handle_timeout(at(second * SECOND)));
+    seconds.for_each(|second| schedule.handle_timeout(time_at(second * SECOND)));
 }
 
 #[test]
-fn waiting_slot_expires_and_keeps_queue_position() {
+fn monitor_keeps_queue_position_when_its_waiting_check_expires() {
     let limits = ConcurrencyLimits { in_flight: 8, per_target: 1 };
     let mut schedule = Schedule::new(limits, ResumeState::default());
     // Monitors 1 and 4 share a host, which hangs.
-    let set = vec![test_assignment(1, 1, 60 * SECOND), test_assignment(4, 1, 60 * SECOND)];
-    schedule.set_assignments(set, 0, i64::MAX, at(0));
-    let (hung, _) = drain(&mut schedule);
+    let assignments = vec![test_assignment(1, 1, 60 * SECOND), test_assignment(4, 1, 60 * SECOND)];
+    schedule.set_assignments(assignments, 0, i64::MAX, time_at(0));
+    let (hung_checks, _) = drain_effects(&mut schedule);
     tick_seconds(&mut schedule, 1..=9);
-    schedule.handle_finished(hung[0].ticket, Outcome::Fail, at(10_000));
-    let (next, _) = drain(&mut schedule);
+    schedule.handle_finished(hung_checks[0].ticket, Outcome::Fail, time_at(10_000));
+    let (second_checks, _) = drain_effects(&mut schedule);
     tick_seconds(&mut schedule, 10..=60);
     assert_eq!(schedule.complete_through(60_000), Some(-1), "one check of a minute hangs");
 
     tick_seconds(&mut schedule, 61..=69);
-    schedule.handle_finished(next[0].ticket, Outcome::Fail, at(69_000));
-    let (third, missed) = drain(&mut schedule);
-    assert_eq!((third.len(), missed.len()), (1, 0), "the other goes on waiting for it");
+    schedule.handle_finished(second_checks[0].ticket, Outcome::Fail, time_at(69_000));
+    let (third_checks, missed) = drain_effects(&mut schedule);
+    assert_eq!((third_checks.len(), missed.len()), (1, 0), "the other goes on waiting for it");
     tick_seconds(&mut schedule, 70..=79);
-    assert!(drain(&mut schedule).1.is_empty());
+    assert!(drain_effects(&mut schedule).1.is_empty());
     assert_eq!(schedule.next_wakeup(), Some(60_000 + MAX_SLOT_WAIT_MS));
 
-    schedule.handle_timeout(at(60_000 + MAX_SLOT_WAIT_MS));
-    let (_, missed) = drain(&mut schedule);
+    schedule.handle_timeout(time_at(60_000 + MAX_SLOT_WAIT_MS));
+    let (_, missed) = drain_effects(&mut schedule);
     let ranges: Vec<_> =
-        missed.iter().map(|range| (range.monitor, range.first, range.last, range.reason)).collect();
-    let other = if third[0].monitor.as_u128() == 1 { 4 } else { 1 };
-    assert_eq!(ranges, [(Uuid::from_u128(other), 1, 1, MissedReason::Overload)]);
+        missed.iter().map(|range| (range.monitor, range.first_slot, range.last_slot, range.reason)).collect();
+    let waiting_monitor = if third_checks[0].monitor.as_u128() == 1 { 4 } else { 1 };
+    assert_eq!(ranges, [(Uuid::from_u128(waiting_monitor), 1, 1, MissedReason::Overload)]);
 
     tick_seconds(&mut schedule, 81..=110);
-    schedule.handle_finished(third[0].ticket, Outcome::Fail, at(110_000));
+    schedule.handle_finished(third_checks[0].ticket, Outcome::Fail, time_at(110_000));
     assert_eq!(schedule.complete_through(110_000), Some(110_000));
     // The monitor whose waiting check expired kept its queue position, so it runs next.
     tick_seconds(&mut schedule, 111..=120);
-    let (fourth, _) = drain(&mut schedule);
-    assert_eq!(fourth[0].monitor.as_u128(), other);
+    let (fourth_checks, _) = drain_effects(&mut schedule);
+    assert_eq!(fourth_checks[0].monitor.as_u128(), waiting_monitor);
 }
 
 #[test]
@@ -148,77 +148,77 @@ fn daily_checks_catch_up_promptly_after_suspend() {
         anchor_ms: monitor as i64 * 7 % interval(monitor),
         ..test_assignment(monitor, 1, interval(monitor))
     };
-    schedule.set_assignments((0..COUNT).map(assignment).collect(), 0, i64::MAX, at(0));
+    schedule.set_assignments((0..COUNT).map(assignment).collect(), 0, i64::MAX, time_at(0));
     run_for(&mut schedule, 0, 300);
-    drain(&mut schedule);
+    drain_effects(&mut schedule);
 
     let resumed_at = 30 * HOUR + 10;
-    let mut daily = BTreeSet::new();
-    let mut started = 0;
+    let mut checked_daily_monitors = BTreeSet::new();
+    let mut started_count = 0;
     for now in (resumed_at..resumed_at + MAX_SLOT_WAIT_MS + 10).step_by(10) {
-        schedule.handle_timeout(at(now));
-        let (due, missed) = drain(&mut schedule);
-        started += due.len();
-        for due in due {
-            daily.extend((interval(due.monitor.as_u128()) > HOUR).then_some(due.monitor));
-            schedule.handle_finished(due.ticket, Outcome::Ok, at(now + 1));
+        schedule.handle_timeout(time_at(now));
+        let (due_checks, missed) = drain_effects(&mut schedule);
+        started_count += due_checks.len();
+        for due in due_checks {
+            checked_daily_monitors.extend((interval(due.monitor.as_u128()) > HOUR).then_some(due.monitor));
+            schedule.handle_finished(due.ticket, Outcome::Ok, time_at(now + 1));
         }
         let missed_after_resume = missed
             .iter()
-            .filter(|range| range.last * interval(range.monitor.as_u128()) > resumed_at);
+            .filter(|range| range.last_slot * interval(range.monitor.as_u128()) > resumed_at);
         assert!(missed_after_resume.into_iter().all(|range| range.reason == MissedReason::Suspend));
         let expected_starts = (now - resumed_at) * COUNT as i64 / CATCH_UP_WINDOW_MS;
         assert!(
-            started as i64 <= expected_starts + 1_000,
-            "no storm: {started} by {}",
+            started_count as i64 <= expected_starts + 1_000,
+            "no storm: {started_count} by {}",
             now - resumed_at
         );
     }
 
-    assert_eq!(daily.len() as u128, COUNT / 5, "each of them");
+    assert_eq!(checked_daily_monitors.len() as u128, COUNT / 5, "each of them");
     let now = resumed_at + MAX_SLOT_WAIT_MS + 10;
     assert!(schedule.complete_through(now) >= Some(now - SECOND));
 }
 
 #[test]
-fn expired_late_slot_reports_original_reason() {
+fn check_missed_after_suspend_reports_suspend_as_reason() {
     let limits = ConcurrencyLimits { in_flight: 8, per_target: 1 };
     let mut schedule = Schedule::new(limits, ResumeState::default());
-    let set = vec![test_assignment(1, 1, 10 * SECOND), test_assignment(4, 1, 10 * SECOND)];
-    schedule.set_assignments(set, 0, i64::MAX, at(0));
-    let (hung, _) = drain(&mut schedule);
-    schedule.handle_timeout(at(HOUR + 5 * SECOND));
-    drain(&mut schedule);
-    schedule.handle_timeout(at(HOUR + 10 * SECOND));
-    let (_, missed) = drain(&mut schedule);
+    let assignments = vec![test_assignment(1, 1, 10 * SECOND), test_assignment(4, 1, 10 * SECOND)];
+    schedule.set_assignments(assignments, 0, i64::MAX, time_at(0));
+    let (hung_checks, _) = drain_effects(&mut schedule);
+    schedule.handle_timeout(time_at(HOUR + 5 * SECOND));
+    drain_effects(&mut schedule);
+    schedule.handle_timeout(time_at(HOUR + 10 * SECOND));
+    let (_, missed) = drain_effects(&mut schedule);
     assert_eq!(missed.len(), 2, "of the hung one and of the one behind it");
     assert!(missed.iter().all(|missed| missed.reason == MissedReason::Suspend), "{missed:?}");
-    schedule.handle_finished(hung[0].ticket, Outcome::Ok, at(HOUR + 11 * SECOND));
+    schedule.handle_finished(hung_checks[0].ticket, Outcome::Ok, time_at(HOUR + 11 * SECOND));
 }
 
 #[test]
-fn removed_assignment_runs_until_successor_starts() {
+fn unassigned_monitor_keeps_running_until_handover_time() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
     schedule.set_assignments(
         vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, SECOND)],
         0,
         i64::MAX,
-        at(0),
+        time_at(0),
     );
     run_for(&mut schedule, 0, 5_500);
     // The new assignments are issued at 5.6 s, arrive 0.2 s later, and take effect after 6.6 s.
     let new_revision = AssignedMonitor { first_slot: 7, ..test_assignment(2, 2, SECOND) };
-    schedule.set_assignments(vec![new_revision], 5_600, i64::MAX, at(5_800));
+    schedule.set_assignments(vec![new_revision], 5_600, i64::MAX, time_at(5_800));
     assert_eq!(schedule.assignment_count(), 1);
 
     let mut starts = Vec::new();
     for now in 5_800..9_500 {
-        schedule.handle_timeout(at(now));
-        let (started, missed) = drain(&mut schedule);
+        schedule.handle_timeout(time_at(now));
+        let (started, missed) = drain_effects(&mut schedule);
         assert!(missed.is_empty());
         for due in started {
             starts.push((due.monitor.as_u128(), due.revision, due.slot));
-            schedule.handle_finished(due.ticket, Outcome::Ok, at(now));
+            schedule.handle_finished(due.ticket, Outcome::Ok, time_at(now));
         }
     }
     starts.sort_unstable();
@@ -226,21 +226,21 @@ fn removed_assignment_runs_until_successor_starts() {
 }
 
 #[test]
-fn delayed_set_reports_all_skipped_slots() {
+fn late_assignment_update_reports_all_skipped_checks() {
     let mut schedule = Schedule::new(limits(1), ResumeState::default());
-    let set = vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, SECOND)];
-    schedule.set_assignments(set, 0, i64::MAX, at(0));
-    let (first, _) = drain(&mut schedule);
+    let assignments = vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, SECOND)];
+    schedule.set_assignments(assignments, 0, i64::MAX, time_at(0));
+    let (first_checks, _) = drain_effects(&mut schedule);
     // The second monitor is queued behind the first, and the scheduler doesn't run again until the
     // new assignments arrive.
-    schedule.set_assignments(Vec::new(), 2_600, i64::MAX, at(20_000));
-    let (_, missed) = drain(&mut schedule);
-    let reported: BTreeSet<_> = (missed.iter())
+    schedule.set_assignments(Vec::new(), 2_600, i64::MAX, time_at(20_000));
+    let (_, missed) = drain_effects(&mut schedule);
+    let reported_slots: BTreeSet<_> = (missed.iter())
         .flat_map(|range| {
-            (range.first..=range.last).map(move |slot| (range.monitor.as_u128(), slot))
+            (range.first_slot..=range.last_slot).map(move |slot| (range.monitor.as_u128(), slot))
         })
         .collect();
-    let started = (first[0].monitor.as_u128(), 0);
-    let owned = (1..=2).flat_map(|monitor| (0..=3).map(move |slot| (monitor, slot)));
-    assert_eq!(reported, owned.filter(|slot| *slot != started).collect());
+    let started_slot = (first_checks[0].monitor.as_u128(), 0);
+    let assigned_slots = (1..=2).flat_map(|monitor| (0..=3).map(move |slot| (monitor, slot)));
+    assert_eq!(reported_slots, assigned_slots.filter(|slot| *slot != started_slot).collect());
 }

@@ -103,9 +103,9 @@ impl User {
             }
             CLEARTEXT_PASSWORD => format!("{password}\0").into_bytes(),
             MD5 => {
-                let stored = hex::encode(Md5::digest(format!("{password}{}", self.name)));
-                let salted = Md5::digest([stored.as_bytes(), data].concat());
-                format!("md5{}\0", hex::encode(salted)).into_bytes()
+                let password_hash = hex::encode(Md5::digest(format!("{password}{}", self.name)));
+                let salted_hash = Md5::digest([password_hash.as_bytes(), data].concat());
+                format!("md5{}\0", hex::encode(salted_hash)).into_bytes()
             }
             SASL if text.split('\0').any(|mechanism| mechanism == SCRAM) => {
                 let client_first =
@@ -120,13 +120,13 @@ impl User {
             SASL_CONTINUE => {
                 let exchange =
                     scram.exchange.take().ok_or_else(|| unexpected_response(conn, ""))?;
-                let (proof, expected) = exchange.respond(&text).map_err(|error| match error {
+                let (proof, expected_signature) = exchange.respond(&text).map_err(|error| match error {
                     ChallengeError::Malformed => unexpected_response(conn, ""),
                     ChallengeError::TooManyIterations(count) => {
                         unsupported(conn, &format!("{count} rounds of SCRAM"))
                     }
                 })?;
-                scram.server_signature = Some(expected);
+                scram.server_signature = Some(expected_signature);
                 proof.into_bytes()
             }
             SASL_FINAL

@@ -45,9 +45,9 @@ pub(super) async fn read_message(
                 return Err(unexpected_response(conn, ""));
             }
             if let Some(body) = conn.response().get(*offset + 5..*offset + 1 + length) {
-                let found = (*kind, body.to_vec());
+                let message = (*kind, body.to_vec());
                 *offset += 1 + length;
-                return Ok(found);
+                return Ok(message);
             }
         }
         conn.recv(deadline).await?;

@@ -111,11 +111,11 @@ impl ScramExchange<'_> {
             return Err(ChallengeError::TooManyIterations(rounds.get()));
         }
 
-        let salted = self.client.salted_password(salt, rounds);
+        let salted_password = self.client.salted_password(salt, rounds);
         let sign = |key: &[u8], text: &str| {
             hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), text.as_bytes())
         };
-        let client_key = sign(&salted, "Client Key");
+        let client_key = sign(&salted_password, "Client Key");
         let stored_key = digest::digest(&digest::SHA256, client_key.as_ref());
 
         let client_final = format!("c=biws,r={nonce}");
@@ -124,9 +124,9 @@ impl ScramExchange<'_> {
         let pairs = client_key.as_ref().iter().zip(signature.as_ref());
         let proof: Vec<u8> = pairs.map(|(key, signed)| key ^ signed).collect();
 
-        let server_key = sign(&salted, "Server Key");
-        let expected = sign(server_key.as_ref(), &auth_message).as_ref().to_vec();
-        Ok((format!("{client_final},p={}", STANDARD.encode(proof)), ServerSignature(expected)))
+        let server_key = sign(&salted_password, "Server Key");
+        let server_signature = sign(server_key.as_ref(), &auth_message).as_ref().to_vec();
+        Ok((format!("{client_final},p={}", STANDARD.encode(proof)), ServerSignature(server_signature)))
     }
 }
 
@@ -145,7 +145,7 @@ mod tests {
     /// Uses the salt and nonce from RFC 7677, section 3. The proof differs from the RFC's because
     /// PostgreSQL omits the username.
     #[test]
-    fn valid_challenge_succeeds_and_invalid_challenges_fail() {
+    fn scram_client_answers_valid_challenge_and_rejects_invalid_ones() {
         let client = ScramClient::new("pencil");
         let exchange = client.start_with_nonce("rOprNGfwEbeRWgbNEkqO".to_owned());
         assert_eq!(exchange.client_first_message(), "n,,n=,r=rOprNGfwEbeRWgbNEkqO");

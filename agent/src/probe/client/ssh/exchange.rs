@@ -38,7 +38,7 @@ pub(super) static METHODS: [Method; 8] = [
 type Decapsulation = Box<dyn FnOnce(&[u8]) -> Option<Vec<u8>> + Send>;
 
 struct PostQuantumKey {
-    public: Vec<u8>,
+    public_key: Vec<u8>,
     decapsulate: Decapsulation,
 }
 
@@ -69,7 +69,7 @@ impl Method {
         let curve =
             tls::groups().into_iter().find(|group| group.name() == self.group)?.start().ok()?;
         let key = self.post_quantum.map(|generate| generate());
-        let (public, decapsulate) = key.map(|key| (key.public, key.decapsulate)).unzip();
+        let (public, decapsulate) = key.map(|key| (key.public_key, key.decapsulate)).unzip();
         let public_key = [&public.unwrap_or_default(), curve.pub_key()].concat();
         Some(Exchange { public_key, hash: self.hash, curve, decapsulate })
     }
@@ -103,7 +103,7 @@ fn ml_kem_768() -> PostQuantumKey {
     let (private, public) = MlKem768::generate_keypair_from_rng(&mut clock::rng());
     let decapsulate =
         move |ciphertext: &[u8]| Some(private.decapsulate_slice(ciphertext).ok()?.to_vec());
-    PostQuantumKey { public: public.to_bytes().to_vec(), decapsulate: Box::new(decapsulate) }
+    PostQuantumKey { public_key: public.to_bytes().to_vec(), decapsulate: Box::new(decapsulate) }
 }
 
 fn sntrup_761() -> PostQuantumKey {
@@ -111,5 +111,5 @@ fn sntrup_761() -> PostQuantumKey {
     let decapsulate = move |ciphertext: &[u8]| {
         Some(private.decapsulate(&ciphertext.try_into().ok()?).as_ref().to_vec())
     };
-    PostQuantumKey { public: public.as_ref().to_vec(), decapsulate: Box::new(decapsulate) }
+    PostQuantumKey { public_key: public.as_ref().to_vec(), decapsulate: Box::new(decapsulate) }
 }

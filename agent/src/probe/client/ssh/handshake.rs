@@ -66,25 +66,25 @@ impl Dialogue for Handshake<'_> {
 
         let mut rest = &reply[1..];
         let parts = (read_field(&mut rest), read_field(&mut rest), read_field(&mut rest));
-        let (Some(key), Some(public), Some(signature)) = parts else {
+        let (Some(key), Some(server_public_key), Some(signature)) = parts else {
             return Err(unexpected_response(conn, ""));
         };
 
         let transcript =
             [VERSION.as_bytes(), banner.as_bytes(), &client_kexinit, &server_kexinit, key];
-        let hash = exchange.finish(transcript, public);
+        let hash = exchange.finish(transcript, server_public_key);
         if !hash.is_some_and(|hash| is_valid_signature(key, signature, hash.as_ref())) {
             return Err(unexpected_response(conn, "a key that it does not hold"));
         }
 
         let presented_key = || PresentedKey { fingerprint: fingerprint(key), key_types };
-        let actual = &self.presented_key.get_or_init(presented_key).fingerprint;
-        observation.details_mut().facts.add(&ssh::HOST_KEY, FactValue::Text(actual.clone()));
-        if self.expected_fingerprints.is_empty() || self.expected_fingerprints.contains(actual) {
+        let actual_fingerprint = &self.presented_key.get_or_init(presented_key).fingerprint;
+        observation.details_mut().facts.add(&ssh::HOST_KEY, FactValue::Text(actual_fingerprint.clone()));
+        if self.expected_fingerprints.is_empty() || self.expected_fingerprints.contains(actual_fingerprint) {
             return Ok(());
         }
         let message =
-            format!("{} has the key {actual}, which is not expected", conn.display_name());
+            format!("{} has the key {actual_fingerprint}, which is not expected", conn.display_name());
         Err(Failure::target(Reason::Of(&ssh::UNKNOWN_KEY), message))
     }
 }

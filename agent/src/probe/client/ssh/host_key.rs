@@ -42,8 +42,8 @@ fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
             UnparsedPublicKey::new(algorithm, key).verify(message, signature_bytes).ok()
         };
     // The key's fields are the curve and point for ECDSA, or the exponent and modulus for RSA.
-    let first = read_field(&mut key)?;
-    let second = read_field(&mut key);
+    let first_field = read_field(&mut key)?;
+    let second_field = read_field(&mut key);
     match (key_type, signature_type) {
         (b"ssh-rsa", b"rsa-sha2-256" | b"rsa-sha2-512") => {
             // Use the legacy algorithms, because OpenSSH accepts RSA keys as small as 1024 bits.
@@ -51,29 +51,29 @@ fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
                 b"rsa-sha2-256" => &RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
                 _ => &RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
             };
-            let e = strip_leading_zeros(first);
-            let n = strip_leading_zeros(second?);
+            let e = strip_leading_zeros(first_field);
+            let n = strip_leading_zeros(second_field?);
             RsaPublicKeyComponents { n, e }
                 .verify(algorithm, message, &left_pad(signature_bytes, n.len())?)
                 .ok()
         }
         _ if key_type != signature_type => None,
-        (b"ssh-ed25519", _) => verify_with(&ED25519, first, signature_bytes),
+        (b"ssh-ed25519", _) => verify_with(&ED25519, first_field, signature_bytes),
         (b"ecdsa-sha2-nistp256", _) => verify_with(
             &ECDSA_P256_SHA256_FIXED,
-            second?,
+            second_field?,
             &fixed_ecdsa_signature(signature_bytes, 32)?,
         ),
         (b"ecdsa-sha2-nistp384", _) => verify_with(
             &ECDSA_P384_SHA384_FIXED,
-            second?,
+            second_field?,
             &fixed_ecdsa_signature(signature_bytes, 48)?,
         ),
         (b"ecdsa-sha2-nistp521", _) => {
             let signature =
                 p521::ecdsa::Signature::from_slice(&fixed_ecdsa_signature(signature_bytes, 66)?)
                     .ok()?;
-            p521::ecdsa::VerifyingKey::from_sec1_bytes(second?)
+            p521::ecdsa::VerifyingKey::from_sec1_bytes(second_field?)
                 .ok()?
                 .verify(message, &signature)
                 .ok()

@@ -74,8 +74,8 @@ impl SshProbe {
         observation: &mut Observation,
     ) -> Result<(), Failure> {
         let mut key_types = KEY_TYPES;
-        if let LastSearch::Found(found) = *self.last_search() {
-            key_types.sort_by_key(|key_type| *key_type != found);
+        if let LastSearch::Found(matched_type) = *self.last_search() {
+            key_types.sort_by_key(|key_type| *key_type != matched_type);
         }
 
         let (result, unexpected_key) =
@@ -115,9 +115,9 @@ impl SshProbe {
             presented_key: OnceLock::new(),
         };
         let result = self.server.check(&handshake, context, deadline, observation).await;
-        let is_unknown =
+        let is_unknown_key =
             result.as_ref().is_err_and(|failure| failure.reason == Reason::Of(&ssh::UNKNOWN_KEY));
-        (result, handshake.presented_key.into_inner().filter(|_| is_unknown))
+        (result, handshake.presented_key.into_inner().filter(|_| is_unknown_key))
     }
 
     fn is_in_cooldown(&self, key: &PresentedKey) -> bool {

@@ -55,12 +55,12 @@ impl<'a> Offer<'a> {
         let method = METHODS.iter().find(|method| contains(self.methods, method.name));
         let method = method.ok_or_else(|| format!("the key exchange {}", self.methods))?;
         let has_key = |names: &KeyType| names.iter().any(|name| contains(self.keys, name));
-        let common: Vec<KeyType> = key_types.iter().copied().filter(has_key).collect();
-        if common.is_empty() {
+        let common_key_types: Vec<KeyType> = key_types.iter().copied().filter(has_key).collect();
+        if common_key_types.is_empty() {
             return Err(format!("the host key {}", self.keys));
         }
         if CIPHERS.split(',').any(|name| contains(self.ciphers, name)) {
-            Ok((method, common))
+            Ok((method, common_key_types))
         } else {
             Err(format!("the cipher {}", self.ciphers))
         }

@@ -20,7 +20,7 @@ pub(super) struct MessageStream {
 #[derive(Default)]
 struct Buffers {
     received: io::Cursor<Vec<u8>>,
-    to_send: Vec<u8>,
+    send_buffer: Vec<u8>,
 }
 
 impl MessageStream {
@@ -84,7 +84,7 @@ impl MessageStream {
     /// have replied before closing the connection.
     async fn flush(&mut self, conn: &mut Conversation<'_>, deadline: &mut Deadline<'_>) {
         drop(self.socket.flush());
-        let bytes = std::mem::take(&mut self.socket.get_mut().to_send);
+        let bytes = std::mem::take(&mut self.socket.get_mut().send_buffer);
         if !bytes.is_empty() {
             drop(conn.send(&bytes, deadline).await);
         }
@@ -102,7 +102,7 @@ impl io::Read for Buffers {
 
 impl io::Write for Buffers {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.to_send.write(bytes)
+        self.send_buffer.write(bytes)
     }
 
     fn flush(&mut self) -> io::Result<()> {

@@ -26,15 +26,15 @@ struct Websocket {
     upgrade: UpgradeRequest,
     /// The message to send. Defaults to a ping if the monitor neither sends nor expects any text.
     request: Option<Message>,
-    expected: Option<String>,
+    expected_text: Option<String>,
 }
 
 impl Websocket {
     fn new(context: &ProbeContext, spec: &MonitorSpec, url: &Url) -> Self {
-        let expected = spec.websocket.expect.clone();
-        let ping = expected.is_none().then(|| Message::Ping("hyperverge".into()));
+        let expected_text = spec.websocket.expect.clone();
+        let ping = expected_text.is_none().then(|| Message::Ping("hyperverge".into()));
         let request = spec.websocket.send.as_deref().map(Message::text).or(ping);
-        Self { upgrade: UpgradeRequest::new(context, spec, url), request, expected }
+        Self { upgrade: UpgradeRequest::new(context, spec, url), request, expected_text }
     }
 
     /// Sends the request and waits for the expected reply. `first_frame` is the offset at which the
@@ -51,7 +51,7 @@ impl Websocket {
         }
         let is_ping = self.request.as_ref().is_some_and(Message::is_ping);
         // The expected text may be spread over several messages.
-        let mut received = Vec::new();
+        let mut received_bytes = Vec::new();
         let mut last_message = None;
         loop {
             let data = match frames.next(conn, deadline).await {
@@ -68,8 +68,8 @@ impl Websocket {
                     return Err(self.refine_failure(conn, failure, last_message.as_deref()));
                 }
             };
-            received.extend_from_slice(&data);
-            if self.expected.iter().all(|text| memmem::find(&received, text.as_bytes()).is_some()) {
+            received_bytes.extend_from_slice(&data);
+            if self.expected_text.iter().all(|text| memmem::find(&received_bytes, text.as_bytes()).is_some()) {
                 return Ok(());
             }
             last_message = Some(String::from_utf8_lossy(&data).into_owned());
@@ -80,7 +80,7 @@ impl Websocket {
     /// because server frames aren't masked.
     fn check_truncated(&self, conn: &Conversation<'_>, first_frame: usize) -> Result<(), Failure> {
         let received = &conn.received()[first_frame..];
-        if self.expected.iter().all(|text| memmem::find(received, text.as_bytes()).is_some()) {
+        if self.expected_text.iter().all(|text| memmem::find(received, text.as_bytes()).is_some()) {
             return Ok(());
         }
         let message = format!(
@@ -103,14 +103,14 @@ impl Websocket {
             .filter(|_| failure.outcome == Outcome::Fail && failure.reason != Reason::Response)
         {
             Some(last) => {
-                let expected = self.expected.as_deref().unwrap_or_default();
-                let unexpected = unexpected_response(
+                let expected = self.expected_text.as_deref().unwrap_or_default();
+                let response_failure = unexpected_response(
                     conn,
                     if last.is_empty() { "an empty message" } else { last },
                 );
                 Failure::target(
                     Reason::Response,
-                    format!("{}; expected {expected}", unexpected.message),
+                    format!("{}; expected {expected}", response_failure.message),
                 )
             }
             None => failure,
@@ -126,6 +126,6 @@ fn closed_by_server(
     let code = frame
         .map(|frame| format!(" with code {} {}", frame.code, frame.reason))
         .unwrap_or_default();
-    let last = last_message.map(|last| format!(", after the answer {last}")).unwrap_or_default();
-    unexpected_response(conn, &format!("it closed the connection{}{last}", code.trim_end()))
+    let last_message_suffix = last_message.map(|last_message_suffix| format!(", after the answer {last_message_suffix}")).unwrap_or_default();
+    unexpected_response(conn, &format!("it closed the connection{}{last_message_suffix}", code.trim_end()))
 }

@@ -69,12 +69,12 @@ impl Probe for WebsocketProbe {
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
-        let mut login = None;
+        let mut auth_session = None;
         let output = timed!(self.server.timeout, |deadline, observation| {
-            self.check(context, check, &mut login, &mut deadline, &mut observation).await
+            self.check(context, check, &mut auth_session, &mut deadline, &mut observation).await
         });
         ProbeOutput {
-            received_secrets: login.into_iter().flat_map(AuthSession::into_tokens).collect(),
+            received_secrets: auth_session.into_iter().flat_map(AuthSession::into_tokens).collect(),
             ..output
         }
     }
@@ -85,18 +85,18 @@ impl WebsocketProbe {
         &'a self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        login: &mut Option<AuthSession<'a>>,
+        auth_session: &mut Option<AuthSession<'a>>,
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
         if let Some(credentials) = &self.credentials {
-            *login = Some(credentials.start_session(context, deadline).await?);
+            *auth_session = Some(credentials.start_session(context, deadline).await?);
         }
 
         let request = || Request { method: "GET", url: &self.url, headers: Vec::new(), body: &[] };
         let mut digest_header: Option<HeaderValue> = None;
         loop {
-            let auth_headers = login.iter().flat_map(|login| login.headers(context, request));
+            let auth_headers = auth_session.iter().flat_map(|login| login.headers(context, request));
             let credentials =
                 auth_headers.chain(digest_header.clone().map(|value| (AUTHORIZATION, value)));
             let headers = credentials.chain(check.traceparent()).collect();
@@ -104,15 +104,15 @@ impl WebsocketProbe {
                 Attempt { websocket: &self.websocket, headers, challenges: OnceLock::new() };
             let result = self.server.check(&attempt, context, deadline, observation).await;
 
-            let Some(login) = login.as_mut().filter(|_| digest_header.is_none()) else {
+            let Some(auth_session) = auth_session.as_mut().filter(|_| digest_header.is_none()) else {
                 return result;
             };
             let Some(challenges) = attempt.challenges.get() else {
-                return result.inspect(|()| login.mark_accepted());
+                return result.inspect(|()| auth_session.mark_accepted());
             };
-            digest_header = login.digest_response(challenges, &request());
+            digest_header = auth_session.digest_response(challenges, &request());
             if digest_header.is_none() {
-                if !login.refresh_token(context, deadline).await? {
+                if !auth_session.refresh_token(context, deadline).await? {
                     return result;
                 }
                 observation.phases = Default::default();

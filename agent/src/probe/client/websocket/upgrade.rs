@@ -97,9 +97,9 @@ fn validate_response(
         status_line.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
     let headers = lines.filter_map(|line| line.split_once(':'));
     let values = |header_name: &'static str| {
-        let matching =
+        let matching_headers =
             headers.clone().filter(move |(name, _)| name.eq_ignore_ascii_case(header_name));
-        matching.map(|(_, value)| value.trim())
+        matching_headers.map(|(_, value)| value.trim())
     };
 
     if status == Some("401") {

@@ -110,17 +110,17 @@ impl<'a> Exchange<'a> {
 
     /// Converts a hyper error to a check failure.
     fn classify_error(&self, error: &hyper::Error) -> Failure {
-        let failures = self.failure_builder();
+        let failure_builder = self.failure_builder();
         if let Some(failure) =
-            self.meter.take_error().and_then(|error| failures.classify_io_error(&error))
+            self.meter.take_error().and_then(|error| failure_builder.classify_io_error(&error))
         {
             return failure;
         }
         if error.is_parse_too_large() {
-            return failures.headers_too_large();
+            return failure_builder.headers_too_large();
         }
         if error.is_parse_version_h2() {
-            return failures.version_mismatch("answered in HTTP/2 without having agreed on it");
+            return failure_builder.version_mismatch("answered in HTTP/2 without having agreed on it");
         }
 
         // hyper uses these error kinds for invalid chunked encoding.
@@ -134,12 +134,12 @@ impl<'a> Exchange<'a> {
             });
 
         if is_unsolicited {
-            return failures.unsolicited_response();
+            return failure_builder.unsolicited_response();
         }
         if error.is_parse() || is_malformed {
-            return failures.malformed();
+            return failure_builder.malformed();
         }
-        failures.aborted("closed the connection")
+        failure_builder.aborted("closed the connection")
     }
 }
 

@@ -38,7 +38,7 @@ pub(in super::super) struct Exchange<'a> {
     /// Retained because dropping the sender closes the connection.
     sender: Option<SendRequest<Bytes>>,
     body: Option<RecvStream>,
-    remaining: RemainingBytes,
+    remaining_bytes: RemainingBytes,
     meter: Arc<Meter>,
     request_sent_at: Option<Instant>,
     headers_received_at: Option<Instant>,
@@ -53,7 +53,7 @@ impl<'a> Exchange<'a> {
             connection: None,
             sender: None,
             body: None,
-            remaining: RemainingBytes::default(),
+            remaining_bytes: RemainingBytes::default(),
             meter,
             request_sent_at: None,
             headers_received_at: None,
@@ -96,7 +96,7 @@ impl<'a> Exchange<'a> {
         self.connection.as_mut().map(grow_windows);
 
         let (head, body) = response.into_parts();
-        self.remaining = RemainingBytes::from_headers(&method, &head);
+        self.remaining_bytes = RemainingBytes::from_headers(&method, &head);
         self.body = Some(body);
         Ok(head)
     }
@@ -106,10 +106,10 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<Bytes>, Failure> {
         let Some(body) = &mut self.body else { return Ok(None) };
-        let next = drive(&mut self.connection, async { body.data().await.transpose() });
-        match deadline.run_phase(Phase::Transfer, next).await? {
+        let chunk_future = drive(&mut self.connection, async { body.data().await.transpose() });
+        match deadline.run_phase(Phase::Transfer, chunk_future).await? {
             Ok(Some(chunk)) => {
-                self.remaining.consume(chunk.len());
+                self.remaining_bytes.consume(chunk.len());
                 // Ignore errors: this fails only if the stream has closed, which the next read
                 // reports.
                 drop(body.flow_control().release_capacity(chunk.len()));
@@ -125,8 +125,8 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Result<HeaderMap, Failure> {
         let Some(body) = &mut self.body else { return Ok(HeaderMap::new()) };
-        let next = drive(&mut self.connection, body.trailers());
-        let trailers = deadline.run_phase(Phase::Transfer, next).await?;
+        let trailers_future = drive(&mut self.connection, body.trailers());
+        let trailers = deadline.run_phase(Phase::Transfer, trailers_future).await?;
         Ok(trailers.map_err(|error| self.classify_error(&error))?.unwrap_or_default())
     }
 
@@ -156,31 +156,31 @@ impl<'a> Exchange<'a> {
     }
 
     fn classify_error(&self, error: &h2::Error) -> Failure {
-        let failures = self.failure_builder();
+        let failure_builder = self.failure_builder();
         if self.meter.is_http1() {
-            return failures.version_mismatch("answered in HTTP/1 where HTTP/2 was expected");
+            return failure_builder.version_mismatch("answered in HTTP/1 where HTTP/2 was expected");
         }
         if let Some(failure) =
-            self.meter.take_error().and_then(|error| failures.classify_io_error(&error))
+            self.meter.take_error().and_then(|error| failure_builder.classify_io_error(&error))
         {
             return failure;
         }
 
         match error.reason() {
             Some(Reason::HTTP_1_1_REQUIRED) if error.is_remote() => {
-                failures.version_mismatch("wants HTTP/1.1 for this request")
+                failure_builder.version_mismatch("wants HTTP/1.1 for this request")
             }
             Some(reason) if error.is_remote() => {
-                failures.aborted(&format!("ended the request ({})", reason.description()))
+                failure_builder.aborted(&format!("ended the request ({})", reason.description()))
             }
             // `h2` uses this code for too many CONTINUATION frames and for oversized header lists.
-            Some(Reason::ENHANCE_YOUR_CALM) if self.body.is_none() => failures.headers_too_large(),
+            Some(Reason::ENHANCE_YOUR_CALM) if self.body.is_none() => failure_builder.headers_too_large(),
             // `h2` also reports a truncated body as a protocol error.
-            Some(Reason::PROTOCOL_ERROR) if error.is_reset() && self.remaining.has_remaining() => {
-                failures.aborted("ended the request")
+            Some(Reason::PROTOCOL_ERROR) if error.is_reset() && self.remaining_bytes.has_remaining() => {
+                failure_builder.aborted("ended the request")
             }
-            Some(_) => failures.malformed(),
-            None => failures.aborted("closed the connection"),
+            Some(_) => failure_builder.malformed(),
+            None => failure_builder.aborted("closed the connection"),
         }
     }
 }

@@ -33,7 +33,7 @@ pub(in super::super) struct Exchange<'a> {
     sender: Option<SendRequest<OpenStreams, Bytes>>,
     response: Option<ResponseStream>,
     /// Tracked here because `h3` doesn't enforce `Content-Length`.
-    remaining: RemainingBytes,
+    remaining_bytes: RemainingBytes,
     ignore_body: bool,
     request_sent_at: Option<Instant>,
     headers_received_at: Option<Instant>,
@@ -73,7 +73,7 @@ impl<'a> Exchange<'a> {
             connection: None,
             sender: None,
             response: None,
-            remaining: RemainingBytes::default(),
+            remaining_bytes: RemainingBytes::default(),
             ignore_body: false,
             request_sent_at: None,
             headers_received_at: None,
@@ -104,7 +104,7 @@ impl<'a> Exchange<'a> {
         self.last_read_at = self.headers_received_at;
 
         self.raise_body_limit(limits::MAX_BODY_PHASE_BYTES);
-        self.remaining = RemainingBytes::from_headers(&method, &head);
+        self.remaining_bytes = RemainingBytes::from_headers(&method, &head);
         // Some servers send a body in response to HEAD, so ignore it.
         self.ignore_body = method == Method::HEAD;
         self.response = Some(stream);
@@ -148,7 +148,7 @@ impl<'a> Exchange<'a> {
         let Some(stream) = self.response.as_mut().filter(|_| !self.ignore_body) else {
             return Ok(None);
         };
-        let next = drive(&mut self.connection, async {
+        let chunk_future = drive(&mut self.connection, async {
             // `h3` returns `None` for an empty frame as well as at the end of the stream. Read
             // twice to tell them apart, since only the end is reported again.
             for _ in 0..2 {
@@ -159,14 +159,14 @@ impl<'a> Exchange<'a> {
             }
             Ok(None)
         });
-        let chunk = match deadline.run_phase(Phase::Transfer, next).await? {
+        let chunk = match deadline.run_phase(Phase::Transfer, chunk_future).await? {
             Ok(chunk) => chunk,
             Err(error) => return Err(self.classify_error(&error)),
         };
 
         self.last_read_at = Some(clock::monotonic());
-        self.remaining.consume(chunk.as_ref().map_or(0, Bytes::len));
-        if chunk.is_none() && self.remaining.has_remaining() {
+        self.remaining_bytes.consume(chunk.as_ref().map_or(0, Bytes::len));
+        if chunk.is_none() && self.remaining_bytes.has_remaining() {
             return Err(self.failure_builder().aborted("ended the request"));
         }
         Ok(chunk)
@@ -200,50 +200,50 @@ impl<'a> Exchange<'a> {
     }
 
     fn classify_error(&self, error: &RequestError) -> Failure {
-        let failures = self.failure_builder();
+        let failure_builder = self.failure_builder();
         match error {
-            RequestError::ResponseTooLarge if self.response.is_some() => failures.body_too_large(),
+            RequestError::ResponseTooLarge if self.response.is_some() => failure_builder.body_too_large(),
             RequestError::ResponseTooLarge
             | RequestError::Stream(StreamError::HeaderTooBig { .. }) => {
-                failures.headers_too_large()
+                failure_builder.headers_too_large()
             }
             RequestError::Stream(StreamError::RemoteTerminate { code, .. }) => {
-                classify_error_code(failures, *code, "ended the request")
+                classify_error_code(failure_builder, *code, "ended the request")
             }
             RequestError::Stream(_) | RequestError::Connection => {
-                self.classify_close_reason(failures)
+                self.classify_close_reason(failure_builder)
             }
         }
     }
 
     /// Builds a failure from the connection's close reason, which is more informative than the
     /// request's error.
-    fn classify_close_reason(&self, failures: FailureBuilder<'_>) -> Failure {
+    fn classify_close_reason(&self, failure_builder: FailureBuilder<'_>) -> Failure {
         use quinn::ConnectionError as Lost;
         match self.quic.close_reason() {
             Some(Lost::ApplicationClosed(close)) => classify_error_code(
-                failures,
+                failure_builder,
                 Code::from(close.error_code.into_inner()),
                 "closed the connection",
             ),
-            Some(Lost::TimedOut) => failures.timed_out(),
+            Some(Lost::TimedOut) => failure_builder.timed_out(),
             Some(Lost::ConnectionClosed(close)) => {
                 let rejection =
-                    classify_quic_close(failures.display_name, u64::from(close.error_code));
-                rejection.unwrap_or_else(|| failures.aborted("closed the connection"))
+                    classify_quic_close(failure_builder.display_name, u64::from(close.error_code));
+                rejection.unwrap_or_else(|| failure_builder.aborted("closed the connection"))
             }
-            Some(Lost::Reset) => failures.aborted("closed the connection"),
+            Some(Lost::Reset) => failure_builder.aborted("closed the connection"),
             // The agent closed the connection because of an error.
-            _ => failures.malformed(),
+            _ => failure_builder.malformed(),
         }
     }
 }
 
-fn classify_error_code(failures: FailureBuilder<'_>, code: Code, action: &str) -> Failure {
+fn classify_error_code(failure_builder: FailureBuilder<'_>, code: Code, action: &str) -> Failure {
     if code == Code::H3_VERSION_FALLBACK {
-        failures.version_mismatch("wants HTTP/1.1 for this request")
+        failure_builder.version_mismatch("wants HTTP/1.1 for this request")
     } else {
-        failures.aborted(&format!("{action} ({code})"))
+        failure_builder.aborted(&format!("{action} ({code})"))
     }
 }
 

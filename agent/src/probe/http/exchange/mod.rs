@@ -124,9 +124,9 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Vec<u8> {
         let mut decoder = BodyDecoder::new(headers, BodyReader::sample_only(), MAX_SAMPLE_BYTES);
-        let read = self.read_body(&mut decoder, reservation, deadline);
+        let read_future = self.read_body(&mut decoder, reservation, deadline);
         // Use whatever has been received, even if the read fails or times out.
-        drop(tokio::time::timeout(limits::SAMPLE_READ_TIMEOUT, read).await);
+        drop(tokio::time::timeout(limits::SAMPLE_READ_TIMEOUT, read_future).await);
         decoder.into_reader().into_sample()
     }
 

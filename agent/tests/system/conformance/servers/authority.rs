@@ -30,7 +30,7 @@ impl TestCa {
     }
 
     /// Writes `cert.pem` and `key.pem` for `names` into `dir`.
-    pub(crate) fn issue_into(&self, dir: &Path, names: &[&str]) {
+    pub(crate) fn write_certificate(&self, dir: &Path, names: &[&str]) {
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
         let params = CertificateParams::new(names).expect("names");
         let key = KeyPair::generate().expect("a key");

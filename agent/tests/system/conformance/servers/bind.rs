@@ -43,9 +43,9 @@ pub(crate) const BIG_TXT_RECORD_COUNT: usize = 40;
 
 /// A running BIND server.
 pub(crate) struct Bind {
-    pub(crate) plain: SocketAddr,
-    pub(crate) tls: SocketAddr,
-    pub(crate) https: SocketAddr,
+    pub(crate) plaintext_addr: SocketAddr,
+    pub(crate) tls_addr: SocketAddr,
+    pub(crate) https_addr: SocketAddr,
     pub(crate) daemon: Daemon,
 }
 
@@ -54,8 +54,8 @@ impl Bind {
     /// zone file, and all other queries are refused.
     pub(crate) fn start(ca: &TestCa) -> Self {
         let dir = TempDir::new().expect("a folder");
-        ca.issue_into(dir.path(), &[BIND_NAME, "127.0.0.1"]);
-        let [plain, tls, https] =
+        ca.write_certificate(dir.path(), &[BIND_NAME, "127.0.0.1"]);
+        let [plaintext_addr, tls_addr, https_addr] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
 
         let mut zone = ZONE.to_owned();
@@ -80,9 +80,9 @@ impl Bind {
             zone "2.0.192.in-addr.arpa" {{ type primary; file "reverse"; }};
             zone "broken.test" {{ type primary; file "missing"; }};
             "#,
-            plain.port(),
-            tls.port(),
-            https.port()
+            plaintext_addr.port(),
+            tls_addr.port(),
+            https_addr.port()
         );
 
         for (file, text) in [("named.conf", &config), ("zone", &zone)] {
@@ -90,7 +90,7 @@ impl Bind {
         }
         std::fs::write(dir.path().join("reverse"), REVERSE_ZONE).expect("reverse");
         let args = ["-g", "-n", "1", "-c", "named.conf"];
-        let daemon = Daemon::start("named", &args, dir, &[plain, tls, https]);
-        Self { plain, tls, https, daemon }
+        let daemon = Daemon::start("named", &args, dir, &[plaintext_addr, tls_addr, https_addr]);
+        Self { plaintext_addr, tls_addr, https_addr, daemon }
     }
 }

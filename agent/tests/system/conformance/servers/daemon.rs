@@ -83,9 +83,9 @@ impl Drop for Daemon {
 
 /// Reserves a TCP and UDP port on `127.0.0.1` until this process exits.
 pub(crate) fn reserved_port() -> u16 {
-    static RESERVED: Mutex<Vec<ReservedPort>> = Mutex::new(Vec::new());
+    static RESERVED_PORTS: Mutex<Vec<ReservedPort>> = Mutex::new(Vec::new());
     let port = ReservedPort::reserve().expect("a free port");
     let number = port.number();
-    RESERVED.lock().expect("the ports").push(port);
+    RESERVED_PORTS.lock().expect("the ports").push(port);
     number
 }

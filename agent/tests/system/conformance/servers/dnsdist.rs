@@ -10,9 +10,9 @@ pub(crate) const DNSDIST_NAME: &str = "balancer.test";
 
 /// A running dnsdist server.
 pub(crate) struct Dnsdist {
-    pub(crate) plain: SocketAddr,
-    pub(crate) tls: SocketAddr,
-    pub(crate) https: SocketAddr,
+    pub(crate) plaintext_addr: SocketAddr,
+    pub(crate) tls_addr: SocketAddr,
+    pub(crate) https_addr: SocketAddr,
     _daemon: Daemon,
 }
 
@@ -25,13 +25,13 @@ impl Dnsdist {
     /// - `cut.test` returns a truncated response over UDP.
     pub(crate) fn start(ca: &TestCa, upstream: SocketAddr) -> Self {
         let dir = TempDir::new().expect("a folder");
-        ca.issue_into(dir.path(), &[DNSDIST_NAME]);
-        let [plain, tls, https] =
+        ca.write_certificate(dir.path(), &[DNSDIST_NAME]);
+        let [plaintext_addr, tls_addr, https_addr] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
         let config = format!(
-            r#"setLocal("{plain}")
-addTLSLocal("{tls}", "cert.pem", "key.pem")
-addDOHLocal("{https}", "cert.pem", "key.pem", "/dns-query")
+            r#"setLocal("{plaintext_addr}")
+addTLSLocal("{tls_addr}", "cert.pem", "key.pem")
+addDOHLocal("{https_addr}", "cert.pem", "key.pem", "/dns-query")
 setACL({{"127.0.0.0/8"}})
 setSecurityPollSuffix("")
 newServer({{address = "{upstream}"}}):setUp()
@@ -47,7 +47,7 @@ addAction("spoof.test", SpoofAction("192.0.2.66"))
         );
         std::fs::write(dir.path().join("dnsdist.conf"), config).expect("dnsdist.conf");
         let args = ["--supervised", "--disable-syslog", "-C", "dnsdist.conf"];
-        let daemon = Daemon::start("dnsdist", &args, dir, &[plain, tls, https]);
-        Self { plain, tls, https, _daemon: daemon }
+        let daemon = Daemon::start("dnsdist", &args, dir, &[plaintext_addr, tls_addr, https_addr]);
+        Self { plaintext_addr, tls_addr, https_addr, _daemon: daemon }
     }
 }

@@ -18,7 +18,7 @@ impl DoqServer {
         let python = std::env::var("HYPERVERGE_TEST_PYTHON")
             .expect("HYPERVERGE_TEST_PYTHON: run this by scripts/test-environment");
         let dir = TempDir::new().expect("a folder");
-        ca.issue_into(dir.path(), &[DOQ_NAME]);
+        ca.write_certificate(dir.path(), &[DOQ_NAME]);
         let address = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
         let port = address.port().to_string();
         std::fs::write(dir.path().join("doq.py"), include_str!("doq.py")).expect("doq.py");

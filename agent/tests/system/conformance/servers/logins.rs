@@ -30,7 +30,7 @@ fn current_identity(option: &str) -> String {
 /// Creates a directory that contains a certificate and is accessible to unprivileged servers.
 fn create_server_dir(ca: &TestCa) -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
-    ca.issue_into(dir.path(), &[SITE_HOST]);
+    ca.write_certificate(dir.path(), &[SITE_HOST]);
     run(Command::new("chmod").arg("755").arg(dir.path()));
     dir
 }
@@ -54,23 +54,23 @@ pub(crate) fn start_dovecot(ca: &TestCa) -> (Daemon, [u16; 3]) {
     std::fs::create_dir(&home).expect("a home");
     run(Command::new("chmod").arg("777").arg(&home));
 
-    let [plain, tls, auth] = ports;
+    let [imap_port, imaps_port, auth_port] = ports;
     let (user, group) = if is_root() {
         ("nobody".to_owned(), "nogroup".to_owned())
     } else {
         (current_identity("-un"), current_identity("-gn"))
     };
-    let versioned = versioned_dovecot_settings(&root, &user, &group);
+    let version_settings = versioned_dovecot_settings(&root, &user, &group);
     let config = format!(
-        "{versioned}\
+        "{version_settings}\
         default_login_user = {user}\ndefault_internal_user = {user}\ndefault_internal_group = {group}\n\
         base_dir = {root}/run\nstate_dir = {root}/run\nprotocols = imap\nlisten = 127.0.0.1\n\
         log_path = /dev/stderr\nssl = yes\nauth_mechanisms = plain login\nfirst_valid_uid = 1\n\
         auth_failure_delay = 0\n\
-        service imap-login {{\n chroot =\n inet_listener imap {{\n  port = {plain}\n }}\n \
-        inet_listener imaps {{\n  port = {tls}\n  ssl = yes\n }}\n}}\n\
+        service imap-login {{\n chroot =\n inet_listener imap {{\n  port = {imap_port}\n }}\n \
+        inet_listener imaps {{\n  port = {imaps_port}\n  ssl = yes\n }}\n}}\n\
         service anvil {{\n chroot =\n unix_listener anvil-auth-penalty {{\n  mode = 0\n }}\n}}\n\
-        service auth {{\n inet_listener sasl {{\n  port = {auth}\n }}\n}}\n"
+        service auth {{\n inet_listener sasl {{\n  port = {auth_port}\n }}\n}}\n"
     );
 
     std::fs::write(dir.path().join("dovecot.conf"), config).expect("a configuration");
@@ -222,14 +222,14 @@ pub(crate) fn start_mariadb(ca: &TestCa) -> (Daemon, u16) {
 pub(crate) fn start_redis(ca: &TestCa) -> (Daemon, [u16; 2]) {
     let dir = create_server_dir(ca);
     let ports = [reserved_port(), reserved_port()];
-    let [plain, tls] = ports.map(|port| port.to_string());
+    let [plaintext_port, tls_port] = ports.map(|port| port.to_string());
     let args = [
         "--bind",
         "127.0.0.1",
         "--port",
-        &plain,
+        &plaintext_port,
         "--tls-port",
-        &tls,
+        &tls_port,
         "--tls-cert-file",
         "cert.pem",
         "--tls-key-file",
@@ -263,7 +263,7 @@ pub(crate) fn start_postgres(ca: &TestCa) -> (Daemon, u16) {
     run(Command::new("chmod").arg("600").arg(dir.path().join("key.pem")));
 
     let initdb = bin_dir.join("initdb").display().to_string();
-    let as_owner = |program: &str| [&setpriv_args[..], &[program.to_owned()]].concat();
+    let unprivileged_args = |program: &str| [&setpriv_args[..], &[program.to_owned()]].concat();
     let options = [
         "--username=monitor",
         "--pwfile=password",
@@ -273,7 +273,7 @@ pub(crate) fn start_postgres(ca: &TestCa) -> (Daemon, u16) {
         "--no-sync",
     ];
     run(Command::new("setpriv")
-        .args(as_owner(&initdb))
+        .args(unprivileged_args(&initdb))
         .args(options)
         .arg(format!("--pgdata={}", data.display()))
         .current_dir(dir.path()));
@@ -288,7 +288,7 @@ pub(crate) fn start_postgres(ca: &TestCa) -> (Daemon, u16) {
     );
     std::fs::write(dir.path().join("users.sql"), users).expect("its users");
     let users = std::fs::File::open(dir.path().join("users.sql")).expect("its users");
-    let mut args = as_owner(&bin_dir.join("postgres").display().to_string());
+    let mut args = unprivileged_args(&bin_dir.join("postgres").display().to_string());
     run(Command::new("setpriv")
         .args(&args)
         .args(["--single", "-D"])

@@ -9,9 +9,9 @@ pub(crate) const UNBOUND_NAME: &str = "resolver.test";
 
 /// A running Unbound server.
 pub(crate) struct Unbound {
-    pub(crate) plain: SocketAddr,
-    pub(crate) tls: SocketAddr,
-    pub(crate) https: SocketAddr,
+    pub(crate) plaintext_addr: SocketAddr,
+    pub(crate) tls_addr: SocketAddr,
+    pub(crate) https_addr: SocketAddr,
     _daemon: Daemon,
 }
 
@@ -20,17 +20,17 @@ impl Unbound {
     /// root servers are configured.
     pub(crate) fn start(ca: &TestCa, upstream: SocketAddr) -> Self {
         let dir = TempDir::new().expect("a folder");
-        ca.issue_into(dir.path(), &[UNBOUND_NAME]);
-        let [plain, tls, https] =
+        ca.write_certificate(dir.path(), &[UNBOUND_NAME]);
+        let [plaintext_addr, tls_addr, https_addr] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
-        let stub = |zone: &str| {
+        let stub_zone = |zone: &str| {
             let ip = upstream.ip();
             let port = upstream.port();
             format!("stub-zone:\n  name: {zone}\n  stub-addr: {ip}@{port}\n")
         };
-        let plain_port = plain.port();
-        let tls_port = tls.port();
-        let https_port = https.port();
+        let plain_port = plaintext_addr.port();
+        let tls_port = tls_addr.port();
+        let https_port = https_addr.port();
         let config = format!(
             "server:
   directory: \".\"
@@ -56,12 +56,12 @@ impl Unbound {
 {}{}remote-control:
   control-enable: no
 ",
-            stub("example.test"),
-            stub("broken.test")
+            stub_zone("example.test"),
+            stub_zone("broken.test")
         );
         std::fs::write(dir.path().join("unbound.conf"), config).expect("unbound.conf");
         let args = ["-d", "-p", "-c", "unbound.conf"];
-        let daemon = Daemon::start("unbound", &args, dir, &[plain, tls, https]);
-        Self { plain, tls, https, _daemon: daemon }
+        let daemon = Daemon::start("unbound", &args, dir, &[plaintext_addr, tls_addr, https_addr]);
+        Self { plaintext_addr, tls_addr, https_addr, _daemon: daemon }
     }
 }

@@ -35,8 +35,8 @@ impl Blackbox {
         let config = dir.path().join("blackbox.yml");
         std::fs::write(&config, modules_config(ca)).expect("written");
         let address: SocketAddr = ([127, 0, 0, 1], 9115).into();
-        let listen = format!("--web.listen-address={address}");
-        let arguments = ["--config.file=blackbox.yml", &listen];
+        let listen_arg = format!("--web.listen-address={address}");
+        let arguments = ["--config.file=blackbox.yml", &listen_arg];
         let daemon = Daemon::start("prometheus-blackbox-exporter", &arguments, dir, &[address]);
         (Self { address }, daemon)
     }

@@ -31,16 +31,16 @@ pub(super) fn delay(millis: u32) {
 /// Returns a TLS configuration with a self-signed certificate for `names`, and that certificate in
 /// PEM format.
 pub(super) fn tls_config(names: Vec<String>) -> (Arc<ServerConfig>, String) {
-    let generated = rcgen::generate_simple_self_signed(names).expect("a certificate");
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der()));
+    let self_signed_cert = rcgen::generate_simple_self_signed(names).expect("a certificate");
+    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(self_signed_cert.signing_key.serialize_der()));
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")
         .with_no_client_auth()
-        .with_single_cert(vec![generated.cert.der().clone()], key)
+        .with_single_cert(vec![self_signed_cert.cert.der().clone()], key)
         .expect("a key that fits");
-    (Arc::new(config), generated.cert.pem())
+    (Arc::new(config), self_signed_cert.cert.pem())
 }
 
 /// Starts an HTTP server, using TLS if `tls` is set, and returns its port.

@@ -152,12 +152,12 @@ fn http_scenario(delays: Delays, scheme: &'static str, port: u16) -> Scenario {
             metric("tls"),
         ));
     }
-    let processing = metric("processing");
+    let processing_metric = metric("processing");
     scenario.phases.push(Phase(
         "processing",
         delays.processing,
         |observation| observation.phases.processing,
-        processing,
+        processing_metric,
     ));
     scenario.phases.push(Phase(
         "transfer",
@@ -266,12 +266,12 @@ impl PhaseSamples {
 
     fn table_row(&self) -> String {
         let (agent, exporter) = self.medians();
-        let injected = match self.delay_ms {
+        let injected_delay = match self.delay_ms {
             0.0 => "loopback".to_owned(),
             delay_ms => format!("{delay_ms:.0}"),
         };
         let difference = agent - exporter;
-        format!("| {} | {injected} | {agent:.2} | {exporter:.2} | {difference:+.2} |\n", self.label)
+        format!("| {} | {injected_delay} | {agent:.2} | {exporter:.2} | {difference:+.2} |\n", self.label)
     }
 }
 

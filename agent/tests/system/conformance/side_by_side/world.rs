@@ -173,9 +173,9 @@ fn write_certificates(dir: &Path) -> String {
         params.distinguished_name.push(DnType::CommonName, name);
         params
     };
-    let mut expired = leaf("good.test");
-    expired.not_before = date_time_ymd(2020, 1, 1);
-    expired.not_after = date_time_ymd(2021, 1, 1);
+    let mut expired_params = leaf("good.test");
+    expired_params.not_before = date_time_ymd(2020, 1, 1);
+    expired_params.not_after = date_time_ymd(2021, 1, 1);
 
     let issue =
         |file: &str, params: CertificateParams, issuer: Option<&CertifiedIssuer<'_, KeyPair>>| {
@@ -192,7 +192,7 @@ fn write_certificates(dir: &Path) -> String {
         };
 
     issue("good", leaf("good.test"), Some(&root));
-    issue("expired", expired, Some(&root));
+    issue("expired", expired_params, Some(&root));
     issue("wrong", leaf("other.test"), Some(&root));
     issue("unknown", leaf("good.test"), Some(&untrusted_root));
     issue("self", leaf("good.test"), None);
@@ -207,14 +207,14 @@ fn write_certificates(dir: &Path) -> String {
 }
 
 fn start_nginx(dir: TempDir) -> Daemon {
-    let tls = [
+    let tls_sites = [
         (HTTPS_PORT, "good"),
         (EXPIRED_CERT_PORT, "expired"),
         (WRONG_HOST_PORT, "wrong"),
         (UNKNOWN_ROOT_PORT, "unknown"),
         (SELF_SIGNED_PORT, "self"),
     ];
-    let listen = tls.map(|(port, name)| {
+    let server_blocks = tls_sites.map(|(port, name)| {
         format!(
             "server {{ listen 127.0.0.1:{port} ssl; ssl_certificate {name}.pem; ssl_certificate_key {name}.key; location / {{ return 200 'well'; }} }}\n"
         )
@@ -241,11 +241,11 @@ http {{
     {}
 }}
 ",
-        listen.concat()
+        server_blocks.concat()
     );
     std::fs::write(dir.path().join("nginx.conf"), config).expect("written");
     let path = dir.path().to_str().expect("a path").to_owned();
-    let listen_addrs = tls.map(|(port, _)| SocketAddr::from(([127, 0, 0, 1], port)));
+    let listen_addrs = tls_sites.map(|(port, _)| SocketAddr::from(([127, 0, 0, 1], port)));
     Daemon::start("nginx", &["-p", &path, "-c", "nginx.conf", "-e", "stderr"], dir, &listen_addrs)
 }
 
@@ -318,6 +318,6 @@ fn start_broken_servers() {
     });
 
     // A name server that receives queries but never responds.
-    let silent = UdpSocket::bind(("127.0.0.1", SILENT_PORT)).expect("a free port");
-    std::thread::spawn(move || while silent.recv(&mut [0; 512]).is_ok() {});
+    let silent_socket = UdpSocket::bind(("127.0.0.1", SILENT_PORT)).expect("a free port");
+    std::thread::spawn(move || while silent_socket.recv(&mut [0; 512]).is_ok() {});
 }

@@ -17,8 +17,8 @@ use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::auth::page_guard::{PageAccessError, is_valid_pass, issue_pass};
-use hyperverge_control_services::limits::STATUS_PASS_LIFETIME;
+use hyperverge_control_services::auth::page_guard::{PageAccessError, is_valid_page_token, issue_page_token};
+use hyperverge_control_services::limits::STATUS_PAGE_TOKEN_LIFETIME;
 use maud::html;
 use serde::Deserialize;
 use std::convert::Infallible;
@@ -49,17 +49,17 @@ impl Visitor {
         page_id: StatusPageId,
         page: &StatusPage,
     ) -> Result<(), PageAccessError> {
-        let Some(stored) = &page.password else { return Ok(()) };
+        let Some(stored_password) = &page.password else { return Ok(()) };
         let cookie = credentials::cookie(&self.headers, &cookie_name(page_id));
         if cookie
-            .is_some_and(|token| is_valid_pass(&api.shared.keys, stored, &token, clock::wall()))
+            .is_some_and(|token| is_valid_page_token(&api.shared.keys, stored_password, &token, clock::wall()))
         {
             return Ok(());
         }
 
         let (_, password) =
             credentials::basic_auth(&self.headers).ok_or(PageAccessError::MissingPassword)?;
-        api.page_guard.verify_password((page_id, self.network), stored, &password).await
+        api.page_guard.verify_password((page_id, self.network), stored_password, &password).await
     }
 }
 
@@ -134,34 +134,34 @@ pub(super) async fn submit_password(
     State(api): State<Api>,
     visitor: Visitor,
     Path(name): Path<String>,
-    Form(submitted): Form<PasswordForm>,
+    Form(form): Form<PasswordForm>,
 ) -> Result<Response, Problem> {
     let shared = &api.shared;
     let settings = api.shared.settings();
     let lookup = shared.status_pages.get(&shared.store, &settings.server, &name).await?;
-    let Some(cached) = lookup.filter(|cached| cached.page.allows_visitor(visitor.address)) else {
+    let Some(cached_page) = lookup.filter(|cached_page| cached_page.page.allows_visitor(visitor.address)) else {
         return Ok(not_found_page());
     };
 
-    let redirect = Redirect::to(&cached.page.name);
-    let Some(stored) = &cached.page.password else { return Ok(redirect.into_response()) };
+    let redirect = Redirect::to(&cached_page.page.name);
+    let Some(stored_password) = &cached_page.page.password else { return Ok(redirect.into_response()) };
     let result = api
         .page_guard
-        .verify_password((cached.id, visitor.network), stored, &submitted.password)
+        .verify_password((cached_page.id, visitor.network), stored_password, &form.password)
         .await;
     if let Err(rejection) = result {
         return Ok(password_form(rejection, &name));
     }
 
-    let ttl = TimeDelta::from_std(STATUS_PASS_LIFETIME);
-    let token = issue_pass(&shared.keys, stored, clock::wall() + ttl);
-    let secure = if api.is_https() { "; Secure" } else { "" };
+    let ttl = TimeDelta::from_std(STATUS_PAGE_TOKEN_LIFETIME);
+    let token = issue_page_token(&shared.keys, stored_password, clock::wall() + ttl);
+    let secure_attribute = if api.is_https() { "; Secure" } else { "" };
     // Omit `Path` so that it defaults to this URL's directory, which is different on a custom
     // domain.
     let cookie = format!(
-        "{}={token}; HttpOnly; SameSite=Lax; Max-Age={}{secure}",
-        cookie_name(cached.id),
-        STATUS_PASS_LIFETIME.as_secs()
+        "{}={token}; HttpOnly; SameSite=Lax; Max-Age={}{secure_attribute}",
+        cookie_name(cached_page.id),
+        STATUS_PAGE_TOKEN_LIFETIME.as_secs()
     );
     Ok(([(SET_COOKIE, cookie)], redirect).into_response())
 }

@@ -67,8 +67,8 @@ async fn serve_status_page(
 
     let shared = &api.shared;
     let settings = api.shared.settings();
-    let cached = shared.status_pages.get(&shared.store, &settings.server, name).await?;
-    let Some(page) = cached.filter(|entry| entry.page.allows_visitor(visitor.address)) else {
+    let cached_page = shared.status_pages.get(&shared.store, &settings.server, name).await?;
+    let Some(page) = cached_page.filter(|entry| entry.page.allows_visitor(visitor.address)) else {
         return if format == PageFormat::Html { Ok(not_found_page()) } else { Err(not_found()) };
     };
     if let Err(rejection) = visitor.authorise(&api, page.id, &page.page).await {

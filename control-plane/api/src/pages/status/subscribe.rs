@@ -48,8 +48,8 @@ async fn find_page(
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage)>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let found = status_pages::find_published(&mut tx, name).await?;
-    Ok(found.filter(|(_, stored)| stored.page.allows_visitor(visitor.address)))
+    let published_page = status_pages::find_published(&mut tx, name).await?;
+    Ok(published_page.filter(|(_, stored_page)| stored_page.page.allows_visitor(visitor.address)))
 }
 
 /// Like `find_page`, but also enforces the page's password. The inner error is the response to
@@ -59,12 +59,12 @@ async fn find_authorised_page(
     visitor: &Visitor,
     name: &str,
 ) -> Result<Result<StoredPage, Response>, Problem> {
-    let Some((_, stored)) = find_page(api, visitor, name).await? else {
+    let Some((_, stored_page)) = find_page(api, visitor, name).await? else {
         return Ok(Err(not_found_page()));
     };
-    let authorisation = visitor.authorise(api, stored.id, &stored.page).await;
+    let authorisation = visitor.authorise(api, stored_page.id, &stored_page.page).await;
     Ok(authorisation
-        .map(|()| stored)
+        .map(|()| stored_page)
         .map_err(|rejection| gate::password_form(rejection, &format!("../{name}"))))
 }
 
@@ -81,8 +81,8 @@ fn expired_page() -> Response {
     render_page(StatusCode::GONE, title, &html! { h1 { (title) } })
 }
 
-fn render_subscribe_form(stored: &StoredPage, address: &str, problem: Option<&str>) -> Markup {
-    let title = &stored.page.title;
+fn render_subscribe_form(stored_page: &StoredPage, address: &str, problem: Option<&str>) -> Markup {
+    let title = &stored_page.page.title;
     html! {
         h1 { "Get updates from " (title) }
         @if let Some(problem) = problem { p role="alert" { b { (problem) } } }
@@ -103,8 +103,8 @@ async fn show_subscribe_form(
     visitor: Visitor,
     Path(name): Path<String>,
 ) -> Result<Response, Problem> {
-    let render = |stored| {
-        render_page(StatusCode::OK, "Get updates", &render_subscribe_form(&stored, "", None))
+    let render = |stored_page| {
+        render_page(StatusCode::OK, "Get updates", &render_subscribe_form(&stored_page, "", None))
     };
     Ok(find_authorised_page(&api, &visitor, &name).await?.map_or_else(|response| response, render))
 }
@@ -113,10 +113,10 @@ async fn subscribe(
     State(api): State<Api>,
     visitor: Visitor,
     Path(name): Path<String>,
-    Form(submitted): Form<SubscribeForm>,
+    Form(form): Form<SubscribeForm>,
 ) -> Result<Response, Problem> {
-    let stored = match find_authorised_page(&api, &visitor, &name).await? {
-        Ok(stored) => stored,
+    let stored_page = match find_authorised_page(&api, &visitor, &name).await? {
+        Ok(stored_page) => stored_page,
         Err(response) => return Ok(response),
     };
 
@@ -124,25 +124,25 @@ async fn subscribe(
         render_page(
             status,
             "Get updates",
-            &render_subscribe_form(&stored, &submitted.address, Some(message)),
+            &render_subscribe_form(&stored_page, &form.address, Some(message)),
         )
     };
-    let Some((kind, address)) = SubscriberKind::parse_address(&submitted.address) else {
+    let Some((kind, address)) = SubscriberKind::parse_address(&form.address) else {
         let message = "This is neither an e-mail address nor a URL.";
         return Ok(error_page(StatusCode::UNPROCESSABLE_ENTITY, message));
     };
 
     // Throttle by address, so that the form cannot be used to flood someone else's inbox.
     let origin =
-        AttemptOrigin { account: address.clone(), network: visitor.network, is_known: false };
+        AttemptOrigin { account: address.clone(), network: visitor.network, is_known_network: false };
     if let Err(wait) = api.email_throttle.try_attempt(&origin, clock::monotonic()) {
         let message = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
         return Ok(error_page(StatusCode::TOO_MANY_REQUESTS, &message));
     }
 
     let expires_at = clock::wall() + link_ttl();
-    let pending = PendingSubscription { page: stored.id, address, expires_at };
-    if let Err(error) = send_confirmation_request(&api.shared, &stored.page, kind, &pending).await {
+    let subscription = PendingSubscription { page: stored_page.id, address, expires_at };
+    if let Err(error) = send_confirmation_request(&api.shared, &stored_page.page, kind, &subscription).await {
         warn!(page = name, why = error.to_string(), "a visitor's address was not reached");
         let message = "We could not reach this address. Try again later.";
         return Ok(error_page(StatusCode::BAD_GATEWAY, message));
@@ -166,17 +166,17 @@ async fn resolve_confirmation_link(
     visitor: &Visitor,
     (name, token): &(String, String),
 ) -> Result<Option<(OrganisationId, StoredPage, PendingSubscription)>, Problem> {
-    let Some(pending) = PendingSubscription::decrypt(&api.shared.keys, token) else {
+    let Some(subscription) = PendingSubscription::decrypt(&api.shared.keys, token) else {
         return Ok(None);
     };
-    let found = find_page(api, visitor, name).await?;
-    let found = found.filter(|(_, stored)| {
-        let password_set_at = stored.page.password.as_ref().map(|password| password.set_at);
-        stored.id == pending.page
-            && clock::wall() < pending.expires_at
-            && password_set_at <= Some(pending.expires_at - link_ttl())
+    let published_page = find_page(api, visitor, name).await?;
+    let matching_page = published_page.filter(|(_, stored_page)| {
+        let password_set_at = stored_page.page.password.as_ref().map(|password| password.set_at);
+        stored_page.id == subscription.page
+            && clock::wall() < subscription.expires_at
+            && password_set_at <= Some(subscription.expires_at - link_ttl())
     });
-    Ok(found.map(|(organisation, page)| (organisation, page, pending)))
+    Ok(matching_page.map(|(organisation, page)| (organisation, page, subscription)))
 }
 
 async fn show_confirmation(
@@ -184,12 +184,12 @@ async fn show_confirmation(
     visitor: Visitor,
     Path(link): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let Some((_, stored, pending)) = resolve_confirmation_link(&api, &visitor, &link).await? else {
+    let Some((_, stored_page, subscription)) = resolve_confirmation_link(&api, &visitor, &link).await? else {
         return Ok(expired_page());
     };
     let body = html! {
-        h1 { "Get updates from " (stored.page.title) }
-        p { "To " b { (pending.address) } }
+        h1 { "Get updates from " (stored_page.page.title) }
+        p { "To " b { (subscription.address) } }
         form method="post" { button { "Confirm" } }
     };
     Ok(render_page(StatusCode::OK, "Get updates", &body))
@@ -200,17 +200,17 @@ async fn confirm(
     visitor: Visitor,
     Path(link): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let resolved = resolve_confirmation_link(&api, &visitor, &link).await?;
-    let parsed = resolved.and_then(|(organisation, stored, pending)| {
-        SubscriberKind::parse_address(&pending.address)
-            .map(|recipient| (organisation, stored, recipient))
+    let resolved_link = resolve_confirmation_link(&api, &visitor, &link).await?;
+    let confirmation = resolved_link.and_then(|(organisation, stored_page, subscription)| {
+        SubscriberKind::parse_address(&subscription.address)
+            .map(|recipient| (organisation, stored_page, recipient))
     });
-    let Some((organisation_id, stored, (kind, address))) = parsed else {
+    let Some((organisation_id, stored_page, (kind, address))) = confirmation else {
         return Ok(expired_page());
     };
 
     let mut tx = api.shared.store.begin().await?;
-    if status_subscribers::count(&mut tx, organisation_id, stored.id).await?
+    if status_subscribers::count(&mut tx, organisation_id, stored_page.id).await?
         >= MAX_STATUS_SUBSCRIBERS
     {
         let title = "This page has too many subscribers";
@@ -219,13 +219,13 @@ async fn confirm(
 
     let created_at = tx.now().await?;
     let id = clock::new_id();
-    let page_id = stored.id;
+    let page_id = stored_page.id;
     let subscriber = Subscriber { organisation_id, id, page_id, kind, address, created_at };
     status_subscribers::add(&mut tx, &api.shared.keys, &subscriber).await?;
     tx.commit().await?;
     Ok(message_page(
         "You are subscribed",
-        &format!("You hear of what {} writes.", stored.page.title),
+        &format!("You hear of what {} writes.", stored_page.page.title),
     ))
 }
 

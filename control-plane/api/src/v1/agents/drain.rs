@@ -57,6 +57,6 @@ async fn set_draining(
 
     let agent = super::to_response(&mut tx, agent).await?;
     tx.commit().await?;
-    api.shared.wake.planner.notify_one();
+    api.shared.wake_signals.planner.notify_one();
     Ok(Json(agent))
 }

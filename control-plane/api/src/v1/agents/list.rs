@@ -37,7 +37,7 @@ pub(super) async fn list(
     Params(AgentQuery { limit, cursor, state, region }): Params<AgentQuery>,
 ) -> Result<Paged<types::Agent>, Problem> {
     let query = PageQuery { limit, cursor };
-    let after = query.decode_cursor()?;
+    let after_id = query.decode_cursor()?;
     let mut tx = api.shared.store.read().await?;
     let organisation = caller.organisation;
     let limit = query.fetch_limit()?;
@@ -48,7 +48,7 @@ pub(super) async fn list(
     };
 
     let mut items = Vec::new();
-    for agent in agents::list(&mut tx, organisation, &filter, after.as_deref(), limit).await? {
+    for agent in agents::list(&mut tx, organisation, &filter, after_id.as_deref(), limit).await? {
         items.push(super::to_response(&mut tx, agent).await?);
     }
     Paged::new(items, &query, |agent| agent.id.clone())

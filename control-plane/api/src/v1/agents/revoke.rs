@@ -24,8 +24,8 @@ pub(super) async fn revoke(
     let not_found = || Problem::not_found("agent");
     let mut tx = api.shared.store.begin().await?;
     let reason = "revoked by an administrator";
-    let existing = agents::find(&mut tx, &id).await?;
-    existing.filter(|agent| agent.organisation_id == organisation).ok_or_else(not_found)?;
+    let existing_agent = agents::find(&mut tx, &id).await?;
+    existing_agent.filter(|agent| agent.organisation_id == organisation).ok_or_else(not_found)?;
 
     agents::set_state(&mut tx, organisation, &id, AgentState::Revoked, reason).await?;
     let agent = agents::find(&mut tx, &id).await?.ok_or_else(not_found)?;
@@ -33,8 +33,8 @@ pub(super) async fn revoke(
     let agent = super::to_response(&mut tx, agent).await?;
     tx.commit().await?;
 
-    api.shared.wake.gateway.notify_one();
-    api.shared.wake.planner.notify_one();
+    api.shared.wake_signals.gateway.notify_one();
+    api.shared.wake_signals.planner.notify_one();
     info!(agent = id, by = %caller.user, "an agent was revoked");
     Ok(Json(agent))
 }

@@ -29,12 +29,12 @@ pub(super) async fn versions(
             .await?;
     drop(tx);
 
-    let connected =
+    let enrolled_agents =
         fleet.agents.iter().filter(|agent| agent.is_enrolled() && !agent.capabilities.is_empty());
     let agents: Vec<_> =
-        connected.map(|agent| (agent.version.clone(), agent.to_planner_agent(now))).collect();
+        enrolled_agents.map(|agent| (agent.version.clone(), agent.to_planner_agent(now))).collect();
     let monitors: Vec<_> =
-        specs.iter().map(|(id, stored)| Monitor::from_spec(*id, 0, &stored.spec)).collect();
+        specs.iter().map(|(id, monitor)| Monitor::from_spec(*id, 0, &monitor.spec)).collect();
     let input = VersionInput {
         agents: &agents,
         regions: &fleet.regions,
@@ -43,7 +43,7 @@ pub(super) async fn versions(
     };
 
     let names: BTreeMap<MonitorId, &str> =
-        specs.iter().map(|(id, stored)| (*id, &*stored.spec.name)).collect();
+        specs.iter().map(|(id, monitor)| (*id, &*monitor.spec.name)).collect();
     let sample_names = |ids: &BTreeSet<MonitorId>| {
         let sorted_names: BTreeSet<&str> =
             ids.iter().filter_map(|id| names.get(id).copied()).collect();

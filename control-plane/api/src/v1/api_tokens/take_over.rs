@@ -34,10 +34,10 @@ pub(super) async fn take_over(
     api_tokens::transfer(&mut tx, organisation, &token, grantor.user_id, role).await?;
 
     let new_owner = users::get(&mut tx, organisation, grantor.user_id).await?;
-    let [before, after] = [&previous_owner, &new_owner]
+    let [old_owner_field, new_owner_field] = [&previous_owner, &new_owner]
         .map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
     let id = id.to_string();
-    let changes = Diff::between(&before, &after);
+    let changes = Diff::between(&old_owner_field, &new_owner_field);
     let entry =
         AuditEvent { action: "took over", kind: "api-token", id, name: &token.name, changes };
     audit::record(&mut tx, &caller, entry).await?;

@@ -17,22 +17,22 @@ use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::names::to_slug;
 use std::collections::BTreeMap;
 
-pub(super) struct Batch<'a> {
+pub(super) struct ApplyBatch<'a> {
     ctx: ApplyContext<'a>,
     /// Maps a name to the ID and revision of the monitor last applied from the same files, or to
     /// `None` if the name is unused.
-    prefetched: BTreeMap<String, Option<(MonitorId, i64)>>,
-    pending: MonitorBatch,
+    prefetched_revisions: BTreeMap<String, Option<(MonitorId, i64)>>,
+    pending_monitors: MonitorBatch,
     /// Total size of the pending monitors in the request body.
     pending_bytes: usize,
 }
 
-impl<'a> Batch<'a> {
+impl<'a> ApplyBatch<'a> {
     pub(super) fn new(ctx: ApplyContext<'a>) -> Self {
         Self {
             ctx,
-            prefetched: BTreeMap::new(),
-            pending: MonitorBatch::default(),
+            prefetched_revisions: BTreeMap::new(),
+            pending_monitors: MonitorBatch::default(),
             pending_bytes: 0,
         }
     }
@@ -42,21 +42,21 @@ impl<'a> Batch<'a> {
         &mut self,
         tx: &mut Tx,
         kind: ResourceKind,
-        upcoming: Vec<&RawResource>,
+        upcoming_resources: Vec<&RawResource>,
     ) -> Result<(), Problem> {
-        self.prefetched.clear();
+        self.prefetched_revisions.clear();
         // Skip prefetching if there is a rename, because it can modify other monitors too.
         if kind != ResourceKind::Monitor
-            || upcoming.iter().any(|resource| resource.renamed_from.is_some())
+            || upcoming_resources.iter().any(|resource| resource.renamed_from.is_some())
         {
             return Ok(());
         }
 
         let ApplyContext { caller, options, .. } = self.ctx;
-        let names = unchanged::valid_slugs(upcoming.into_iter());
+        let names = unchanged::valid_slugs(upcoming_resources.into_iter());
         let ids = monitors::ids_by_name(tx, caller.organisation, names.clone()).await?;
         let unused_names = names.into_iter().filter(|name| !ids.contains_key(name));
-        self.prefetched.extend(unused_names.map(|name| (name, None)));
+        self.prefetched_revisions.extend(unused_names.map(|name| (name, None)));
 
         let resources = (kind.as_ref(), ids.into_values().collect());
         let owner = self.owner();
@@ -64,7 +64,7 @@ impl<'a> Batch<'a> {
             sources::find_unchanged(tx, caller.organisation, resources, &owner, &options.paths)
                 .await?;
         let revisions = monitors::revisions_by_name(tx, caller.organisation, owned_ids).await?;
-        self.prefetched
+        self.prefetched_revisions
             .extend(revisions.into_iter().map(|(name, revision)| (name, Some(revision))));
         Ok(())
     }
@@ -77,20 +77,20 @@ impl<'a> Batch<'a> {
         index: usize,
         resource: &RawResource,
     ) -> Result<UpsertOutcome, Problem> {
-        let ApplyContext { api, caller, unchanged, .. } = self.ctx;
+        let ApplyContext { api, caller, unchanged_monitors, .. } = self.ctx;
         let name = to_slug(resource.name.clone());
-        match self.prefetched.remove(&name) {
+        match self.prefetched_revisions.remove(&name) {
             Some(None) => {
                 let draft = Monitors::parse_draft(&resource.to_request_body()?)?;
                 if self.pending_bytes > MAX_APPLY_BATCH_BYTES
-                    || self.pending.contains_dependency_of(&draft.value)
+                    || self.pending_monitors.contains_dependency_of(&draft.value)
                 {
                     self.flush(tx).await?;
                 }
                 self.pending_bytes += resource.json_len();
-                return self.pending.add(tx, api, caller, draft).await;
+                return self.pending_monitors.add(tx, api, caller, draft).await;
             }
-            Some(Some(stored @ (id, _))) if unchanged.get(&index) == Some(&stored) => {
+            Some(Some(stored_revision @ (id, _))) if unchanged_monitors.get(&index) == Some(&stored_revision) => {
                 return Ok(UpsertOutcome {
                     id: Some(id.as_uuid()),
                     name,
@@ -106,7 +106,7 @@ impl<'a> Batch<'a> {
         if outcome.is_new {
             // Reset the buffer, because its cached monitor count does not include the monitor just
             // created.
-            self.pending = MonitorBatch::default();
+            self.pending_monitors = MonitorBatch::default();
         }
         Ok(outcome)
     }
@@ -114,7 +114,7 @@ impl<'a> Batch<'a> {
     /// Inserts the buffered monitors.
     pub(super) async fn flush(&mut self, tx: &mut Tx) -> Result<(), Problem> {
         let ApplyContext { api, caller, options, .. } = self.ctx;
-        let ids = self.pending.flush(tx, api, caller).await?;
+        let ids = self.pending_monitors.flush(tx, api, caller).await?;
         self.pending_bytes = 0;
         let resources = (ResourceKind::Monitor.as_ref(), &*ids);
         let owner = self.owner();

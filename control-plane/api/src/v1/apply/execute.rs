@@ -1,7 +1,7 @@
 //! Applies resources in dependency order, so that every reference can be resolved.
 
 use super::ResourceKind;
-use super::batch::Batch;
+use super::batch::ApplyBatch;
 use super::one::ApplyContext;
 use super::order::dependency_order;
 use super::prune::prune;
@@ -32,9 +32,9 @@ pub(super) async fn apply_all(
         }
     }
 
-    let mut applied = BTreeSet::new();
+    let mut applied_resources = BTreeSet::new();
     let mut updated_secrets = Vec::new();
-    let mut batch = Batch::new(ctx);
+    let mut batch = ApplyBatch::new(ctx);
     for (kind, indices) in plan_batches(resources) {
         batch.prefetch(tx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;
         for index in indices {
@@ -43,7 +43,7 @@ pub(super) async fn apply_all(
             }
             let resource = &resources[index];
             match batch.upsert(tx, kind, index, resource).await {
-                Ok(outcome) if outcome.id.is_none_or(|id| applied.insert((kind, id))) => {
+                Ok(outcome) if outcome.id.is_none_or(|id| applied_resources.insert((kind, id))) => {
                     if kind == ResourceKind::Secret && !outcome.is_new {
                         updated_secrets
                             .extend(outcome.id.map(|id| (index, id, outcome.changes.clone())));
@@ -71,7 +71,7 @@ pub(super) async fn apply_all(
     }
 
     if ctx.options.prune && !response.has_errors() {
-        prune(tx, ctx.caller, ctx.options, &applied, response).await?;
+        prune(tx, ctx.caller, ctx.options, &applied_resources, response).await?;
     }
 
     // Propagate secret changes last, so that a secret and its monitors can move to a new host in
@@ -98,8 +98,8 @@ fn clarify_parent_errors(
     resources: &[RawResource],
 ) {
     for (index, parent) in resource.depends_on.iter().enumerate().take(MAX_DEPENDENCIES) {
-        let unknown = unknown_dependency_error(index);
-        if let Some(error) = errors.iter_mut().find(|error| **error == unknown)
+        let unknown_parent_error = unknown_dependency_error(index);
+        if let Some(error) = errors.iter_mut().find(|error| **error == unknown_parent_error)
             && resources.iter().any(|other| other.name == *parent && other.kind == resource.kind)
         {
             error.rule =
@@ -124,15 +124,15 @@ fn plan_batches(resources: &[RawResource]) -> Vec<(ResourceKind, Vec<usize>)> {
 /// Returns the indices of the resources of `kind`, in apply order. Renames come first, so that a
 /// new resource can reuse a name that has been freed.
 fn apply_order(resources: &[RawResource], kind: ResourceKind) -> Vec<usize> {
-    let mut matching: Vec<_> = resources
+    let mut resources_of_kind: Vec<_> = resources
         .iter()
         .enumerate()
         .filter(|(_, resource)| resource.kind == kind.as_ref())
         .collect();
-    matching.sort_by_key(|(_, resource)| resource.renamed_from.is_none());
-    let dependencies: Vec<_> = matching
+    resources_of_kind.sort_by_key(|(_, resource)| resource.renamed_from.is_none());
+    let dependencies: Vec<_> = resources_of_kind
         .iter()
         .map(|(_, resource)| (resource.name.as_str(), resource.depends_on.as_slice()))
         .collect();
-    dependency_order(&dependencies).into_iter().map(|index| matching[index].0).collect()
+    dependency_order(&dependencies).into_iter().map(|index| resources_of_kind[index].0).collect()
 }

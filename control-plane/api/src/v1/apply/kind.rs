@@ -116,38 +116,38 @@ impl ResourceKind {
         tx: &mut Tx,
         ctx: ApplyContext<'_>,
         body: JsonBody,
-        existing: Option<Uuid>,
+        existing_id: Option<Uuid>,
     ) -> Result<UpsertOutcome, Problem> {
         let ApplyContext { api, caller, secret_values, .. } = ctx;
         match self {
             Self::Secret => {
-                Secrets::upsert(tx, api, caller, body, existing.map(Id::from_uuid), secret_values)
+                Secrets::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid), secret_values)
                     .await
             }
             Self::Channel => {
-                Channels::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
+                Channels::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
             }
             Self::Monitor => {
-                Monitors::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
+                Monitors::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
             }
-            Self::Route => Routes::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await,
+            Self::Route => Routes::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await,
             Self::MaintenanceWindow => {
-                MaintenanceWindows::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
+                MaintenanceWindows::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
             }
             Self::Objective => {
-                definitions::put::<_, Objective>(tx, caller, body, existing.map(Id::from_uuid))
+                definitions::put::<_, Objective>(tx, caller, body, existing_id.map(Id::from_uuid))
                     .await
             }
             Self::ReportSchedule => {
                 definitions::put::<_, ReportSchedule>(
                     tx, caller,
                     body,
-                    existing.map(Id::from_uuid),
+                    existing_id.map(Id::from_uuid),
                 )
                 .await
             }
             Self::StatusPage => {
-                StatusPages::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
+                StatusPages::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
             }
         }
     }

@@ -58,7 +58,7 @@ pub(super) trait ManagedResource {
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        existing: Option<Self::Id>,
+        existing_id: Option<Self::Id>,
     ) -> Result<UpsertOutcome, Problem>;
 
     /// Deletes a resource. Returns its name, or `None` if it does not exist.
@@ -78,9 +78,9 @@ async fn apply(
     let body = body::read(request, MAX_APPLY_BYTES, |bytes| memory.reserve(bytes)).await?;
     let settings = api.shared.settings();
     let parse_memory = memory.clone();
-    let parsing =
+    let parse_task =
         body::process(body, move |body| request::parse(body, &settings.limits, &parse_memory));
-    let (options, resources) = parsing.await??;
+    let (options, resources) = parse_task.await??;
 
     if caller.role < Role::Editor && !options.dry_run {
         return Err(Problem::forbidden(
@@ -111,7 +111,7 @@ async fn apply(
     let secret_sources =
         resources.iter().filter_map(|resource| resource.secret_source.clone()).collect();
     let secret_values = super::secrets::fetch_external_values(&api, caller, secret_sources).await;
-    let unchanged = &unchanged::find(&api, caller, &resources).await?;
+    let unchanged_monitors = &unchanged::find(&api, caller, &resources).await?;
 
     let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let ctx = one::ApplyContext {
@@ -119,7 +119,7 @@ async fn apply(
         caller,
         options: &options,
         secret_values: &secret_values,
-        unchanged,
+        unchanged_monitors,
     };
     execute::apply_all(&mut tx, ctx, &resources, &mut response).await?;
 
@@ -127,9 +127,9 @@ async fn apply(
     if should_commit {
         tx.commit().await?;
         api.shared.status_pages.invalidate();
-        api.shared.wake.objectives.notify_one();
+        api.shared.wake_signals.objectives.notify_one();
         for wake in
-            [&api.shared.wake.planner, &api.shared.wake.correlator, &api.shared.wake.delivery]
+            [&api.shared.wake_signals.planner, &api.shared.wake_signals.correlator, &api.shared.wake_signals.delivery]
         {
             wake.notify_one();
         }

@@ -19,7 +19,7 @@ pub(super) struct ApplyContext<'a> {
     pub(super) options: &'a ApplyOptions,
     /// Secret values fetched from secret managers.
     pub(super) secret_values: &'a SourceValues,
-    pub(super) unchanged: &'a UnchangedMonitors,
+    pub(super) unchanged_monitors: &'a UnchangedMonitors,
 }
 
 /// Creates or updates a resource, and assigns it to the request's source.
@@ -31,26 +31,26 @@ pub(super) async fn upsert(
 ) -> Result<UpsertOutcome, Problem> {
     let ApplyContext { caller, options, .. } = ctx;
     let body = resource.to_request_body()?;
-    let mut existing = kind.find_by_name(tx, caller.organisation, &resource.name).await?;
-    if let (None, Some(old_name)) = (existing, &resource.renamed_from) {
-        existing = kind.find_by_name(tx, caller.organisation, old_name).await?;
+    let mut existing_id = kind.find_by_name(tx, caller.organisation, &resource.name).await?;
+    if let (None, Some(old_name)) = (existing_id, &resource.renamed_from) {
+        existing_id = kind.find_by_name(tx, caller.organisation, old_name).await?;
     }
 
-    let owner = match existing {
+    let owner = match existing_id {
         Some(id) => sources::find_owner(tx, caller.organisation, kind.as_ref(), id).await?,
         None => None,
     };
     let conflict = owner.as_ref().and_then(|owner| ownership_conflict(owner, options));
-    if let Some((noun, other, _)) = conflict
+    if let Some((noun, current_owner, _)) = conflict
         && options.take_over == Some(false)
     {
         let message = format!(
-            "belongs to the {noun} {other}; choose another name, or take it with --take-over"
+            "belongs to the {noun} {current_owner}; choose another name, or take it with --take-over"
         );
         return Err(Problem::invalid_field("name", message));
     }
 
-    let mut outcome = kind.upsert(tx, ctx, body, existing).await?;
+    let mut outcome = kind.upsert(tx, ctx, body, existing_id).await?;
     if caller.role < Role::Editor {
         outcome.changes.retain(|_, change| *change != secret_change());
     }
@@ -71,7 +71,7 @@ pub(super) async fn upsert(
     )
     .await?;
 
-    if existing.is_some() && (owner.is_none() || conflict.is_some()) {
+    if existing_id.is_some() && (owner.is_none() || conflict.is_some()) {
         let changes = match conflict {
             Some((_, from, to)) => Diff::between(&Field::AppliedBy(from), &Field::AppliedBy(to)),
             None => Diff::added(&Field::AppliedBy(&options.source)),
@@ -98,14 +98,14 @@ fn ownership_conflict<'a>(
     if owner.source != options.source {
         return Some(("source", &owner.source, &options.source));
     }
-    let (stored, requested) = repository_conflict(owner.repository.as_deref(), options)?;
-    Some(("repository", stored, requested))
+    let (stored_repository, requested_repository) = repository_conflict(owner.repository.as_deref(), options)?;
+    Some(("repository", stored_repository, requested_repository))
 }
 
 /// Returns the stored and requested repositories if both are set and they differ.
 pub(super) fn repository_conflict<'a>(
-    stored: Option<&'a str>,
+    stored_repository: Option<&'a str>,
     options: &'a ApplyOptions,
 ) -> Option<(&'a str, &'a str)> {
-    stored.zip(options.repository.as_deref()).filter(|(current, requested)| current != requested)
+    stored_repository.zip(options.repository.as_deref()).filter(|(current, requested)| current != requested)
 }

@@ -20,22 +20,22 @@ pub(super) fn dependency_order(monitors: &[(&str, &[String])]) -> Vec<usize> {
         }
     }
 
-    let mut remaining: BTreeSet<usize> = (0..monitors.len()).collect();
-    let mut ready: BTreeSet<usize> =
-        remaining.iter().copied().filter(|index| unmet_dependencies[*index] == 0).collect();
-    let mut ordered = Vec::new();
+    let mut remaining_indices: BTreeSet<usize> = (0..monitors.len()).collect();
+    let mut ready_indices: BTreeSet<usize> =
+        remaining_indices.iter().copied().filter(|index| unmet_dependencies[*index] == 0).collect();
+    let mut sorted_indices = Vec::new();
     loop {
-        let cursor = ordered.last().copied().unwrap_or(0);
-        let next_in = |set: &BTreeSet<usize>| set.range(cursor..).next().or(set.first()).copied();
-        let Some(index) = next_in(&ready).or_else(|| next_in(&remaining)) else { return ordered };
+        let cursor = sorted_indices.last().copied().unwrap_or(0);
+        let next_index_in = |set: &BTreeSet<usize>| set.range(cursor..).next().or(set.first()).copied();
+        let Some(index) = next_index_in(&ready_indices).or_else(|| next_index_in(&remaining_indices)) else { return sorted_indices };
 
-        ready.remove(&index);
-        remaining.remove(&index);
-        ordered.push(index);
+        ready_indices.remove(&index);
+        remaining_indices.remove(&index);
+        sorted_indices.push(index);
         for child in children.remove(monitors[index].0).unwrap_or_default() {
             unmet_dependencies[child] -= 1;
-            if unmet_dependencies[child] == 0 && remaining.contains(&child) {
-                ready.insert(child);
+            if unmet_dependencies[child] == 0 && remaining_indices.contains(&child) {
+                ready_indices.insert(child);
             }
         }
     }
@@ -49,27 +49,27 @@ mod tests {
 
     /// A quadratic-time reference implementation of `dependency_order`.
     fn naive_dependency_order(monitors: &[(&str, &[String])]) -> Vec<usize> {
-        let mut remaining: VecDeque<usize> = (0..monitors.len()).collect();
+        let mut remaining_indices: VecDeque<usize> = (0..monitors.len()).collect();
         let mut pending_names: BTreeSet<&str> = monitors.iter().map(|(name, _)| *name).collect();
-        let mut ordered = Vec::new();
-        while !remaining.is_empty() {
+        let mut sorted_indices = Vec::new();
+        while !remaining_indices.is_empty() {
             let is_ready = |index: &usize| {
                 let (name, parents) = monitors[*index];
                 parents
                     .iter()
                     .all(|parent| parent == name || !pending_names.contains(parent.as_str()))
             };
-            remaining.rotate_left(remaining.iter().position(is_ready).unwrap_or(0));
-            ordered.extend(
-                remaining.pop_front().inspect(|index| _ = pending_names.remove(monitors[*index].0)),
+            remaining_indices.rotate_left(remaining_indices.iter().position(is_ready).unwrap_or(0));
+            sorted_indices.extend(
+                remaining_indices.pop_front().inspect(|index| _ = pending_names.remove(monitors[*index].0)),
             );
         }
-        ordered
+        sorted_indices
     }
 
     proptest! {
         #[test]
-        fn order_matches_naive_implementation(
+        fn dependency_order_matches_naive_implementation(
             monitors in prop::collection::vec(("[a-h]", prop::collection::vec("[a-i]", 0..3)), 0..10)
         ) {
             let monitors: Vec<_> =

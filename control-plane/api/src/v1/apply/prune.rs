@@ -19,17 +19,17 @@ pub(super) async fn prune(
     tx: &mut Tx,
     caller: Caller,
     options: &ApplyOptions,
-    applied: &BTreeSet<(ResourceKind, Uuid)>,
+    applied_resources: &BTreeSet<(ResourceKind, Uuid)>,
     response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
-    let managed = sources::list_resources(tx, organisation, &options.source).await?.into_iter();
-    let managed =
-        managed.filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
-    let managed = managed
+    let managed_resources = sources::list_resources(tx, organisation, &options.source).await?.into_iter();
+    let managed_resources =
+        managed_resources.filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
+    let managed_resources = managed_resources
         .filter_map(|entry| Some((entry.kind.parse().ok()?, entry.resource_id, entry.paths)));
     let mut queue: VecDeque<(ResourceKind, Uuid, _)> =
-        managed.filter(|(kind, id, _)| !applied.contains(&(*kind, *id))).collect();
+        managed_resources.filter(|(kind, id, _)| !applied_resources.contains(&(*kind, *id))).collect();
 
     // Delete each resource before those that it references. Maintenance windows, status pages, SLOs
     // and report schedules reference monitors, and monitors and routes reference channels.
@@ -115,10 +115,10 @@ fn unread_path_warning(stored_paths: &[String], request_paths: &[String]) -> Opt
     let was_read = |path: &String| {
         request_paths.iter().any(|prefix| prefix == "." || Path::new(path).starts_with(prefix))
     };
-    let unread: Vec<&str> =
+    let unread_paths: Vec<&str> =
         stored_paths.iter().filter(|path| !was_read(path)).map(String::as_str).collect();
-    (!request_paths.is_empty() && !unread.is_empty()).then(|| {
-        let unread = unread.join(", ");
-        format!("it may come from {unread}, which was not read; give each folder its own --source")
+    (!request_paths.is_empty() && !unread_paths.is_empty()).then(|| {
+        let unread_paths = unread_paths.join(", ");
+        format!("it may come from {unread_paths}, which was not read; give each folder its own --source")
     })
 }

@@ -72,10 +72,10 @@ pub(super) fn parse(
     let mut peak_memory = 0;
     for (index, item) in items.into_iter().enumerate() {
         let invalid_resource =
-            |rule: String| Problem::invalid_field(format!("resources[{index}]"), rule);
+            |message: String| Problem::invalid_field(format!("resources[{index}]"), message);
         let json = body.slice_ref(item.get().as_bytes());
         peak_memory = peak_memory.max(estimate_resource_memory(&json).map_err(invalid_resource)?);
-        let resource = RawResource::new(json).map_err(|rule| invalid_resource(rule.to_owned()))?;
+        let resource = RawResource::new(json).map_err(|message| invalid_resource(message.to_owned()))?;
         memory.reserve(resource.memory_overhead())?;
         resources.push(resource);
     }
@@ -105,7 +105,7 @@ fn parse_options(
         let start = list.as_ptr().addr() - body.as_ptr().addr();
         [&body[..start], b"[]", &body[start + list.len()..]]
     });
-    let too_large = |rule| Problem::too_large(format!("the body without `resources` {rule}"));
+    let too_large = |message| Problem::too_large(format!("the body without `resources` {message}"));
     check_size(parts.iter().map(|part| part.len()).sum()).map_err(too_large)?;
     let options_body = JsonBody(parts.concat().into());
     memory.reserve(weight::estimate_memory(&options_body.0).map_err(too_large)?)?;

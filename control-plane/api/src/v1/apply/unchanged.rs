@@ -22,31 +22,31 @@ pub(super) async fn find(
     caller: Caller,
     resources: &[RawResource],
 ) -> Result<UnchangedMonitors, Problem> {
-    let requested = resources
+    let requested_monitors = resources
         .iter()
         .enumerate()
         .filter(|(_, resource)| resource.kind == ResourceKind::Monitor.as_ref());
-    let mut unchanged = UnchangedMonitors::new();
-    for batch in requested.collect::<Vec<_>>().chunks(APPLY_BATCH_SIZE) {
+    let mut unchanged_monitors = UnchangedMonitors::new();
+    for batch in requested_monitors.collect::<Vec<_>>().chunks(APPLY_BATCH_SIZE) {
         let names = valid_slugs(batch.iter().map(|(_, resource)| *resource));
         let mut tx = api.shared.store.read().await?;
         let ids = monitors::ids_by_name(&mut tx, caller.organisation, names).await?;
-        let stored = monitors::get_many(&mut tx, caller.organisation, ids.into_values().collect());
-        let mut stored: BTreeMap<String, Monitor> =
-            stored.await?.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)).collect();
+        let monitors_query = monitors::get_many(&mut tx, caller.organisation, ids.into_values().collect());
+        let mut stored_monitors: BTreeMap<String, Monitor> =
+            monitors_query.await?.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)).collect();
         drop(tx);
 
         for (index, resource) in batch {
-            let Some(monitor) = stored.remove(&to_slug(resource.name.clone())) else { continue };
+            let Some(monitor) = stored_monitors.remove(&to_slug(resource.name.clone())) else { continue };
             let draft = resource.to_request_body().and_then(|body| Monitors::parse_draft(&body));
             if draft.is_ok_and(|draft| Monitors::is_unchanged(api, caller, &monitor, draft)) {
-                unchanged.insert(*index, (monitor.id, monitor.revision));
+                unchanged_monitors.insert(*index, (monitor.id, monitor.revision));
             }
             // Yield explicitly, because this loop has no other await points.
             tokio::task::yield_now().await;
         }
     }
-    Ok(unchanged)
+    Ok(unchanged_monitors)
 }
 
 /// Returns the resources' names as slugs, skipping any that are invalid.

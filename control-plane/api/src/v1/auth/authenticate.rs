@@ -31,7 +31,7 @@ pub(in crate::v1) async fn authenticate_user(
     };
     drop(tx);
 
-    let origin = AttemptOrigin { account, network, is_known: is_known_network };
+    let origin = AttemptOrigin { account, network, is_known_network };
     throttle
         .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;

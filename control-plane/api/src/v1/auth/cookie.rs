@@ -22,9 +22,9 @@ pub(super) fn clear_session(is_https: bool) -> HeaderMap {
 fn session_header(token: &str, max_age_secs: u64, is_https: bool) -> HeaderMap {
     // Only set `Secure` with HTTPS, because browsers ignore secure cookies received over plain
     // HTTP.
-    let secure = if is_https { "; Secure" } else { "" };
+    let secure_attribute = if is_https { "; Secure" } else { "" };
     let cookie = format!(
-        "{SESSION_COOKIE}={token}; Path=/api/v1/auth; HttpOnly; SameSite=Strict; Max-Age={max_age_secs}{secure}"
+        "{SESSION_COOKIE}={token}; Path=/api/v1/auth; HttpOnly; SameSite=Strict; Max-Age={max_age_secs}{secure_attribute}"
     );
     let value = HeaderValue::from_str(&cookie);
     value.map(|value| HeaderMap::from_iter([(SET_COOKIE, value)])).unwrap_or_default()
@@ -40,10 +40,10 @@ const OIDC_STATE_COOKIE: &str = "hyperverge_oidc";
 /// Returns a `Set-Cookie` header that stores the OIDC sign-in state until the provider redirects
 /// back.
 pub(super) fn set_oidc_state(encrypted_state: &str, ttl: Duration, is_https: bool) -> HeaderMap {
-    let secure = if is_https { "; Secure" } else { "" };
+    let secure_attribute = if is_https { "; Secure" } else { "" };
     let seconds = ttl.as_secs();
     let cookie = format!(
-        "{OIDC_STATE_COOKIE}={encrypted_state}; Path=/api/v1/auth/oidc; HttpOnly; SameSite=Lax; Max-Age={seconds}{secure}"
+        "{OIDC_STATE_COOKIE}={encrypted_state}; Path=/api/v1/auth/oidc; HttpOnly; SameSite=Lax; Max-Age={seconds}{secure_attribute}"
     );
     let value = HeaderValue::from_str(&cookie);
     value.map(|value| HeaderMap::from_iter([(SET_COOKIE, value)])).unwrap_or_default()

@@ -36,7 +36,7 @@ pub(super) async fn forgot_password(
     let account = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
 
     // Apply the same limits as for failed sign-ins, but with a separate counter.
-    let origin = AttemptOrigin { account, network, is_known: false };
+    let origin = AttemptOrigin { account, network, is_known_network: false };
     let now = hyperverge_control_base::clock::monotonic();
     api.email_throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 

@@ -84,7 +84,7 @@ pub(super) async fn join(
     .await?;
 
     let session_id = hyperverge_control_base::clock::new_id();
-    let pair = issue_tokens(&mut tx, &api, &user, session_id, user_agent(&headers)).await?;
+    let token_pair = issue_tokens(&mut tx, &api, &user, session_id, user_agent(&headers)).await?;
     tx.commit().await?;
-    Ok(super::token_response(pair, &api, request.cookie))
+    Ok(super::token_response(token_pair, &api, request.cookie))
 }

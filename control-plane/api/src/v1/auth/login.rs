@@ -28,7 +28,7 @@ pub(super) async fn login(
 
     let mut tx = api.shared.store.begin().await?;
     audit::record_sign_in(&mut tx, &user, network, "password").await?;
-    let pair = issue_tokens(
+    let token_pair = issue_tokens(
         &mut tx,
         &api,
         &user,
@@ -37,5 +37,5 @@ pub(super) async fn login(
     )
     .await?;
     tx.commit().await?;
-    Ok(super::token_response(pair, &api, use_cookie))
+    Ok(super::token_response(token_pair, &api, use_cookie))
 }

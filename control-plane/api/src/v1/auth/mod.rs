@@ -60,12 +60,12 @@ pub(super) fn account_router() -> OpenApiRouter<Api> {
 
 /// Builds the response for a token pair, moving the refresh token into a cookie if `use_cookie` is
 /// set.
-fn token_response(mut pair: types::TokenPair, api: &Api, use_cookie: bool) -> Response {
+fn token_response(mut token_pair: types::TokenPair, api: &Api, use_cookie: bool) -> Response {
     if use_cookie {
-        let token = std::mem::take(&mut pair.refresh_token);
-        (cookie::set_session(&token, api.is_https()), Json(pair)).into_response()
+        let token = std::mem::take(&mut token_pair.refresh_token);
+        (cookie::set_session(&token, api.is_https()), Json(token_pair)).into_response()
     } else {
-        Json(pair).into_response()
+        Json(token_pair).into_response()
     }
 }
 

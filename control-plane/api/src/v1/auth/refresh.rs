@@ -71,7 +71,7 @@ pub(super) async fn refresh(
         return Err(invalid_token());
     }
 
-    let pair = issue_tokens(&mut tx, &api, &user, session.family, None).await?;
+    let token_pair = issue_tokens(&mut tx, &api, &user, session.family, None).await?;
     tx.commit().await?;
-    Ok(super::token_response(pair, &api, use_cookie))
+    Ok(super::token_response(token_pair, &api, use_cookie))
 }

@@ -43,7 +43,7 @@ pub(super) async fn register(
     require_registration_open(&api).await?;
     setup::require_code(&api, credentials.setup_code.as_deref())?;
 
-    let origin = AttemptOrigin { account: email, network, is_known: false };
+    let origin = AttemptOrigin { account: email, network, is_known_network: false };
     api.sign_in_throttle
         .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
@@ -54,14 +54,14 @@ pub(super) async fn register(
     setup::adopt_origin_as_public_url(&api, &headers);
     info!(user = %owner.id, "the first owner registered");
 
-    let registered = RegisteredAccount {
+    let account = RegisteredAccount {
         id: owner.id.as_uuid(),
         email: origin.account,
         role: owner.role,
         organisation_id: owner.organisation.as_uuid(),
         created_at: ApiTimestamp::from(owner.created_at),
     };
-    Ok((StatusCode::CREATED, Json(registered)))
+    Ok((StatusCode::CREATED, Json(account)))
 }
 
 fn validate_credentials(credentials: &types::Credentials) -> Result<String, Problem> {

@@ -39,31 +39,31 @@ pub(super) async fn create(
     let until = request.to.map_or(now, Timestamp::from);
     let from = request.from.map_or(until.saturating_sub(DAY), Timestamp::from);
     let mut errors = Vec::from_iter(validate_time_range(from, until, now));
-    let Some((monitor_id, current)) =
+    let Some((monitor_id, current_spec)) =
         find_monitor(&mut tx, organisation, &request.monitor, now).await?
     else {
         errors.push(FieldProblem::new("monitor", "must be the id or the name of a monitor"));
         return Err(Problem::invalid(merge_problems(problems, errors)));
     };
-    if current.kind == Kind::Heartbeat {
+    if current_spec.kind == Kind::Heartbeat {
         return Err(Problem::invalid_field(
             "monitor",
             "must not be a job, because no region checks it",
         ));
     }
 
-    let proposed = build_proposed_spec(&current, request)?;
-    errors.extend(proposed.problems);
-    errors.extend(validate_regions(&mut tx, organisation, &proposed.value).await?);
+    let proposed_draft = build_proposed_spec(&current_spec, request)?;
+    errors.extend(proposed_draft.problems);
+    errors.extend(validate_regions(&mut tx, organisation, &proposed_draft.value).await?);
     let problems = merge_problems(problems, errors);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
 
-    let proposed = proposed.value;
+    let proposed_spec = proposed_draft.value;
     let group_wait = api.shared.settings().correlator.group_wait.as_millis();
     let group_wait = TimeDelta::from_millis(i64::try_from(group_wait).unwrap_or(i64::MAX));
-    let params = BacktestParams { proposed, current, from, until, group_wait };
+    let params = BacktestParams { proposed: proposed_spec, current: current_spec, from, until, group_wait };
 
     let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
         return Err(Problem::unavailable("too many backtests are running; try again"));
@@ -85,7 +85,7 @@ pub(super) async fn create(
 
 fn validate_time_range(from: Timestamp, until: Timestamp, now: Timestamp) -> Option<FieldProblem> {
     let max_range = TimeDelta::from_std(limits::MAX_BACKTEST_RANGE);
-    let (field, rule) = if until > now {
+    let (field, message) = if until > now {
         ("to", "must not be in the future")
     } else if from >= until {
         ("from", "must be before to")
@@ -94,7 +94,7 @@ fn validate_time_range(from: Timestamp, until: Timestamp, now: Timestamp) -> Opt
     } else {
         return None;
     };
-    Some(FieldProblem::new(field, rule))
+    Some(FieldProblem::new(field, message))
 }
 
 /// Finds a monitor by ID or name. For a deleted monitor, returns its last revision.
@@ -104,18 +104,18 @@ async fn find_monitor(
     id_or_name: &str,
     now: Timestamp,
 ) -> Result<Option<(MonitorId, MonitorSpec)>, Problem> {
-    let (id, stored) = match id_or_name.parse() {
+    let (id, monitor) = match id_or_name.parse() {
         Ok(id) => (id, monitors::get(tx, organisation, id).await?),
         Err(_) => {
             let name = to_slug(id_or_name.to_owned());
-            let Some(stored) = monitors::find_by_name(tx, organisation, &name).await? else {
+            let Some(monitor) = monitors::find_by_name(tx, organisation, &name).await? else {
                 return Ok(None);
             };
-            (stored.id, Some(stored))
+            (monitor.id, Some(monitor))
         }
     };
-    if let Some(stored) = stored {
-        return Ok(Some((id, stored.spec)));
+    if let Some(monitor) = monitor {
+        return Ok(Some((id, monitor.spec)));
     }
 
     let last_revision = history::load_revisions(tx, organisation, id, now).await?.pop();
@@ -124,27 +124,27 @@ async fn find_monitor(
 
 /// Returns the current specification with the proposed policy and regions applied.
 fn build_proposed_spec(
-    current: &MonitorSpec,
+    current_spec: &MonitorSpec,
     request: types::NewBacktest,
 ) -> Result<Draft<MonitorSpec>, Problem> {
-    let mut merged = serde_json::to_value(current).map_err(Problem::internal)?;
-    merge_patch(&mut merged, json!({ "policy": request.policy }));
+    let mut merged_json = serde_json::to_value(current_spec).map_err(Problem::internal)?;
+    merge_patch(&mut merged_json, json!({ "policy": request.policy }));
     if let Some(regions) = request.regions {
-        merge_patch(&mut merged, json!({ "regions": regions }));
+        merge_patch(&mut merged_json, json!({ "regions": regions }));
     }
 
-    let mut proposed: Draft<MonitorSpec> = JsonBody(merged.to_string().into()).parse_draft()?;
-    proposed.problems = hyperverge_control_core::secrets::named::validate_monitor(
-        &proposed.value,
-        Some(&proposed.value),
-        proposed.problems,
+    let mut proposed_draft: Draft<MonitorSpec> = JsonBody(merged_json.to_string().into()).parse_draft()?;
+    proposed_draft.problems = hyperverge_control_core::secrets::named::validate_monitor(
+        &proposed_draft.value,
+        Some(&proposed_draft.value),
+        proposed_draft.problems,
     );
     // Ignore errors in the other fields. They are unchanged, but their `__redacted__` markers can
     // fail validation.
-    proposed.problems.retain(|problem| {
+    proposed_draft.problems.retain(|problem| {
         ["policy", "regions"].iter().any(|section| problem.field.starts_with(section))
     });
-    Ok(proposed)
+    Ok(proposed_draft)
 }
 
 /// Returns an error for each unknown region. Retired regions are allowed, because their results are
@@ -152,12 +152,12 @@ fn build_proposed_spec(
 async fn validate_regions(
     tx: &mut Tx,
     organisation: OrganisationId,
-    proposed: &MonitorSpec,
+    proposed_spec: &MonitorSpec,
 ) -> Result<Vec<FieldProblem>, Problem> {
     let all_regions = history::load_regions(tx, organisation).await?;
     let is_known = |name: &str| name == "*" || all_regions.iter().any(|region| region.name == name);
-    let unknown = proposed.regions.iter().enumerate().filter(|(_, name)| !is_known(name));
-    Ok(unknown
+    let unknown_regions = proposed_spec.regions.iter().enumerate().filter(|(_, name)| !is_known(name));
+    Ok(unknown_regions
         .map(|(index, _)| {
             FieldProblem::new(format!("regions[{index}]"), "names a region that never existed")
         })

@@ -77,13 +77,13 @@ fn convert_outage(outage: Outage) -> types::Outage {
     }
 }
 
-fn convert_notification(page: NotificationRecord) -> types::OutageNotification {
+fn convert_notification(notification: NotificationRecord) -> types::OutageNotification {
     types::OutageNotification {
-        at: ApiTimestamp::from(page.at),
-        kind: page.kind.as_str().to_owned(),
-        opening_included: page.opening_included,
-        scope: page.scope.into(),
-        regions: page.regions,
+        at: ApiTimestamp::from(notification.at),
+        kind: notification.kind.as_str().to_owned(),
+        opening_included: notification.opening_included,
+        scope: notification.scope.into(),
+        regions: notification.regions,
     }
 }
 

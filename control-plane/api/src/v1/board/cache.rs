@@ -32,14 +32,14 @@ pub(super) struct CachedDashboard {
     lag_seconds: Option<i64>,
     /// Each monitor's item, with the time at which its last change was detected.
     items: BTreeMap<MonitorId, (Timestamp, Arc<types::BoardItem>)>,
-    deleted: Vec<(Timestamp, MonitorId)>,
+    deleted_monitors: Vec<(Timestamp, MonitorId)>,
 }
 
 impl CachedDashboard {
     /// Returns `true` if a refresh is due. The interval grows when refreshes are slow.
     pub(super) fn is_stale(&self) -> bool {
-        self.last_refresh.is_none_or(|(refreshed, duration)| {
-            refreshed.elapsed()
+        self.last_refresh.is_none_or(|(refreshed_at, duration)| {
+            refreshed_at.elapsed()
                 >= (duration * 10).clamp(DASHBOARD_REFRESH_INTERVAL, self.max_age() / 3)
         })
     }
@@ -47,7 +47,7 @@ impl CachedDashboard {
     /// Returns `true` if requests can be served from the cache while a refresh is in progress.
     pub(super) fn can_serve_stale(&self) -> bool {
         self.items.len() > DASHBOARD_PAGE_SIZE
-            && self.last_refresh.is_some_and(|(refreshed, _)| refreshed.elapsed() < self.max_age())
+            && self.last_refresh.is_some_and(|(refreshed_at, _)| refreshed_at.elapsed() < self.max_age())
     }
 
     fn max_age(&self) -> Duration {
@@ -71,24 +71,24 @@ impl CachedDashboard {
                 || self
                     .items
                     .get(&MonitorId::from_uuid(item.id))
-                    .is_none_or(|(_, cached)| **cached != item)
+                    .is_none_or(|(_, cached_item)| **cached_item != item)
             {
                 self.items.insert(MonitorId::from_uuid(item.id), (now, Arc::new(item)));
             }
         }
 
         let retention_cutoff = now - DASHBOARD_CHANGE_RETENTION;
-        self.deleted.retain(|(deleted_at, _)| *deleted_at > retention_cutoff);
+        self.deleted_monitors.retain(|(deleted_at, _)| *deleted_at > retention_cutoff);
         for id in deleted_ids {
-            self.deleted.extend(self.items.remove(&id).map(|_| (now, id)));
+            self.deleted_monitors.extend(self.items.remove(&id).map(|_| (now, id)));
         }
 
         self.counts = types::BoardCounts::default();
         for (changed_at, item) in self.items.values_mut() {
             self.counts.add(item.enabled, item.verdict.known());
-            let until = ctx.suppressed_until(item);
-            if item.held_until != until {
-                (*changed_at, Arc::make_mut(item).held_until) = (now, until);
+            let suppressed_until = ctx.suppressed_until(item);
+            if item.held_until != suppressed_until {
+                (*changed_at, Arc::make_mut(item).held_until) = (now, suppressed_until);
             }
         }
 
@@ -115,9 +115,9 @@ impl CachedDashboard {
         }
 
         let since = since.unwrap_or(Timestamp::MIN);
-        let changed = self.items.values().filter(|(changed_at, _)| *changed_at > since);
-        let deleted = self
-            .deleted
+        let changed_items = self.items.values().filter(|(changed_at, _)| *changed_at > since);
+        let deleted_monitors = self
+            .deleted_monitors
             .iter()
             .filter(|(deleted_at, _)| *deleted_at > since && since > Timestamp::MIN);
         Ok(types::Board {
@@ -125,8 +125,8 @@ impl CachedDashboard {
             counts: self.counts.clone(),
             behind_seconds: self.lag_seconds,
             next: self.refreshed_at.as_millis(),
-            gone: deleted.map(|(_, id)| id.as_uuid()).collect(),
-            items: changed.map(|(_, item)| CachedItem(item.clone())).collect(),
+            gone: deleted_monitors.map(|(_, id)| id.as_uuid()).collect(),
+            items: changed_items.map(|(_, item)| CachedItem(item.clone())).collect(),
         })
     }
 }

@@ -63,9 +63,9 @@ pub(super) async fn checks(
 
     let mut checks_by_monitor: BTreeMap<MonitorId, Vec<BoardCheck>> = BTreeMap::new();
     for series in series::list_for_monitors(&mut tx, caller.organisation, ids).await? {
-        let latest = results::load_latest(&mut tx, &series, DASHBOARD_RECENT_CHECKS).await?;
+        let latest_checks = results::load_latest(&mut tx, &series, DASHBOARD_RECENT_CHECKS).await?;
         let checks = checks_by_monitor.entry(series.monitor_id).or_default();
-        checks.extend(latest.iter().map(|check| BoardCheck {
+        checks.extend(latest_checks.iter().map(|check| BoardCheck {
             region: series.region.clone(),
             due_at: ApiTimestamp::from(check.row.due.to_millis()),
             outcome: history::decode_outcome(check.row.outcome),

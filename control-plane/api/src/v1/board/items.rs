@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::suppression::Suppression;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::limits::LAG_THRESHOLD;
-use hyperverge_control_store::states::{self, MonitorRegions, RegionItem};
+use hyperverge_control_store::states::{self, MonitorOverview, RegionItem};
 use hyperverge_control_store::{StoreError, Tx, groups, regions, suppressions};
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(super) struct DashboardContext {
     pub(super) lag_seconds: Option<i64>,
     suppressions: Vec<Suppression>,
     /// Maps each monitor that is silenced through its incident group to the end of that silence.
-    silenced_members: BTreeMap<MonitorId, Timestamp>,
+    group_silence_ends: BTreeMap<MonitorId, Timestamp>,
 }
 
 impl DashboardContext {
@@ -29,7 +29,7 @@ impl DashboardContext {
         let now = tx.now().await?;
         let lag = states::max_result_lag(tx, Some(organisation), now).await?;
         let suppressions = suppressions::list_active(tx, organisation, now).await?;
-        let silenced_members =
+        let group_silence_ends =
             if suppressions.iter().any(|suppression| suppression.incident_id.is_some()) {
                 groups::silenced_members(tx, organisation, now).await?
             } else {
@@ -42,7 +42,7 @@ impl DashboardContext {
             regions: regions::list_names(tx, organisation).await?,
             lag_seconds: (lag > LAG_THRESHOLD).then_some(lag.as_secs()),
             suppressions,
-            silenced_members,
+            group_silence_ends,
         })
     }
 
@@ -57,12 +57,12 @@ impl DashboardContext {
     }
 
     pub(super) fn suppressed_until(&self, item: &types::BoardItem) -> Option<ApiTimestamp> {
-        let matching = self
+        let matching_suppressions = self
             .suppressions
             .iter()
             .filter(|suppression| suppression.matchers.matches_monitor(&item.name, &item.labels));
-        let group_silence_end = self.silenced_members.get(&MonitorId::from_uuid(item.id)).copied();
-        matching
+        let group_silence_end = self.group_silence_ends.get(&MonitorId::from_uuid(item.id)).copied();
+        matching_suppressions
             .map(|suppression| suppression.ends_at)
             .chain(group_silence_end)
             .max()
@@ -70,7 +70,7 @@ impl DashboardContext {
     }
 }
 
-fn build_item(overview: MonitorRegions, regions: &[String]) -> types::BoardItem {
+fn build_item(overview: MonitorOverview, regions: &[String]) -> types::BoardItem {
     let mut region_states: Vec<Option<types::BoardRegion>> = regions.iter().map(|_| None).collect();
     for region in overview.items {
         if let Ok(index) = regions.binary_search(&region.region) {

@@ -57,6 +57,6 @@ async fn board(
     Viewer(caller): Viewer,
     Params(query): Params<BoardQuery>,
 ) -> Result<Json<types::Board<CachedItem>>, Problem> {
-    let board = api.boards.get_or_refresh(&api.shared.store, caller.organisation).await?;
+    let board = api.dashboard_cache.get_or_refresh(&api.shared.store, caller.organisation).await?;
     board.changes_since(query.since.map(Timestamp::from_millis)).map(Json)
 }

@@ -43,14 +43,14 @@ pub(super) async fn page(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Response, Problem> {
-    let after = query.parse_cursor(parse_position)?;
+    let after_position = query.parse_cursor(parse_position)?;
     let limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let ctx = DashboardContext::load(&mut tx, caller.organisation).await?;
     let ranking = Ranking::load(&mut tx, caller.organisation).await?;
     let counts = sum_counts(ranking.counts(&mut tx).await?);
 
-    let positions = ranking.page(&mut tx, after, limit).await?;
+    let positions = ranking.page(&mut tx, after_position, limit).await?;
     let page = Paged::new(positions, &query, |(state, time, id)| format!("{state} {time} {id}"))?;
     let ids: Vec<MonitorId> = page.0.items.iter().map(|(.., id)| *id).collect();
     let mut items = ctx.load_items(&mut tx, &ids).await?;

@@ -29,7 +29,7 @@ pub(super) struct BoardUpdate {
 pub(super) struct BoardReader {
     last_read_at: Timestamp,
     regions: Vec<String>,
-    stamps: BTreeMap<MonitorId, MonitorFingerprint>,
+    fingerprints: BTreeMap<MonitorId, MonitorFingerprint>,
     /// Index of the next unchanged monitor to reload.
     next_index: usize,
 }
@@ -44,13 +44,13 @@ impl BoardReader {
         let context = DashboardContext::load(&mut tx, organisation).await?;
         let now = context.now;
         let regions = context.regions.clone();
-        let stamps = states::load_fingerprints(&mut tx, organisation).await?;
+        let fingerprints = states::load_fingerprints(&mut tx, organisation).await?;
 
-        let count = stamps.len().max(1);
+        let count = fingerprints.len().max(1);
         let age = now.abs_diff(self.last_read_at).to_std();
-        let yield_to_ingest =
+        let is_ingest_lagging =
             count > DASHBOARD_SCALING_THRESHOLD && states::is_catching_up(&mut tx, now).await?;
-        let batch_size = match (regions == self.regions, yield_to_ingest) {
+        let batch_size = match (regions == self.regions, is_ingest_lagging) {
             (false, _) => count,
             (true, true) => 0,
             (true, false) => refresh_batch_size(count, age),
@@ -58,26 +58,26 @@ impl BoardReader {
 
         let is_in_batch =
             |index: usize| (index + count - self.next_index % count) % count < batch_size;
-        let due = stamps.iter().enumerate();
-        let due = due.filter(|(index, (id, stamp))| {
-            is_in_batch(*index) || self.stamps.get(id) != Some(stamp)
+        let indexed_monitors = fingerprints.iter().enumerate();
+        let monitors_to_reload = indexed_monitors.filter(|(index, (id, fingerprint))| {
+            is_in_batch(*index) || self.fingerprints.get(id) != Some(fingerprint)
         });
-        let due: Vec<MonitorId> = due.map(|(_, (id, _))| *id).collect();
+        let ids_to_reload: Vec<MonitorId> = monitors_to_reload.map(|(_, (id, _))| *id).collect();
         drop(tx);
 
         // If a monitor changes during this load, its fingerprint changes too, so the next refresh
         // reloads it.
         let load_page = |ids| load_items(store, &context, ids);
-        let pages: Vec<_> = due.chunks(DASHBOARD_PAGE_SIZE).map(load_page).collect();
+        let pages: Vec<_> = ids_to_reload.chunks(DASHBOARD_PAGE_SIZE).map(load_page).collect();
         let items =
             stream::iter(pages).buffer_unordered(MAX_DASHBOARD_READERS).try_concat().await?;
 
         let removed_ids =
-            self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
+            self.fingerprints.keys().filter(|id| !fingerprints.contains_key(id)).copied().collect();
         *self = Self {
             last_read_at: now,
             regions,
-            stamps,
+            fingerprints,
             next_index: (self.next_index + batch_size) % count,
         };
         Ok(BoardUpdate { context, items, removed_ids })

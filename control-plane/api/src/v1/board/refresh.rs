@@ -28,22 +28,22 @@ impl BoardCache {
         store: &Store,
         organisation: OrganisationId,
     ) -> Result<OwnedMutexGuard<CachedDashboard>, StoreError> {
-        let shared = self.0.lock().await.entry(organisation).or_default().clone();
-        let board = shared.board.clone().lock_owned().await;
-        if !board.is_stale() || (board.can_serve_stale() && shared.reader.try_lock().is_err()) {
+        let shared_board = self.0.lock().await.entry(organisation).or_default().clone();
+        let board = shared_board.board.clone().lock_owned().await;
+        if !board.is_stale() || (board.can_serve_stale() && shared_board.reader.try_lock().is_err()) {
             return Ok(board);
         }
 
         // Refresh in a separate task that outlives a cancelled request, so that the client's retry
         // succeeds.
-        let refresh_task = tokio::spawn(shared.clone().refresh(store.clone(), organisation));
+        let refresh_task = tokio::spawn(shared_board.clone().refresh(store.clone(), organisation));
         if board.can_serve_stale() {
             return Ok(board);
         }
 
         drop(board);
         refresh_task.await.map_err(|_| StoreError::Unavailable(sqlx::Error::WorkerCrashed))??;
-        Ok(shared.board.lock_owned().await)
+        Ok(shared_board.board.lock_owned().await)
     }
 }
 

@@ -1,8 +1,8 @@
 //! Applies channels defined in configuration files.
 
 use super::create::insert;
-use super::delete::delete_locked;
-use super::patch::update_locked;
+use super::delete::delete_locked_channel;
+use super::patch::update_locked_channel;
 use crate::input::JsonBody;
 use crate::v1::apply::{ManagedResource, UpsertOutcome};
 use crate::{Api, Problem, returned};
@@ -27,14 +27,14 @@ impl ManagedResource for Channels {
         existing_id: Option<ChannelId>,
     ) -> Result<UpsertOutcome, Problem> {
         let organisation = caller.organisation;
-        let mut desired: Value = body.parse()?;
-        let name = to_slug(desired["name"].as_str().unwrap_or_default().to_owned());
+        let mut desired_channel: Value = body.parse()?;
+        let name = to_slug(desired_channel["name"].as_str().unwrap_or_default().to_owned());
 
         let Some(id) = existing_id else {
-            let created =
+            let created_channel =
                 insert(tx, api, organisation, body.parse_create(&returned::CHANNEL)?).await?;
-            let changes = Diff::added(&created.channel);
-            let id = created.channel.id;
+            let changes = Diff::added(&created_channel.channel);
+            let id = created_channel.channel.id;
             let kind = "channel";
             let entry = AuditEvent {
                 action: "created",
@@ -55,16 +55,16 @@ impl ManagedResource for Channels {
             ("remind_every", Value::Null),
             ("time_zone", Value::Null),
         ] {
-            if desired.get(field).is_none_or(Value::is_null) {
-                desired[field] = default;
+            if desired_channel.get(field).is_none_or(Value::is_null) {
+                desired_channel[field] = default;
             }
         }
 
-        let existing =
+        let existing_channel =
             super::references::lock_for_update(tx, organisation, id, Some(&name)).await?;
         let (_, change) =
-            JsonBody(desired.to_string().into()).parse_update(&returned::CHANNEL, id)?;
-        let (_, changes) = update_locked(tx, api, &caller, existing, change).await?;
+            JsonBody(desired_channel.to_string().into()).parse_update(&returned::CHANNEL, id)?;
+        let (_, changes) = update_locked_channel(tx, api, &caller, existing_channel, change).await?;
         Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: false, changes })
     }
 
@@ -72,7 +72,7 @@ impl ManagedResource for Channels {
         let Some(channel) = channels::lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };
-        delete_locked(tx, &caller, &channel).await?;
+        delete_locked_channel(tx, &caller, &channel).await?;
         Ok(Some(channel.name))
     }
 }

@@ -45,24 +45,24 @@ pub(super) async fn coverage(
     }
 
     let recipients = channels::load_recipient_resolver(&mut tx, caller.organisation, now).await?;
-    let mut uncovered = Vec::new();
+    let mut uncovered_monitors = Vec::new();
     let mut causes = BTreeSet::new();
     for monitor in monitors::load_all_enabled(&mut tx, caller.organisation).await?.values() {
         let channel_ids =
             recipients.resolve(&monitor.spec.notify, &simulated_outage(&monitor.spec));
         if channel_ids.iter().all(|id| channel_failures.contains_key(id)) {
-            uncovered.push(monitor.spec.name.clone());
+            uncovered_monitors.push(monitor.spec.name.clone());
             causes.extend(
                 channel_ids.iter().filter_map(|id| channel_failures.get(id)).map(String::as_str),
             );
         }
     }
 
-    uncovered.sort_unstable();
-    let uncovered_count = uncovered.len();
-    let warning = format_warning(&uncovered, &causes);
-    uncovered.truncate(MAX_LISTED_MONITORS);
-    Ok(Json(types::ChannelCoverage { uncovered_count, uncovered, warning }))
+    uncovered_monitors.sort_unstable();
+    let uncovered_count = uncovered_monitors.len();
+    let warning = format_warning(&uncovered_monitors, &causes);
+    uncovered_monitors.truncate(MAX_LISTED_MONITORS);
+    Ok(Json(types::ChannelCoverage { uncovered_count, uncovered: uncovered_monitors, warning }))
 }
 
 fn describe_channel_failure(channel: &Channel, now: Timestamp) -> Option<String> {

@@ -50,12 +50,12 @@ pub(super) async fn create(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let draft = body.parse_create::<types::NewChannel>(&returned::CHANNEL)?;
-    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(create) => create,
+    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(operation) => operation,
         BeginOutcome::Replayed(response) => return Ok(response),
     };
-    let created = insert(&mut create.tx, &api, caller.organisation, draft).await?;
-    create.finish(&api, &created).await
+    let created_channel = insert(&mut operation.tx, &api, caller.organisation, draft).await?;
+    operation.finish(&api, &created_channel).await
 }
 
 /// Validates and stores a new channel.
@@ -65,14 +65,14 @@ pub(super) async fn insert(
     organisation: OrganisationId,
     draft: Draft<types::NewChannel>,
 ) -> Result<CreatedChannel, Problem> {
-    let Draft { value: new, problems } = draft;
-    let name = new.name.clone();
-    let is_default = new.default;
-    let disabled_reason = (!new.enabled).then(|| MANUALLY_DISABLED_REASON.to_owned());
-    let templates = new.templates.clone();
-    let remind_every = new.remind_every;
-    let time_zone = new.time_zone.clone();
-    let config = validate(new, problems)?;
+    let Draft { value: request, problems } = draft;
+    let name = request.name.clone();
+    let is_default = request.default;
+    let disabled_reason = (!request.enabled).then(|| MANUALLY_DISABLED_REASON.to_owned());
+    let templates = request.templates.clone();
+    let remind_every = request.remind_every;
+    let time_zone = request.time_zone.clone();
+    let config = validate(request, problems)?;
     let config =
         restore_channel_secrets(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
 
@@ -83,7 +83,7 @@ pub(super) async fn insert(
 
     let id = hyperverge_control_base::clock::new_id();
     let is_signed = config.kind().info().is_signed;
-    let (config, sealed_config) =
+    let (config, encrypted_config) =
         super::secrets::encrypt_config(tx, &api.shared.keys, (organisation, id), &config, None)
             .await?;
     let mut channel = Channel {
@@ -91,7 +91,7 @@ pub(super) async fn insert(
         id,
         name,
         config,
-        sealed_config,
+        sealed_config: encrypted_config,
         templates,
         remind_every,
         time_zone,
@@ -117,14 +117,14 @@ pub(super) async fn insert(
 
 /// Validates a new channel and returns its configuration. All invalid fields are reported in a
 /// single error.
-fn validate(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
-    let mut errors: Vec<FieldProblem> = validate_name(&new.name).into_iter().collect();
-    errors.extend(new.templates.validate());
-    errors.extend(validate_time_settings(new.remind_every, new.time_zone.as_deref()));
+fn validate(request: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
+    let mut errors: Vec<FieldProblem> = validate_name(&request.name).into_iter().collect();
+    errors.extend(request.templates.validate());
+    errors.extend(validate_time_settings(request.remind_every, request.time_zone.as_deref()));
 
-    let kind: Result<ChannelKind, UnknownChannelKind> = new.kind.parse();
+    let kind: Result<ChannelKind, UnknownChannelKind> = request.kind.parse();
     let config = match kind {
-        Ok(kind) => ChannelConfig::parse(kind, new.config),
+        Ok(kind) => ChannelConfig::parse(kind, request.config),
         Err(error) => Err(vec![FieldProblem::new("kind", error.to_string())]),
     };
     let config = config.map_err(|config_errors| errors.extend(config_errors));

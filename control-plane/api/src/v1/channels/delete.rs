@@ -30,13 +30,13 @@ pub(super) async fn delete(
     let mut tx = api.shared.store.begin().await?;
     let channel = lock_channel(&mut tx, organisation, id).await?;
     preconditions.require(channel.revision)?;
-    delete_locked(&mut tx, &caller, &channel).await?;
+    delete_locked_channel(&mut tx, &caller, &channel).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Deletes a channel that the caller has already locked.
-pub(super) async fn delete_locked(
+pub(super) async fn delete_locked_channel(
     tx: &mut Tx,
     caller: &Caller,
     channel: &Channel,

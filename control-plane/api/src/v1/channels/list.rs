@@ -17,8 +17,8 @@ pub(super) async fn list(
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::Channel>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let after = query.cursor_id()?;
-    let rows = channels::list(&mut tx, caller.organisation, after, query.fetch_limit()?).await?;
+    let after_id = query.cursor_id()?;
+    let rows = channels::list(&mut tx, caller.organisation, after_id, query.fetch_limit()?).await?;
     let channels = super::build_responses(&mut tx, caller.organisation, rows).await?;
     Paged::new(channels, &query, |channel| channel.id.to_string())
 }

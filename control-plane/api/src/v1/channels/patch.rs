@@ -77,17 +77,17 @@ pub(super) async fn patch(
     let (body_revision, change) = body.parse_update::<ChannelChange>(&returned::CHANNEL, id)?;
     let mut tx = api.shared.store.begin().await?;
     let name = change.value.name.as_deref();
-    let existing = references::lock_for_update(&mut tx, caller.organisation, id, name).await?;
-    preconditions.require(existing.revision)?;
-    body_revision.require(existing.revision)?;
+    let existing_channel = references::lock_for_update(&mut tx, caller.organisation, id, name).await?;
+    preconditions.require(existing_channel.revision)?;
+    body_revision.require(existing_channel.revision)?;
 
-    let (channel, changes) = update_locked(&mut tx, &api, &caller, existing, change).await?;
+    let (channel, changes) = update_locked_channel(&mut tx, &api, &caller, existing_channel, change).await?;
     let view = super::build_responses(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
     if !changes.is_empty() {
         tx.commit().await?;
-        api.shared.wake.delivery.notify_one();
+        api.shared.wake_signals.delivery.notify_one();
         if changes.contains_key("name") {
-            api.shared.wake.planner.notify_one();
+            api.shared.wake_signals.planner.notify_one();
         }
     }
     Ok(([(ETAG, super::channel_etag(&view))], Json(view)).into_response())
@@ -95,28 +95,28 @@ pub(super) async fn patch(
 
 /// Updates a channel that the caller has already locked. Returns the updated channel and the
 /// changed fields.
-pub(super) async fn update_locked(
+pub(super) async fn update_locked_channel(
     tx: &mut Tx,
     api: &Api,
     caller: &Caller,
-    existing: Channel,
+    existing_channel: Channel,
     change: Draft<ChannelChange>,
 ) -> Result<(Channel, Changes), Problem> {
-    let mut channel = apply_change(tx, &api.shared.keys, existing.clone(), change).await?;
-    if channel == existing {
+    let mut channel = apply_change(tx, &api.shared.keys, existing_channel.clone(), change).await?;
+    if channel == existing_channel {
         return Ok((channel, Changes::new()));
     }
 
     channel.revision += 1;
-    channels::update(tx, &channel, existing.revision).await.map_err(map_name_conflict)?;
-    if channel.name != existing.name {
+    channels::update(tx, &channel, existing_channel.revision).await.map_err(map_name_conflict)?;
+    if channel.name != existing_channel.name {
         let now = tx.now().await?;
         let mut ctx = Context { tx, caller: *caller, now };
-        references::propagate_rename(&mut ctx, &api.shared.keys, &existing.name, &channel).await?;
+        references::propagate_rename(&mut ctx, &api.shared.keys, &existing_channel.name, &channel).await?;
     }
 
-    let before = types::Channel::from_stored(existing);
-    let mut changes = Diff::between(&before, &types::Channel::from_stored(channel.clone()));
+    let old_channel = types::Channel::from_stored(existing_channel);
+    let mut changes = Diff::between(&old_channel, &types::Channel::from_stored(channel.clone()));
     if changes.is_empty() {
         // Only a secret changed. The diff is empty because secrets appear as `__redacted__` on both
         // sides.
@@ -149,18 +149,18 @@ async fn apply_change(
 
     if let Some(config) = change.config {
         // Ignore decryption errors, so that an unreadable configuration can still be replaced.
-        let stored = decrypt_config(keys, &channel).ok();
+        let stored_config = decrypt_config(keys, &channel).ok();
         let config = ChannelConfig::parse(channel.kind(), config).and_then(|config| {
-            restore_channel_secrets(config, stored.as_ref()).map_err(|error| vec![error])
+            restore_channel_secrets(config, stored_config.as_ref()).map_err(|error| vec![error])
         });
         match config {
             // Don't re-encrypt an unchanged configuration, because the new ciphertext would look
             // like a change.
-            Ok(config) if stored.as_ref() == Some(&config) => {}
+            Ok(config) if stored_config.as_ref() == Some(&config) => {}
             Ok(config) => {
                 let key = (channel.organisation_id, channel.id);
                 (channel.config, channel.sealed_config) =
-                    super::secrets::encrypt_config(tx, keys, key, &config, stored.as_ref()).await?;
+                    super::secrets::encrypt_config(tx, keys, key, &config, stored_config.as_ref()).await?;
             }
             Err(errors) => problems.extend(errors),
         }

@@ -51,9 +51,9 @@ pub(super) async fn ensure_unreferenced(tx: &mut Tx, channel: &Channel) -> Resul
     let ChannelReferences { monitors, routes, objectives } =
         ChannelReferences::load(tx, channel.organisation_id, &channel.name).await?;
     for (kind, resources) in [
-        ("monitors", shown_names(monitors)),
-        ("routes", shown_names(routes)),
-        ("objectives", shown_names(objectives)),
+        ("monitors", names_for_error(monitors)),
+        ("routes", names_for_error(routes)),
+        ("objectives", names_for_error(objectives)),
     ] {
         if !resources.is_empty() {
             let names = resources.join(", ");
@@ -64,7 +64,7 @@ pub(super) async fn ensure_unreferenced(tx: &mut Tx, channel: &Channel) -> Resul
     Ok(())
 }
 
-fn shown_names<I>(references: Vec<(I, String)>) -> Vec<String> {
+fn names_for_error<I>(references: Vec<(I, String)>) -> Vec<String> {
     references.into_iter().take(MAX_NAMES_IN_ERROR).map(|(_, name)| name).collect()
 }
 
@@ -78,10 +78,10 @@ pub(super) async fn lock_for_update(
     id: ChannelId,
     name: Option<&str>,
 ) -> Result<Channel, Problem> {
-    let existing = channels::get(tx, organisation, id).await?;
-    if let Some(existing) = existing.filter(|channel| name.is_some_and(|name| name != channel.name))
+    let existing_channel = channels::get(tx, organisation, id).await?;
+    if let Some(existing_channel) = existing_channel.filter(|channel| name.is_some_and(|name| name != channel.name))
     {
-        let referrers = ChannelReferences::load(tx, organisation, &existing.name).await?;
+        let referrers = ChannelReferences::load(tx, organisation, &existing_channel.name).await?;
         for (id, _) in referrers.routes {
             ROUTES.lock(tx, organisation, id).await?;
         }
@@ -101,33 +101,33 @@ pub(super) async fn lock_for_update(
 pub(super) async fn propagate_rename(
     ctx: &mut Context<'_>,
     keys: &Keys,
-    from: &str,
+    old_name: &str,
     channel: &Channel,
 ) -> Result<(), Problem> {
     let organisation = channel.organisation_id;
-    let to = channel.name.as_str();
-    let referrers = ChannelReferences::load(ctx.tx, organisation, from).await?;
-    rename_in_monitors(ctx, keys, &referrers.monitors, NOTIFY_FIELD, from, to).await?;
+    let new_name = channel.name.as_str();
+    let referrers = ChannelReferences::load(ctx.tx, organisation, old_name).await?;
+    rename_in_monitors(ctx, keys, &referrers.monitors, NOTIFY_FIELD, old_name, new_name).await?;
 
     for (id, _) in referrers.routes {
-        let Some(before) = ROUTES.lock(ctx.tx, organisation, id).await? else { continue };
-        let mut row = before.clone();
-        replace_name(&mut row.route.channels, from, to);
+        let Some(old_row) = ROUTES.lock(ctx.tx, organisation, id).await? else { continue };
+        let mut row = old_row.clone();
+        replace_name(&mut row.route.channels, old_name, new_name);
         for step in &mut row.route.escalate {
-            replace_name(&mut step.channels, from, to);
+            replace_name(&mut step.channels, old_name, new_name);
         }
-        resource::save_revision::<types::Route>(ctx, before, row).await?;
+        resource::save_revision::<types::Route>(ctx, old_row, row).await?;
     }
 
     for (id, _) in referrers.objectives {
-        let Some(before) = ObjectiveSpec::TABLE.lock(ctx.tx, organisation, id).await? else {
+        let Some(old_row) = ObjectiveSpec::TABLE.lock(ctx.tx, organisation, id).await? else {
             continue;
         };
-        let mut row = before.clone();
-        replace_name(&mut row.spec.notify, from, to);
-        resource::save_revision::<types::Objective>(ctx, before, row).await?;
+        let mut row = old_row.clone();
+        replace_name(&mut row.spec.notify, old_name, new_name);
+        resource::save_revision::<types::Objective>(ctx, old_row, row).await?;
     }
 
     let subject = (SubjectKind::Channel, channel.id);
-    Ok(references::rename_subject(ctx.tx, organisation, subject, to).await?)
+    Ok(references::rename_subject(ctx.tx, organisation, subject, new_name).await?)
 }

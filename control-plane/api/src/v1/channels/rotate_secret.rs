@@ -38,8 +38,8 @@ pub(super) async fn rotate_secret(
     Id(id): Id<ChannelId>,
     Params(query): Params<RotateSecretQuery>,
 ) -> Result<Json<types::NewSecret>, Problem> {
-    let grace_period_ms = query.keep_old.map(|span| TimeDelta::from_std(span.0));
-    if grace_period_ms.is_some_and(|ms| ms > limits::MAX_SECRET_OVERLAP) {
+    let grace_period = query.keep_old.map(|span| TimeDelta::from_std(span.0));
+    if grace_period.is_some_and(|period| period > limits::MAX_SECRET_OVERLAP) {
         let problem = FieldProblem::new("keep_old", "must be at most 30 days");
         return Err(Problem::invalid(vec![problem]));
     }
@@ -53,7 +53,7 @@ pub(super) async fn rotate_secret(
 
     let now = tx.now().await?;
     let old_secret_expiry =
-        grace_period_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
+        grace_period.filter(|period| *period > TimeDelta::ZERO).map(|period| now.saturating_add(period));
     let secret = rotate_signing_keys(
         &api.shared.keys,
         &mut channel,

@@ -18,9 +18,9 @@ pub(super) async fn encrypt_config(
     keys: &Keys,
     (organisation, id): (OrganisationId, ChannelId),
     config: &ChannelConfig,
-    stored: Option<&ChannelConfig>,
+    stored_config: Option<&ChannelConfig>,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), Problem> {
-    let previous_secrets = stored.map(|stored| (id, channel_secret_names(stored)));
+    let previous_secrets = stored_config.map(|old_config| (id, channel_secret_names(old_config)));
     let ResolvedSecrets { ids, secrets, problems } = load_referenced_secrets(
         tx,
         keys,
@@ -32,7 +32,7 @@ pub(super) async fn encrypt_config(
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
-    let resolved = resolve_channel_secrets(config, &secrets).map_err(Problem::invalid)?;
+    let resolved_config = resolve_channel_secrets(config, &secrets).map_err(Problem::invalid)?;
     uses::replace(tx, organisation, id, &ids).await?;
-    Ok(encrypt_resolved_config(keys, organisation, id, config, &resolved)?)
+    Ok(encrypt_resolved_config(keys, organisation, id, config, &resolved_config)?)
 }

@@ -68,7 +68,7 @@ pub(super) async fn compare(
     let now = tx.now().await?;
 
     // Reuse the first page's timestamp on later pages, to keep the sort order stable.
-    let (as_of, after) =
+    let (as_of, after_key) =
         page.decode_cursor()?.map_or(Ok((now, String::new())), |key| parse_cursor(&key, now))?;
     let to = query.to.map_or(as_of, |to| Timestamp::from(to).min(as_of));
     let range = query.from.map_or(to - DAY, Timestamp::from).max(Timestamp::UNIX_EPOCH)..to;
@@ -77,31 +77,31 @@ pub(super) async fn compare(
     }
 
     let matches = query.find_monitors(&mut tx, organisation).await?;
-    let ranks = if matches.len() > 1 || !after.is_empty() {
+    let ranks = if matches.len() > 1 || !after_key.is_empty() {
         region_comparison::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?
     } else {
         Default::default()
     };
     let with_sort_key =
         |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
-    let mut remaining: Vec<(String, MonitorId)> =
-        matches.into_iter().map(with_sort_key).filter(|(key, _)| *key > after).collect();
-    remaining.sort_unstable();
+    let mut remaining_monitors: Vec<(String, MonitorId)> =
+        matches.into_iter().map(with_sort_key).filter(|(key, _)| *key > after_key).collect();
+    remaining_monitors.sort_unstable();
 
-    let ids: Vec<MonitorId> = remaining.iter().take(limit).map(|(_, id)| *id).collect();
+    let ids: Vec<MonitorId> = remaining_monitors.iter().take(limit).map(|(_, id)| *id).collect();
     let loaded_monitors = states::load_monitors(&mut tx, organisation, &ids).await?;
     let mut page_monitors = Vec::new();
     let mut series_count = 0;
-    let mut consumed = 0;
-    while consumed < ids.len() && series_count < COMPARISON_SERIES_PER_PAGE {
-        let monitor = loaded_monitors.iter().find(|monitor| monitor.monitor_id == ids[consumed]);
+    let mut processed_count = 0;
+    while processed_count < ids.len() && series_count < COMPARISON_SERIES_PER_PAGE {
+        let monitor = loaded_monitors.iter().find(|monitor| monitor.monitor_id == ids[processed_count]);
         page_monitors.extend(monitor.filter(|monitor| monitor.spec.kind != Kind::Heartbeat));
         series_count += monitor.map_or(0, |monitor| monitor.regions.len());
-        consumed += 1;
+        processed_count += 1;
     }
 
     let next_cursor =
-        (consumed < remaining.len()).then(|| format!("{as_of} {}", remaining[consumed - 1].0));
+        (processed_count < remaining_monitors.len()).then(|| format!("{as_of} {}", remaining_monitors[processed_count - 1].0));
     Ok(Paged::with_next_key(
         stats::load(&mut tx, organisation, &page_monitors, &range, now).await?,
         next_cursor,
@@ -109,10 +109,10 @@ pub(super) async fn compare(
 }
 
 fn parse_cursor(key: &str, now: Timestamp) -> Result<(Timestamp, String), Problem> {
-    let parse = |(as_of, after): (&str, &str)| {
+    let parse = |(as_of, after_key): (&str, &str)| {
         Some((
             Timestamp::from_millis(as_of.parse().ok()?).clamp(Timestamp::UNIX_EPOCH, now),
-            after.to_owned(),
+            after_key.to_owned(),
         ))
     };
     let invalid_cursor =

@@ -30,8 +30,8 @@ impl CrudResource for Correction {
     const NAME: &'static str = "correction";
     const LIMIT: (i64, &'static str) = (limits::MAX_CORRECTIONS, "corrections");
 
-    async fn build_row(ctx: &mut Context<'_>, new: NewCorrection) -> Result<Self::Row, Problem> {
-        let NewCorrection { kind, monitors, labels, starts_at, ends_at, reason } = new;
+    async fn build_row(ctx: &mut Context<'_>, request: NewCorrection) -> Result<Self::Row, Problem> {
+        let NewCorrection { kind, monitors, labels, starts_at, ends_at, reason } = request;
         let end = Timestamp::from(ends_at);
         let period = Timestamp::from(starts_at)..if end <= ctx.now + MAX_CLOCK_SKEW {
             end.min(ctx.now)
@@ -46,15 +46,15 @@ impl CrudResource for Correction {
 
         // A monitor created after the period had no labels during it, so it can only be selected by
         // name. A deleted monitor that had the same name during the period takes precedence.
-        let (existing, mut created_later): (Vec<_>, Vec<_>) =
+        let (existing_members, mut newer_members): (Vec<_>, Vec<_>) =
             members.into_iter().partition(|member| member.monitor.existed_before(period.end));
-        created_later.retain(|member| {
+        newer_members.retain(|member| {
             labels.is_empty()
-                && existing.iter().all(|old| old.monitor.name() != member.monitor.name())
+                && existing_members.iter().all(|existing_member| existing_member.monitor.name() != member.monitor.name())
         });
 
         let ids =
-            Vec::from_iter(existing.iter().chain(&created_later).map(|member| member.monitor.id));
+            Vec::from_iter(existing_members.iter().chain(&newer_members).map(|member| member.monitor.id));
         let correction = ManualCorrection {
             id: hyperverge_control_base::clock::new_id(),
             kind,
@@ -109,7 +109,7 @@ impl CrudResource for Correction {
 
     fn after_commit(api: &Api) {
         api.shared.status_pages.invalidate();
-        api.shared.wake.objectives.notify_one();
+        api.shared.wake_signals.objectives.notify_one();
     }
 
     async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {

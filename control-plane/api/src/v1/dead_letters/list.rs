@@ -21,9 +21,9 @@ pub(super) async fn list(
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::DeadLetter>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let after = query.cursor_id()?;
+    let after_id = query.cursor_id()?;
     let rows =
-        deliveries::list_dead_letters(&mut tx, caller.organisation, after, query.fetch_limit()?)
+        deliveries::list_dead_letters(&mut tx, caller.organisation, after_id, query.fetch_limit()?)
             .await?;
 
     let mut channels: BTreeMap<ChannelId, Channel> = BTreeMap::new();

@@ -36,9 +36,9 @@ pub(super) async fn replay(
         return Err(not_found());
     }
 
-    let replayed = deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    let replayed_delivery = deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     audit::record_action(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
     tx.commit().await?;
-    api.shared.wake.delivery.notify_one();
-    Ok(Json(super::to_response(replayed, &channel)))
+    api.shared.wake_signals.delivery.notify_one();
+    Ok(Json(super::to_response(replayed_delivery, &channel)))
 }

@@ -35,19 +35,19 @@ pub(super) async fn replay_all(
 
     let time_range = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from)
         ..to.map_or(Timestamp::MAX, Timestamp::from);
-    let replayed = deliveries::replay_all(&mut tx, organisation, channel, time_range, now).await?;
+    let replayed_count = deliveries::replay_all(&mut tx, organisation, channel, time_range, now).await?;
     let all_channels = channels::list_all(&mut tx, organisation).await?.into_iter();
-    let disabled = all_channels.filter(|candidate| {
+    let skipped_channels = all_channels.filter(|candidate| {
         candidate.disabled_reason.is_some() && channel.is_none_or(|channel| channel == candidate.id)
     });
-    let disabled_channels = disabled.map(|channel| channel.name).collect();
+    let disabled_channels = skipped_channels.map(|channel| channel.name).collect();
 
-    let changes = Diff::added(&Field::Replayed(replayed));
+    let changes = Diff::added(&Field::Replayed(replayed_count));
     let kind = "dead-letter";
     let name = name.as_deref().unwrap_or_default();
     let entry = AuditEvent { action: "resent", kind, id: String::new(), name, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
-    api.shared.wake.delivery.notify_one();
-    Ok(Json(types::ResendResult { replayed, disabled_channels }))
+    api.shared.wake_signals.delivery.notify_one();
+    Ok(Json(types::ResendResult { replayed: replayed_count, disabled_channels }))
 }

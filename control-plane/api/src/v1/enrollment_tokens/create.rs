@@ -1,6 +1,6 @@
 //! `POST /enrollment-tokens`.
 
-use super::issue::{TokenOptions, issue};
+use super::issue::{TokenOptions, issue_token};
 use crate::caller::Admin;
 use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::input::JsonBody;
@@ -38,13 +38,13 @@ pub(super) async fn create(
 
     let settings = api.shared.settings();
     let installer = Installer::load(&api).await;
-    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(create) => create,
+    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(operation) => operation,
         BeginOutcome::Replayed(response) => return Ok(response),
     };
 
-    let tx = &mut create.tx;
-    let now = create.now;
+    let tx = &mut operation.tx;
+    let now = operation.now;
     VerifiedAdmin::lock(tx, &caller).await?;
     if tokens::count_usable(tx, caller.organisation, now).await?
         >= limits::MAX_ACTIVE_ENROLLMENT_TOKENS
@@ -64,10 +64,10 @@ pub(super) async fn create(
         url: Some(settings.server.public_url.clone()),
     };
 
-    let mut created = issue(tx, &api.shared.keys, options, now).await?;
-    (created.install_line, created.install_note) =
-        (installer.install_command(&created.token), installer.warning());
-    create.finish(&api, &created).await
+    let mut created_token = issue_token(tx, &api.shared.keys, options, now).await?;
+    (created_token.install_line, created_token.install_note) =
+        (installer.install_command(&created_token.token), installer.warning());
+    operation.finish(&api, &created_token).await
 }
 
 fn validate(request: &types::NewEnrollmentToken, ttl: Duration) -> Vec<FieldProblem> {

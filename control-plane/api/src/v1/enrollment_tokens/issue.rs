@@ -26,7 +26,7 @@ pub(crate) struct TokenOptions {
     pub(crate) url: Option<String>,
 }
 
-pub(crate) async fn issue(
+pub(crate) async fn issue_token(
     tx: &mut Tx,
     keys: &Keys,
     options: TokenOptions,
@@ -42,7 +42,7 @@ pub(crate) async fn issue(
     token.url = options.url;
 
     let ttl = TimeDelta::from_std(options.ttl);
-    let created = CreatedEnrollmentToken {
+    let created_token = CreatedEnrollmentToken {
         id: clock::new_id(),
         token: token.to_text(),
         region,
@@ -54,17 +54,17 @@ pub(crate) async fn issue(
         install_note: None,
     };
 
-    let stored = NewToken {
-        id: EnrollmentTokenId::from_uuid(created.id),
+    let token_row = NewToken {
+        id: EnrollmentTokenId::from_uuid(created_token.id),
         secret_hash: secret_hash(&secret).to_vec(),
         region_id: options.region.id,
         created_by: options.created_by,
         created_at: now,
-        expires_at: Timestamp::from(created.expires_at),
-        max_uses: created.uses,
-        is_ephemeral: created.ephemeral,
+        expires_at: Timestamp::from(created_token.expires_at),
+        max_uses: created_token.uses,
+        is_ephemeral: created_token.ephemeral,
         trusted_keys: keys.fingerprints,
     };
-    tokens::insert(tx, options.organisation, stored).await?;
-    Ok(created)
+    tokens::insert(tx, options.organisation, token_row).await?;
+    Ok(created_token)
 }

@@ -18,10 +18,10 @@ pub(super) async fn list(
     Admin(caller): Admin,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::EnrollmentToken>, Problem> {
-    let before = query.cursor_id()?.unwrap_or(EnrollmentTokenId::max());
+    let before_id = query.cursor_id()?.unwrap_or(EnrollmentTokenId::max());
     let mut tx = api.shared.store.read().await?;
     let rows =
-        tokens::list_page(&mut tx, caller.organisation, before, query.fetch_limit()?).await?;
+        tokens::list_page(&mut tx, caller.organisation, before_id, query.fetch_limit()?).await?;
     Ok(Paged::new(rows, &query, |token| token.id.to_string())?
         .map(types::EnrollmentToken::from_stored))
 }

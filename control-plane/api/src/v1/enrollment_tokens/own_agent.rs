@@ -1,6 +1,6 @@
 //! Issues the enrolment token for the built-in agent of a single-host installation.
 
-use super::issue::{TokenOptions, issue};
+use super::issue::{TokenOptions, issue_token};
 use crate::limits::LOCAL_AGENT_TOKEN_TTL;
 use hyperverge_control_base::clock;
 use hyperverge_control_services::shared::Shared;
@@ -21,11 +21,11 @@ pub async fn issue_local_agent_token(shared: &Shared) -> Result<Option<String>, 
     let Some(region) = region else { return Ok(None) };
 
     // Connect over loopback, because the public address may not be reachable from this host.
-    let listen = shared.settings().link.listen.clone();
-    let address = match listen.rsplit_once(':') {
+    let listen_address = shared.settings().link.listen.clone();
+    let address = match listen_address.rsplit_once(':') {
         Some(("0.0.0.0", port)) => format!("127.0.0.1:{port}"),
         Some(("[::]", port)) => format!("[::1]:{port}"),
-        _ => listen.clone(),
+        _ => listen_address.clone(),
     };
 
     let options = TokenOptions {
@@ -38,7 +38,7 @@ pub async fn issue_local_agent_token(shared: &Shared) -> Result<Option<String>, 
         addresses: vec![address],
         url: None,
     };
-    let created = issue(&mut tx, &shared.keys, options, now).await?;
+    let created_token = issue_token(&mut tx, &shared.keys, options, now).await?;
     tx.commit().await?;
-    Ok(Some(created.token))
+    Ok(Some(created_token.token))
 }

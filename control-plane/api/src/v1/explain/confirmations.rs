@@ -5,7 +5,7 @@ use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, describe_skip_reason};
-use hyperverge_control_store::confirmations::{ConfirmationRound, RegionOrder, SkippedRound};
+use hyperverge_control_store::confirmations::{ConfirmationRound, RegionConfirmation, SkippedRound};
 
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     fn from_stored(round: ConfirmationRound) -> Self {
@@ -23,26 +23,26 @@ impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     }
 }
 
-impl FromStored<RegionOrder> for types::RegionConfirmation {
-    fn from_stored(order: RegionOrder) -> Self {
+impl FromStored<RegionConfirmation> for types::RegionConfirmation {
+    fn from_stored(request: RegionConfirmation) -> Self {
         Self {
-            region: order.region,
-            agent_id: order.agent_id,
-            sent_at: order.sent_at.map(ApiTimestamp::from),
-            answered_at: order.answered_at.map(ApiTimestamp::from),
-            failures: order.failures,
-            successes: order.successes,
+            region: request.region,
+            agent_id: request.agent_id,
+            sent_at: request.sent_at.map(ApiTimestamp::from),
+            answered_at: request.answered_at.map(ApiTimestamp::from),
+            failures: request.failures,
+            successes: request.successes,
         }
     }
 }
 
 impl FromStored<SkippedRound> for types::SkippedConfirmation {
-    fn from_stored(skipped: SkippedRound) -> Self {
-        let explanation = describe_skip_reason(&skipped.reason);
+    fn from_stored(skipped_confirmation: SkippedRound) -> Self {
+        let explanation = describe_skip_reason(&skipped_confirmation.reason);
         Self {
-            at: ApiTimestamp::from(skipped.skipped_at),
-            region: skipped.region,
-            reason: skipped.reason,
+            at: ApiTimestamp::from(skipped_confirmation.skipped_at),
+            region: skipped_confirmation.region,
+            reason: skipped_confirmation.reason,
             why: explanation,
         }
     }

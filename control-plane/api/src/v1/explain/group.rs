@@ -20,36 +20,36 @@ pub(super) async fn load_group_at(
     incident: &Incident,
     at: Timestamp,
 ) -> Result<Option<types::ExplainedGroup>, Problem> {
-    let last_join = history::load_memberships(tx, organisation, incident.id, at).await?.pop();
-    let led_group = groups::find_by_lead(tx, organisation, incident.id).await?;
-    let led_group = led_group.filter(|led_group| led_group.opened_at <= at);
-    let (group, role, joined_at) = match (led_group, last_join) {
-        (Some(group), last_join)
-            if last_join.as_ref().is_none_or(|join| join.joined_at <= group.opened_at) =>
+    let latest_membership = history::load_memberships(tx, organisation, incident.id, at).await?.pop();
+    let owned_group = groups::find_by_primary_incident(tx, organisation, incident.id).await?;
+    let owned_group = owned_group.filter(|owned_group| owned_group.opened_at <= at);
+    let (group, role, joined_at) = match (owned_group, latest_membership) {
+        (Some(group), latest_membership)
+            if latest_membership.as_ref().is_none_or(|membership| membership.joined_at <= group.opened_at) =>
         {
-            let since = group.opened_at;
-            (group, Role::Lead, since)
+            let opened_at = group.opened_at;
+            (group, Role::Lead, opened_at)
         }
-        (_, Some(join)) if is_still_member(&join, incident, at) => {
-            let Some(group) = groups::get(tx, organisation, join.group_id).await? else {
+        (_, Some(membership)) if is_still_member(&membership, incident, at) => {
+            let Some(group) = groups::get(tx, organisation, membership.group_id).await? else {
                 return Ok(None);
             };
-            let role = if join.suppressed { Role::Listed } else { Role::Member };
-            (group, role, join.joined_at)
+            let role = if membership.is_suppressed { Role::Listed } else { Role::Member };
+            (group, role, membership.joined_at)
         }
         _ => return Ok(None),
     };
 
     let id = group.id;
-    let lead_id = group.lead_incident_id;
+    let lead_incident_id = group.lead_incident_id;
     let size =
         groups::load_sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
     let members =
         incidents::list_earliest_in_groups(tx, organisation, vec![id], MAX_GROUP_MEMBERS_IN_LIST)
             .await?;
-    let name = history::subject_name(tx, organisation, lead_id).await?.unwrap_or_default();
-    let paged =
-        group.paged && alerts::find_undelivered(tx, organisation, vec![lead_id]).await?.is_empty();
+    let name = history::subject_name(tx, organisation, lead_incident_id).await?.unwrap_or_default();
+    let was_notified =
+        group.paged && alerts::find_undelivered(tx, organisation, vec![lead_incident_id]).await?.is_empty();
 
     Ok(Some(types::ExplainedGroup {
         id: id.as_uuid(),
@@ -59,11 +59,11 @@ pub(super) async fn load_group_at(
         resolved_at: group.resolved_at.map(ApiTimestamp::from),
         role: role.into(),
         joined_at: ApiTimestamp::from(joined_at),
-        told: membership_clause(role, &name, paged),
-        lead: types::ExplainedLead { id: lead_id.as_uuid(), name },
-        paged,
+        told: membership_clause(role, &name, was_notified),
+        lead: types::ExplainedLead { id: lead_incident_id.as_uuid(), name },
+        paged: was_notified,
         member_count: size.members,
-        unresolved_count: size.failing,
+        unresolved_count: size.unresolved_count,
         members: members.into_iter().map(to_group_member).collect(),
         cause: group_cause(group.cause),
     }))
@@ -74,7 +74,7 @@ pub(super) async fn load_group_at(
 /// Only current membership is stored. For earlier times, an incident whose notification was
 /// suppressed is considered to have left the group once a later decision was made about that
 /// notification.
-fn is_still_member(last_join: &GroupMembership, incident: &Incident, at: Timestamp) -> bool {
-    let has_left = at == Timestamp::MAX || last_join.suppressed && last_join.has_later_decision;
-    incident.group_id == Some(last_join.group_id) || !has_left
+fn is_still_member(membership: &GroupMembership, incident: &Incident, at: Timestamp) -> bool {
+    let has_left = at == Timestamp::MAX || membership.is_suppressed && membership.has_later_decision;
+    incident.group_id == Some(membership.group_id) || !has_left
 }

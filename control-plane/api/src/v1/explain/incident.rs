@@ -1,7 +1,7 @@
 //! `GET /incidents/{id}/explain`.
 
 use super::group::load_group_at;
-use super::notifications::find_pending_intent;
+use super::notifications::find_pending_notification;
 use super::views;
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
@@ -23,7 +23,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::confirmations::{self, ConfirmationHistory};
 use hyperverge_control_store::history::{
-    self, Check, IncidentDelivery, MonitorSpan, StoredIntent, announces_opening,
+    self, Check, IncidentDelivery, MonitorSpan, StoredNotificationRequest, announces_opening,
 };
 use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::{StoreError, Tx, deliveries};
@@ -57,7 +57,7 @@ pub(super) async fn explain(
         .ok_or_else(|| Problem::not_found("incident"))?;
 
     let events = load_events(&mut tx, organisation, id).await?;
-    let intents = history::load_intents(&mut tx, organisation, id).await?;
+    let planned_notifications = history::load_notification_requests(&mut tx, organisation, id).await?;
     let resolved_at = incident.resolved_at;
     let deliveries =
         history::incident_deliveries(&mut tx, organisation, id, resolved_at, Timestamp::MAX)
@@ -65,7 +65,7 @@ pub(super) async fn explain(
     let channels = load_delivery_channels(&mut tx, organisation, &deliveries).await?;
     let group = load_group_at(&mut tx, organisation, &incident, Timestamp::MAX).await?;
     let checks = load_checks(&mut tx, organisation, &incident, &events).await?;
-    let confirmation = load_confirmations(&mut tx, organisation, &incident).await?;
+    let confirmation_history = load_confirmations(&mut tx, organisation, &incident).await?;
 
     let now = tx.now().await?;
     let retention_notice = resolved_at
@@ -76,15 +76,15 @@ pub(super) async fn explain(
     drop(tx);
 
     Ok(Json(types::IncidentExplanation {
-        left_out: truncation_notes(&incident, &events, &deliveries, &confirmation),
+        left_out: truncation_notes(&incident, &events, &deliveries, &confirmation_history),
         summary: retention_notice.unwrap_or_else(|| {
-            build_summary(&incident, &events, &intents, &deliveries, &channels, group.as_ref())
+            build_summary(&incident, &events, &planned_notifications, &deliveries, &channels, group.as_ref())
         }),
         decisions: events.into_iter().map(|event| explain_decision(event, &incident)).collect(),
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
-        bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
-        not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
-        intents: intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
+        bursts: confirmation_history.rounds.into_iter().map(FromStored::from_stored).collect(),
+        not_asked: confirmation_history.skipped_rounds.into_iter().map(FromStored::from_stored).collect(),
+        intents: planned_notifications.into_iter().map(types::PlannedNotification::from_stored).collect(),
         group,
         deliveries: deliveries
             .into_iter()
@@ -95,7 +95,7 @@ pub(super) async fn explain(
 }
 
 fn explain_decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
-    let replayed = replay_decision(&to_stored_decision(&event, incident));
+    let replay_result = replay_decision(&to_stored_decision(&event, incident));
     let input = stored_planner_input(&event.evidence);
     let delayed_input = input.as_ref().filter(|_| event.kind == EventKind::Delayed.as_str());
     let reasons = event.evidence.get("reasons").cloned();
@@ -110,7 +110,7 @@ fn explain_decision(event: Event, incident: &Incident) -> types::ExplainedDecisi
         vote: input.as_ref().map(|input| views::vote_count(&input.evaluation)),
         flapping_until: delayed_input
             .map(|input| ApiTimestamp::from(event.at.saturating_add(input.flap.settle))),
-        replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.notes },
+        replay: types::ExplainedReplay { result: replay_result.result.into(), with: replay_result.notes },
         input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
     }
 }
@@ -141,11 +141,11 @@ pub(super) async fn load_delivery_channels(
 ) -> Result<Vec<Channel>, StoreError> {
     let ids: BTreeSet<ChannelId> =
         deliveries.iter().map(|entry| entry.delivery.channel_id).collect();
-    let mut loaded = Vec::new();
+    let mut loaded_channels = Vec::new();
     for id in ids {
-        loaded.extend(channels::get(tx, organisation, id).await?);
+        loaded_channels.extend(channels::get(tx, organisation, id).await?);
     }
-    Ok(loaded)
+    Ok(loaded_channels)
 }
 
 /// Returns the ID of the incident's monitor, or `None` if its subject is not a monitor.
@@ -160,16 +160,16 @@ async fn load_events(
     organisation: OrganisationId,
     incident: IncidentId,
 ) -> Result<Vec<Event>, StoreError> {
-    let recent =
+    let recent_events =
         incidents::latest_events(tx, organisation, incident, Timestamp::MAX, MAX_RECENT_EVENTS)
             .await?;
-    let mut events = match recent.first() {
+    let mut events = match recent_events.first() {
         Some(event) if event.number > 1 => {
             incidents::timeline(tx, organisation, incident, 0, 1).await?
         }
         _ => Vec::new(),
     };
-    events.extend(recent);
+    events.extend(recent_events);
     Ok(events)
 }
 
@@ -200,20 +200,20 @@ fn truncation_notes(
     incident: &Incident,
     events: &[Event],
     incident_deliveries: &[IncidentDelivery],
-    confirmation: &ConfirmationHistory,
+    confirmation_history: &ConfirmationHistory,
 ) -> Vec<String> {
     let mut notes = Vec::new();
-    if let Some(next) = events.get(1).filter(|event| event.number > 2) {
-        let last = next.number - 1;
+    if let Some(second_event) = events.get(1).filter(|event| event.number > 2) {
+        let last_omitted_number = second_event.number - 1;
         let id = incident.id;
-        notes.push(format!("decisions 2 to {last}: see GET /api/v1/incidents/{id}/timeline"));
+        notes.push(format!("decisions 2 to {last_omitted_number}: see GET /api/v1/incidents/{id}/timeline"));
     }
     if incident_deliveries.len()
         >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX)
     {
         notes.push(format!("deliveries after the first {}", deliveries::MAX_INCIDENT_DELIVERIES));
     }
-    if confirmation.has_more {
+    if confirmation_history.has_more {
         notes.push(format!(
             "confirmation checks before the newest {MAX_CONFIRMATION_ROUNDS} rounds"
         ));
@@ -252,7 +252,7 @@ async fn load_checks(
                 .extend(history::load_checks(tx, span, &region, MAX_CHECKS_AT_RESOLUTION).await?);
         }
 
-        region_checks.sort_by_key(|check| (check.started, check.slot, check.confirmation_index));
+        region_checks.sort_by_key(|check| (check.started_at, check.slot, check.confirmation_index));
         region_checks.dedup();
         all_checks.extend(region_checks);
     }
@@ -261,33 +261,33 @@ async fn load_checks(
 
 /// Returns the names of the regions that were down or degraded in any of `events`.
 fn affected_regions(events: &[Event]) -> BTreeSet<String> {
-    let votes = events.iter().filter_map(event_evaluation);
-    votes
-        .flat_map(|vote| failing_region_names(&vote).map(str::to_owned).collect::<Vec<_>>())
+    let evaluations = events.iter().filter_map(event_evaluation);
+    evaluations
+        .flat_map(|evaluation| failing_region_names(&evaluation).map(str::to_owned).collect::<Vec<_>>())
         .collect()
 }
 
 fn is_region_failing(event: &Event, region: &str) -> bool {
     event_evaluation(event)
-        .is_some_and(|vote| failing_region_names(&vote).any(|name| name == region))
+        .is_some_and(|evaluation| failing_region_names(&evaluation).any(|name| name == region))
 }
 
-fn failing_region_names(vote: &Evaluation) -> impl Iterator<Item = &str> {
-    let failing = vote.regions_in(RegionState::Down).chain(vote.regions_in(RegionState::Degraded));
-    failing.map(|region| region.region.as_str())
+fn failing_region_names(evaluation: &Evaluation) -> impl Iterator<Item = &str> {
+    let failing_regions = evaluation.regions_in(RegionState::Down).chain(evaluation.regions_in(RegionState::Degraded));
+    failing_regions.map(|region| region.region.as_str())
 }
 
 fn build_summary(
     incident: &Incident,
     events: &[Event],
-    intents: &[StoredIntent],
+    planned_notifications: &[StoredNotificationRequest],
     deliveries: &[IncidentDelivery], channels: &[Channel],
     group: Option<&types::ExplainedGroup>,
 ) -> String {
     let notices: Vec<NoticeStatus<'_>> = deliveries
         .iter()
         .filter(|entry| announces_opening(&entry.delivery.notice))
-        .map(|IncidentDelivery { delivery, group_lead_id, is_low_priority, .. }| {
+        .map(|IncidentDelivery { delivery, primary_incident_id, is_low_priority, .. }| {
             let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
             NoticeStatus {
                 channel: channel.map_or("a deleted channel", |channel| &channel.name),
@@ -295,35 +295,35 @@ fn build_summary(
                 created_at: delivery.created_at,
                 settled_at: delivery.settled_at,
                 last_error: delivery.last_error.as_deref(),
-                group_lead: group_lead_id.and_then(|_| group.map(|group| group.lead.name.as_str())),
+                group_lead: primary_incident_id.and_then(|_| group.map(|group| group.lead.name.as_str())),
                 is_low_priority: *is_low_priority,
             }
         })
         .collect();
 
     let worst_evaluation =
-        events.iter().filter_map(event_evaluation).max_by_key(|vote| (vote.down, vote.degraded));
-    let failure_intents: Vec<&StoredIntent> =
-        intents.iter().filter(|intent| intent.kind != "resolved").collect();
-    let outage_intents: Vec<&StoredIntent> =
-        failure_intents.iter().copied().filter(|intent| !intent.quiet).collect();
+        events.iter().filter_map(event_evaluation).max_by_key(|evaluation| (evaluation.down, evaluation.degraded));
+    let failure_notifications: Vec<&StoredNotificationRequest> =
+        planned_notifications.iter().filter(|intent| intent.kind != "resolved").collect();
+    let outage_notifications: Vec<&StoredNotificationRequest> =
+        failure_notifications.iter().copied().filter(|intent| !intent.quiet).collect();
 
     // Once a notification has been sent, ignore pending low-priority ones. Only a pending outage
     // notification is worth reporting.
-    let pending = find_pending_intent(intents, incident.verdict, Timestamp::MAX)
+    let pending_notification = find_pending_notification(planned_notifications, incident.verdict, Timestamp::MAX)
         .filter(|intent| !intent.quiet || notices.is_empty());
     let last_outcome =
-        |intents: &[&StoredIntent]| intents.iter().rev().find_map(|intent| intent.outcome.clone());
-    let not_notified_reason = match pending {
+        |intents: &[&StoredNotificationRequest]| intents.iter().rev().find_map(|intent| intent.outcome.clone());
+    let not_notified_reason = match pending_notification {
         Some(intent) => Some(
             intent
                 .suppression_reason
                 .clone()
                 .unwrap_or_else(|| "its notification waits".to_owned()),
         ),
-        None if outage_intents.is_empty() && !notices.is_empty() => None,
-        None if failure_intents.is_empty() => Some("it needed no notification".to_owned()),
-        None => last_outcome(&outage_intents).or_else(|| last_outcome(&failure_intents)),
+        None if outage_notifications.is_empty() && !notices.is_empty() => None,
+        None if failure_notifications.is_empty() => Some("it needed no notification".to_owned()),
+        None => last_outcome(&outage_notifications).or_else(|| last_outcome(&failure_notifications)),
     };
 
     incident_headline(&HeadlineInput {
@@ -331,7 +331,7 @@ fn build_summary(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.ended_at(),
-        vote_summary: worst_evaluation.map(|vote| vote.describe_votes()),
+        vote_summary: worst_evaluation.map(|evaluation| evaluation.describe_votes()),
         notices: &notices,
         not_notified_reason: not_notified_reason.as_deref(),
     })

@@ -81,13 +81,13 @@ pub(super) async fn explain(
     // Heartbeat monitors have no regional checks to replay.
     let is_heartbeat = replay.spec().is_some_and(|spec| spec.kind == Kind::Heartbeat);
     let results_unavailable = results_expired || is_heartbeat;
-    let rebuilt = replay.evaluation().filter(|_| !results_unavailable);
-    let stored = snapshot.last_decision.as_ref().map(|(_, evaluation)| evaluation);
-    let evaluation = stored.or(rebuilt.as_ref());
+    let replayed_evaluation = replay.evaluation().filter(|_| !results_unavailable);
+    let stored_evaluation = snapshot.last_decision.as_ref().map(|(_, evaluation)| evaluation);
+    let evaluation = stored_evaluation.or(replayed_evaluation.as_ref());
 
     let checks = load_checks(&mut tx, span, replay.regions()).await?;
     let confirmation_range = (at.saturating_sub(CONFIRMATION_LOOKBACK), at);
-    let confirmation = confirmations::load_history(
+    let confirmation_history = confirmations::load_history(
         &mut tx,
         organisation_id,
         monitor_id,
@@ -108,8 +108,8 @@ pub(super) async fn explain(
         &load_stats,
         (results_unavailable && !is_heartbeat).then_some(retention_days),
     );
-    let rebuilt_from = match rebuilt {
-        Some(_) if stored.is_none() => describe_replay_inputs(&history, &load_stats, span),
+    let rebuilt_from = match replayed_evaluation {
+        Some(_) if stored_evaluation.is_none() => describe_replay_inputs(&history, &load_stats, span),
         _ => Vec::new(),
     };
 
@@ -117,7 +117,7 @@ pub(super) async fn explain(
         summary: retention_notice
             .unwrap_or_else(|| build_summary(&history, &replay, evaluation, &snapshot, at)),
         at: ApiTimestamp::from(at),
-        source: match (stored, results_unavailable) {
+        source: match (stored_evaluation, results_unavailable) {
             (Some(_), _) => ExplanationSource::Stored.into(),
             (None, false) => ExplanationSource::Rebuilt.into(),
             (None, true) => ExplanationSource::Forgotten.into(),
@@ -131,10 +131,10 @@ pub(super) async fn explain(
         seats: if results_unavailable { Vec::new() } else { region_states(&replay) },
         hold: suppression,
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
-        bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
-        not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
+        bursts: confirmation_history.rounds.into_iter().map(FromStored::from_stored).collect(),
+        not_asked: confirmation_history.skipped_rounds.into_iter().map(FromStored::from_stored).collect(),
         intents: snapshot
-            .intents
+            .planned_notifications
             .into_iter()
             .map(types::PlannedNotification::from_stored)
             .collect(),
@@ -186,7 +186,7 @@ async fn load_suppression(
     let (Some(spec), Some(evaluation)) = (replay.spec(), evaluation) else { return Ok(None) };
     let suppressions = suppressions::list_historical(tx, organisation_id, at).await?;
     let scope = evaluation.scope.unwrap_or(Scope::Local);
-    let facts = IncidentAttributes {
+    let attributes = IncidentAttributes {
         subject: SubjectKind::Monitor,
         name: spec.name.clone(),
         labels: spec.labels.clone(),
@@ -194,7 +194,7 @@ async fn load_suppression(
         verdict: evaluation.verdict,
         scope,
     };
-    let suppression = matching_suppression(&suppressions, &facts, at);
+    let suppression = matching_suppression(&suppressions, &attributes, at);
     Ok(suppression.map(|suppression| types::MomentSuppression {
         kind: suppression.kind.as_str().to_owned(),
         id: suppression.id.as_uuid(),

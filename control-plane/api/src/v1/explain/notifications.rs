@@ -13,7 +13,7 @@ use hyperverge_control_store::Tx;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries::Delivery;
 use hyperverge_control_store::history::{
-    self, IncidentDelivery, MonitorSpan, StoredIntent, announces_opening,
+    self, IncidentDelivery, MonitorSpan, StoredNotificationRequest, announces_opening,
 };
 use hyperverge_control_store::incidents::{self, Event, Incident};
 
@@ -26,7 +26,7 @@ pub(super) struct IncidentSnapshot {
     pub(super) incident: Option<Incident>,
     /// The timestamp and result of the latest decision based on region states.
     pub(super) last_decision: Option<(Timestamp, Evaluation)>,
-    pub(super) intents: Vec<StoredIntent>,
+    pub(super) planned_notifications: Vec<StoredNotificationRequest>,
     pub(super) group: Option<types::ExplainedGroup>,
     pub(super) deliveries: Vec<IncidentDelivery>,
     pub(super) channels: Vec<Channel>,
@@ -38,7 +38,7 @@ pub(super) struct IncidentSnapshot {
 enum OwnedNotificationState {
     #[default]
     NoIncident,
-    Paged(String),
+    Notified(String),
     Pending(String),
     SentLowPriority(String),
     NotSent(String),
@@ -48,7 +48,7 @@ impl IncidentSnapshot {
     pub(super) fn notification_state(&self) -> NotificationState<'_> {
         match &self.notification_state {
             OwnedNotificationState::NoIncident => NotificationState::NoIncident,
-            OwnedNotificationState::Paged(at) => NotificationState::Notified { at },
+            OwnedNotificationState::Notified(at) => NotificationState::Notified { at },
             OwnedNotificationState::Pending(reason) => NotificationState::Delayed { reason },
             OwnedNotificationState::SentLowPriority(at) => NotificationState::LowPriority { at },
             OwnedNotificationState::NotSent(reason) => NotificationState::NotNotified { reason },
@@ -67,8 +67,8 @@ pub(super) async fn load_snapshot(
 
     let incident = incidents::get(tx, organisation_id, id).await?;
     let events = incidents::latest_events(tx, organisation_id, id, at, MAX_EVENTS).await?;
-    let mut intents = history::load_intents(tx, organisation_id, id).await?;
-    intents.retain(|intent| intent.created_at <= at);
+    let mut planned_notifications = history::load_notification_requests(tx, organisation_id, id).await?;
+    planned_notifications.retain(|intent| intent.created_at <= at);
 
     let resolved_at = incident.as_ref().and_then(|incident| incident.resolved_at);
     let mut deliveries =
@@ -81,14 +81,14 @@ pub(super) async fn load_snapshot(
     };
 
     let notification_state =
-        notification_state_at(&events, &intents, &deliveries, &channels, group.as_ref(), at);
+        notification_state_at(&events, &planned_notifications, &deliveries, &channels, group.as_ref(), at);
     let last_decision = events.iter().rev().find_map(|event| {
         stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation))
     });
     Ok(IncidentSnapshot {
         incident,
         last_decision,
-        intents,
+        planned_notifications,
         group,
         deliveries,
         channels,
@@ -98,43 +98,43 @@ pub(super) async fn load_snapshot(
 
 fn notification_state_at(
     events: &[Event],
-    intents: &[StoredIntent],
+    planned_notifications: &[StoredNotificationRequest],
     deliveries: &[IncidentDelivery], channels: &[Channel], group: Option<&types::ExplainedGroup>,
     at: Timestamp,
 ) -> OwnedNotificationState {
-    let queued = || deliveries.iter().filter(|entry| announces_opening(&entry.delivery.notice));
-    let accepted = || queued().filter(|entry| entry.delivery.was_accepted_by(at));
+    let opening_deliveries = || deliveries.iter().filter(|entry| announces_opening(&entry.delivery.notice));
+    let accepted_deliveries = || opening_deliveries().filter(|entry| entry.delivery.was_accepted_by(at));
     let describe_delivery = |entry: &IncidentDelivery| {
-        let lead = entry.group_lead_id.and_then(|_| group.map(|group| group.lead.name.as_str()));
-        let group_suffix = lead.map(|lead| format!(" with {lead}, which leads its group"));
+        let lead_incident_name = entry.primary_incident_id.and_then(|_| group.map(|group| group.lead.name.as_str()));
+        let group_suffix = lead_incident_name.map(|name| format!(" with {name}, which leads its group"));
         format!("{}{}", format_utc(entry.created_at), group_suffix.unwrap_or_default())
     };
 
-    if let Some(first) = accepted().find(|entry| !entry.is_low_priority) {
-        return OwnedNotificationState::Paged(describe_delivery(first));
+    if let Some(first_delivery) = accepted_deliveries().find(|entry| !entry.is_low_priority) {
+        return OwnedNotificationState::Notified(describe_delivery(first_delivery));
     }
 
     // Use the last event's verdict, because events record the verdict that applied when they
     // occurred.
     let verdict = events.last().map_or(Verdict::Unknown, |event| event.verdict);
-    if let Some(pending) = find_pending_intent(intents, verdict, at) {
-        return OwnedNotificationState::Pending(pending_reason(pending, events, at));
+    if let Some(pending_notification) = find_pending_notification(planned_notifications, verdict, at) {
+        return OwnedNotificationState::Pending(pending_reason(pending_notification, events, at));
     }
 
-    let unaccepted = queued().rfind(|entry| !entry.is_low_priority || verdict != Verdict::Down);
+    let undelivered_entry = opening_deliveries().rfind(|entry| !entry.is_low_priority || verdict != Verdict::Down);
     if let Some(entry) =
-        unaccepted.filter(|entry| !entry.is_low_priority || accepted().next().is_none())
+        undelivered_entry.filter(|entry| !entry.is_low_priority || accepted_deliveries().next().is_none())
     {
         return undelivered_state(&entry.delivery, channels, at);
     }
 
-    match accepted().next() {
+    match accepted_deliveries().next() {
         // A low-priority notification doesn't report an outage, so it only counts if the monitor
         // was not down.
-        Some(first) if verdict != Verdict::Down => {
-            OwnedNotificationState::SentLowPriority(describe_delivery(first))
+        Some(first_delivery) if verdict != Verdict::Down => {
+            OwnedNotificationState::SentLowPriority(describe_delivery(first_delivery))
         }
-        _ => OwnedNotificationState::NotSent(not_sent_reason(events, intents, at)),
+        _ => OwnedNotificationState::NotSent(not_sent_reason(events, planned_notifications, at)),
     }
 }
 
@@ -158,31 +158,31 @@ fn undelivered_state(
 ///
 /// Low-priority notifications are ignored while the monitor is up, because they are then only sent
 /// if a notification route matches them.
-pub(super) fn find_pending_intent(
-    intents: &[StoredIntent],
+pub(super) fn find_pending_notification(
+    planned_notifications: &[StoredNotificationRequest],
     verdict: Verdict,
     at: Timestamp,
-) -> Option<&StoredIntent> {
-    let pending =
-        intents.iter().filter(|intent| intent.settled_at.is_none_or(|settled_at| settled_at > at));
-    let relevant = pending.filter(|intent| !intent.quiet || verdict != Verdict::Up);
-    relevant.min_by_key(|intent| intent.quiet)
+) -> Option<&StoredNotificationRequest> {
+    let pending_notifications =
+        planned_notifications.iter().filter(|intent| intent.settled_at.is_none_or(|settled_at| settled_at > at));
+    let candidates = pending_notifications.filter(|intent| !intent.quiet || verdict != Verdict::Up);
+    candidates.min_by_key(|intent| intent.quiet)
 }
 
 /// Explains why a notification was still pending at time `at`.
-fn pending_reason(intent: &StoredIntent, events: &[Event], at: Timestamp) -> String {
+fn pending_reason(notification: &StoredNotificationRequest, events: &[Event], at: Timestamp) -> String {
     let recorded_reason =
-        events.iter().rev().find_map(|event| suppression_reason(event, intent.event_number));
-    match (recorded_reason, &intent.suppression_reason) {
+        events.iter().rev().find_map(|event| suppression_reason(event, notification.event_number));
+    match (recorded_reason, &notification.suppression_reason) {
         (Some(reason), _) => reason,
-        (None, None) if intent.due_at > at => {
+        (None, None) if notification.due_at > at => {
             format!(
                 "other incidents with the same cause may begin until {}",
-                format_utc(intent.due_at)
+                format_utc(notification.due_at)
             )
         }
         // Ignore the notification's suppression reason, because it was recorded after `at`.
-        (None, Some(_)) if intent.due_at > at => "other incidents may have the same cause".into(),
+        (None, Some(_)) if notification.due_at > at => "other incidents may have the same cause".into(),
         (None, _) => "it was due, but not sent yet".into(),
     }
 }
@@ -199,11 +199,11 @@ fn suppression_reason(event: &Event, event_number: i64) -> Option<String> {
         .map(|suppression| suppression.explanation)
 }
 
-fn not_sent_reason(events: &[Event], intents: &[StoredIntent], at: Timestamp) -> String {
-    let is_settled =
-        |intent: &&StoredIntent| intent.settled_at.is_some_and(|settled_at| settled_at <= at);
-    let latest = intents.iter().rev().filter(|intent| intent.kind != "resolved").find(is_settled);
-    let outcome = latest.and_then(|intent| intent.outcome.clone());
+fn not_sent_reason(events: &[Event], planned_notifications: &[StoredNotificationRequest], at: Timestamp) -> String {
+    let was_processed =
+        |intent: &&StoredNotificationRequest| intent.settled_at.is_some_and(|settled_at| settled_at <= at);
+    let latest_notification = planned_notifications.iter().rev().filter(|intent| intent.kind != "resolved").find(was_processed);
+    let outcome = latest_notification.and_then(|intent| intent.outcome.clone());
     let last_reason = events.iter().rev().find_map(|event| {
         let reasons: Vec<String> =
             serde_json::from_value(event.evidence.get("reasons")?.clone()).ok()?;

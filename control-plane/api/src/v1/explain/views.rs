@@ -8,7 +8,7 @@ use hyperverge_control_core::correlation::Evaluation;
 use hyperverge_control_core::explain::{Vote, explain_votes};
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::channels::Channel;
-use hyperverge_control_store::history::{self, Check, IncidentDelivery, StoredIntent};
+use hyperverge_control_store::history::{self, Check, IncidentDelivery, StoredNotificationRequest};
 
 pub(super) fn vote_count(evaluation: &Evaluation) -> types::VoteCount {
     types::VoteCount {
@@ -46,9 +46,9 @@ impl FromStored<Check> for types::ExplainedCheck {
             revision: check.revision,
             slot: check.slot,
             burst_index: check.confirmation_index,
-            due_at: ApiTimestamp::from(check.due.to_millis()),
-            started_at: ApiTimestamp::from(check.started.to_millis()),
-            ended_at: ApiTimestamp::from(check.ended.to_millis()),
+            due_at: ApiTimestamp::from(check.due_at.to_millis()),
+            started_at: ApiTimestamp::from(check.started_at.to_millis()),
+            ended_at: ApiTimestamp::from(check.ended_at.to_millis()),
             received_at: ApiTimestamp::from(check.received_at),
             outcome: history::decode_outcome(check.outcome).into(),
             reason: check.reason,
@@ -57,8 +57,8 @@ impl FromStored<Check> for types::ExplainedCheck {
     }
 }
 
-impl FromStored<StoredIntent> for types::PlannedNotification {
-    fn from_stored(intent: StoredIntent) -> Self {
+impl FromStored<StoredNotificationRequest> for types::PlannedNotification {
+    fn from_stored(intent: StoredNotificationRequest) -> Self {
         Self {
             event: intent.event_number,
             kind: intent.kind,
@@ -75,11 +75,11 @@ pub(super) fn delivery_response(
     entry: IncidentDelivery,
     channels: &[Channel],
 ) -> types::ExplainedDelivery {
-    let IncidentDelivery { delivery, group_lead_id, is_low_priority, .. } = entry;
+    let IncidentDelivery { delivery, primary_incident_id, is_low_priority, .. } = entry;
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     types::ExplainedDelivery {
         id: delivery.id.as_uuid(),
-        through: group_lead_id.map(IncidentId::as_uuid),
+        through: primary_incident_id.map(IncidentId::as_uuid),
         event: delivery.notice.event_number,
         kind: delivery.notice.kind.as_str().to_owned(),
         quiet: is_low_priority,

@@ -36,11 +36,11 @@ pub(super) async fn list(
     let states = [("open", true), ("resolved", false)];
     let is_open = named::parse_choice("state", query.state.as_deref(), &states)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let before = page.cursor_id()?;
-    let rows = page.fetch_limit()?;
+    let before_id = page.cursor_id()?;
+    let fetch_limit = page.fetch_limit()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let stored_groups = groups::list_page(&mut tx, organisation, is_open, before, rows).await?;
+    let stored_groups = groups::list_page(&mut tx, organisation, is_open, before_id, fetch_limit).await?;
     let Page { items, next_cursor } =
         Paged::new(stored_groups, &page, |group| group.id.to_string())?.0;
     let items =

@@ -67,10 +67,10 @@ async fn build_responses(
         }
     }
 
-    let lead_ids = groups.iter().map(|group| group.lead_incident_id).collect();
-    let unaccepted = alerts::find_undelivered(tx, organisation, lead_ids).await?;
+    let lead_incident_ids = groups.iter().map(|group| group.lead_incident_id).collect();
+    let undelivered_ids = alerts::find_undelivered(tx, organisation, lead_incident_ids).await?;
     let responses = groups.into_iter().map(|mut group| {
-        group.paged &= !unaccepted.contains(&group.lead_incident_id);
+        group.paged &= !undelivered_ids.contains(&group.lead_incident_id);
         let size = sizes.get(&group.id).copied().unwrap_or_default();
         let members = members.remove(&group.id).unwrap_or_default();
         GroupView::new(group, size, members)
@@ -90,7 +90,7 @@ impl GroupView {
             lead: group.lead_incident_id.as_uuid(),
             paged: group.paged,
             member_count: size.members,
-            unresolved_count: size.failing,
+            unresolved_count: size.unresolved_count,
             members,
         }
     }

@@ -45,8 +45,8 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
 
     let format = parse_format(request)?;
     let files = files.into_iter().enumerate().map(decode_file).collect::<Result<_, _>>()?;
-    let converted = upload::convert(format, files, &variables).await;
-    let converted = converted
+    let conversion_result = upload::convert(format, files, &variables).await;
+    let conversion = conversion_result
         .map_err(|error| ImportError::new("files", format!("cannot be imported: {error:#}")))?;
 
     let to_omissions = |lines: Vec<_>| {
@@ -56,10 +56,10 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
             .collect()
     };
     Ok(ImportResult {
-        resources: converted.resources,
-        left_out: to_omissions(converted.skipped),
-        warnings: to_omissions(converted.warnings),
-        variables: Vec::from_iter(converted.unset_variables),
+        resources: conversion.resources,
+        left_out: to_omissions(conversion.skipped),
+        warnings: to_omissions(conversion.warnings),
+        variables: Vec::from_iter(conversion.unset_variables),
     })
 }
 

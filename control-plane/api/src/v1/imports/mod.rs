@@ -147,9 +147,9 @@ async fn convert(
     let _memory_guard = RequestMemory::for_request(&request, &api);
     let request: ImportRequest =
         JsonBody::receive(request, &api, MAX_IMPORT_BYTES).await?.parse()?;
-    let converted =
+    let conversion_result =
         api.converters.run(&api.shared.executable, caller.organisation, request).await?;
-    converted
+    conversion_result
         .map(Json)
         .map_err(|ImportError { field, message }| Problem::invalid_field(field, message))
 }

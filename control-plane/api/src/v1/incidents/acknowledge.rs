@@ -28,7 +28,7 @@ pub(super) async fn acknowledge(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     incidents::acknowledge(&mut tx, organisation, id, caller.user, now).await?;
-    let incident = load_unresolved(&mut tx, organisation, id).await?;
+    let incident = load_unresolved_incident(&mut tx, organisation, id).await?;
     let audit_target = ("incident", id, incident.subject_name.as_str());
     audit::record_action(&mut tx, &caller, "acknowledged", audit_target).await?;
     let view = build_incident_response(&mut tx, organisation, incident).await?;
@@ -50,7 +50,7 @@ pub(super) async fn unacknowledge(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let is_changed = incidents::unacknowledge(&mut tx, organisation, id, caller.user, now).await?;
-    let incident = load_unresolved(&mut tx, organisation, id).await?;
+    let incident = load_unresolved_incident(&mut tx, organisation, id).await?;
     if is_changed {
         let audit_target = ("incident", id, incident.subject_name.as_str());
         audit::record_action(&mut tx, &caller, "unacknowledged", audit_target).await?;
@@ -62,7 +62,7 @@ pub(super) async fn unacknowledge(
 
 /// Loads an incident, returning an error unless it is open or is the primary incident of a group
 /// that has an open member.
-async fn load_unresolved(
+async fn load_unresolved_incident(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: IncidentId,

@@ -45,23 +45,23 @@ pub(super) async fn comment(
     let types::NewComment { text } = body.parse()?;
     validate_comment_text(&text)?;
 
-    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(create) => create,
+    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(operation) => operation,
         BeginOutcome::Replayed(response) => return Ok(response),
     };
 
     let organisation = caller.organisation;
-    let now = create.now;
-    let inserted = comments::insert(&mut create.tx, organisation, id, caller.user, &text, now)
+    let now = operation.now;
+    let new_comment = comments::insert(&mut operation.tx, organisation, id, caller.user, &text, now)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    if comments::count(&mut create.tx, organisation, id).await? > limits::MAX_COMMENTS {
+    if comments::count(&mut operation.tx, organisation, id).await? > limits::MAX_COMMENTS {
         let limit = limits::MAX_COMMENTS;
         return Err(Problem::conflict(format!("an incident may have at most {limit} comments")));
     }
 
-    let users = UserEmails::load(&mut create.tx, organisation, [caller.user]).await?;
-    create.finish(&api, &CommentView::new(inserted, &users)).await
+    let users = UserEmails::load(&mut operation.tx, organisation, [caller.user]).await?;
+    operation.finish(&api, &CommentView::new(new_comment, &users)).await
 }
 
 /// Lists the comments on an incident, oldest first.
@@ -75,13 +75,13 @@ pub(super) async fn comments(
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<CommentView>, Problem> {
     let organisation = caller.organisation;
-    let after = query.cursor_number()?;
-    let rows = query.fetch_limit()?;
+    let after_number = query.cursor_number()?;
+    let fetch_limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     incidents::get(&mut tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    let items = comments::list_page(&mut tx, organisation, id, after, rows).await?;
+    let items = comments::list_page(&mut tx, organisation, id, after_number, fetch_limit).await?;
     let authors: Vec<_> = items.iter().map(|comment| comment.author_id).collect();
     let users = UserEmails::load(&mut tx, organisation, authors).await?;
     let page = Paged::new(items, &query, |comment| comment.number.to_string())?;

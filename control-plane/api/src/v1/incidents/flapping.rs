@@ -49,7 +49,7 @@ pub(super) async fn resolve(
     tx.commit().await?;
 
     summary.record_metrics(&api.shared.metrics);
-    api.shared.wake.correlator.notify_one();
+    api.shared.wake_signals.correlator.notify_one();
     Ok(Json(view))
 }
 
@@ -59,9 +59,9 @@ pub(super) async fn load_statuses(
     organisation: OrganisationId,
     incidents: &[Incident],
 ) -> Result<BTreeMap<IncidentId, types::Flapping>, StoreError> {
-    let flapping =
+    let flapping_incidents =
         incidents.iter().filter(|incident| incident.flaps && incident.resolved_at.is_none());
-    let ids: Vec<MonitorId> = flapping.clone().filter_map(Incident::monitor_id).collect();
+    let ids: Vec<MonitorId> = flapping_incidents.clone().filter_map(Incident::monitor_id).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -81,5 +81,5 @@ pub(super) async fn load_statuses(
         (!is_suspended && (changes > 0 || resolves_at.is_some()))
             .then_some((incident.id, types::Flapping { changes, within, settle, resolves_at }))
     };
-    Ok(flapping.filter_map(flapping_status).collect())
+    Ok(flapping_incidents.filter_map(flapping_status).collect())
 }

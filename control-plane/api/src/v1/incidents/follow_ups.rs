@@ -33,13 +33,13 @@ pub(super) async fn follow_ups(
 
     // Compute the forecast on a blocking thread, because a group can have thousands of members.
     let task = tokio::task::spawn_blocking(move || {
-        let upcoming = forecast(snapshot, &recipients, id, now);
+        let next_follow_ups = forecast(snapshot, &recipients, id, now);
         types::IncidentFollowUps {
-            unacknowledged: upcoming.unacknowledged,
-            acknowledged: upcoming.acknowledged,
-            suppression: upcoming.suppression.map(FromStored::from_stored),
-            escalation: upcoming.escalation.map(|escalation| to_response(escalation, &recipients)),
-            reminder: upcoming.reminder.map(|reminder| to_response(reminder, &recipients)),
+            unacknowledged: next_follow_ups.unacknowledged_count,
+            acknowledged: next_follow_ups.acknowledged_count,
+            suppression: next_follow_ups.suppression.map(FromStored::from_stored),
+            escalation: next_follow_ups.escalation.map(|escalation| to_response(escalation, &recipients)),
+            reminder: next_follow_ups.reminder.map(|reminder| to_response(reminder, &recipients)),
         }
     });
     task.await.map(Json).map_err(Problem::internal)
@@ -50,11 +50,11 @@ fn to_response(follow_up: FollowUp, recipients: &RecipientResolver) -> types::Fo
     let mut channels: Vec<_> =
         channels.iter().filter_map(|id| recipients.channels.get(id)).collect();
     channels.sort_by_key(|channel| &channel.name);
-    let disabled = channels.iter().filter(|channel| channel.is_disabled);
+    let disabled_channels = channels.iter().filter(|channel| channel.is_disabled);
     types::FollowUp {
         at: ApiTimestamp::from(at),
         channels: channels.iter().map(|channel| channel.name.clone()).collect(),
-        disabled_channels: disabled.map(|channel| channel.name.clone()).collect(),
+        disabled_channels: disabled_channels.map(|channel| channel.name.clone()).collect(),
         route,
         step,
     }

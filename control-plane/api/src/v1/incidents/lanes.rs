@@ -88,12 +88,12 @@ pub(super) async fn lanes(
         }
         None => Vec::new(),
     };
-    let marks = load_markers(&mut tx, organisation, &incident, to).await?;
+    let markers = load_markers(&mut tx, organisation, &incident, to).await?;
     Ok(Json(IncidentTimelineView {
         from: ApiTimestamp::from(from),
         to: ApiTimestamp::from(to),
         regions,
-        marks,
+        marks: markers,
     }))
 }
 
@@ -104,13 +104,13 @@ async fn load_region_timelines(
     from: Timestamp, to: Timestamp,
 ) -> Result<Vec<RegionTimelineView>, Problem> {
     let specs = monitors::latest_specs(tx, organisation, vec![monitor_id]).await?;
-    let max_gap_ms = specs
+    let max_gap = specs
         .get(&monitor_id)
         .map_or(TimeDelta::ZERO, |spec| Thresholds::from_spec(spec).stale_after);
     let mut regions = Vec::new();
     for series in series::list_for_monitor(tx, organisation, monitor_id, None).await? {
         // Start before `from`, because the initial state is determined by the preceding check.
-        let range = (from - max_gap_ms).to_micros()..=to.to_micros();
+        let range = (from - max_gap).to_micros()..=to.to_micros();
         let checks = results::load_range(
             tx,
             &series,
@@ -120,7 +120,7 @@ async fn load_region_timelines(
         )
         .await?;
         if !checks.is_empty() {
-            let spans = build_state_spans(checks, max_gap_ms, from, to)
+            let spans = build_state_spans(checks, max_gap, from, to)
                 .into_iter()
                 .map(StateSpanView::from);
             regions.push(RegionTimelineView { region: series.region, spans: spans.collect() });
@@ -140,9 +140,9 @@ async fn load_markers(
     let find_event =
         |predicate: &dyn Fn(&Event) -> bool| events.iter().find(|event| predicate(event));
     let find_by_kind = |kind: EventKind| find_event(&|event| event.kind == kind.as_str());
-    let quorum = find_event(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
+    let quorum_event = find_event(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
     // Use the last acknowledgement, because any earlier ones have been removed.
-    let acknowledged = events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
+    let acknowledgement = events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
 
     let to_marker = |kind, event: Option<&Event>| {
         event.map(|event| TimelineMarkerView {
@@ -152,8 +152,8 @@ async fn load_markers(
         })
     };
     let mut markers: Vec<TimelineMarkerView> = [
-        to_marker("quorum", quorum),
-        to_marker("acknowledged", acknowledged.filter(|_| incident.acknowledged_at.is_some())),
+        to_marker("quorum", quorum_event),
+        to_marker("acknowledged", acknowledgement.filter(|_| incident.acknowledged_at.is_some())),
         to_marker("resolved", find_by_kind(EventKind::Resolved)),
     ]
     .into_iter()
@@ -167,7 +167,7 @@ async fn load_markers(
         let delivery = entry.delivery;
         let delivered_at =
             delivery.settled_at.filter(|_| delivery.state == DeliveryState::Delivered);
-        let event = match entry.group_lead_id {
+        let event = match entry.primary_incident_id {
             None => delivery.notice.event_number,
             Some(_) => events
                 .iter()

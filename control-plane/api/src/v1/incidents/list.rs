@@ -56,14 +56,14 @@ pub(super) async fn list(
 ) -> Result<Paged<types::Incident>, Problem> {
     let mut filter = parse_filter(&query)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let before = page.cursor_id()?;
-    let rows = page.fetch_limit()?;
+    let before_id = page.cursor_id()?;
+    let fetch_limit = page.fetch_limit()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let monitor =
         named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
-    let matches = incidents::list_page(&mut tx, organisation, &filter, before, rows).await?;
+    let matches = incidents::list_page(&mut tx, organisation, &filter, before_id, fetch_limit).await?;
     let Page { items, next_cursor } =
         Paged::new(matches, &page, |incident| incident.id.to_string())?.0;
     Ok(Paged(Page { items: build_responses(&mut tx, organisation, items).await?, next_cursor }))

@@ -82,19 +82,19 @@ async fn build_responses(
         incidents.iter().map(|incident| incident.id).collect(),
     )
     .await?;
-    let mut flapping = flapping::load_statuses(tx, organisation, &incidents).await?;
+    let mut flapping_by_incident = flapping::load_statuses(tx, organisation, &incidents).await?;
 
     let to_response = |incident: Incident| {
         let mut channel_states = delivery_states
             .get(&incident.id)
             .into_iter()
             .flat_map(|by_channel| by_channel.values());
-        let notified = incident.has_legacy_announcement()
+        let was_notified = incident.has_legacy_announcement()
             || channel_states.any(|state| *state == AlertDeliveryStatus::Accepted);
         let is_incident_group = |group: &&StoredGroup| Some(group.id) == incident.group_id;
         let group = groups.iter().find(is_incident_group).cloned().map(group_reference);
-        let flapping = flapping.remove(&incident.id);
-        types::Incident { flapping, ..incident_view(incident, &users, group, notified) }
+        let flapping = flapping_by_incident.remove(&incident.id);
+        types::Incident { flapping, ..incident_view(incident, &users, group, was_notified) }
     };
     Ok(incidents.into_iter().map(to_response).collect())
 }
@@ -113,7 +113,7 @@ fn incident_view(
     incident: Incident,
     users: &UserEmails,
     group: Option<types::GroupReference>,
-    notified: bool,
+    was_notified: bool,
 ) -> types::Incident {
     types::Incident {
         recovered_at: incident.ended_at().map(ApiTimestamp::from),
@@ -140,8 +140,8 @@ fn incident_view(
         cause: incident.cause,
         delivery_error: incident.details.delivery_error,
         group,
-        paged: incident.paged && notified,
-        notified,
+        paged: incident.paged && was_notified,
+        notified: was_notified,
         flapping: None,
         paths: Vec::new(),
     }

@@ -69,7 +69,7 @@ async fn load_post_mortem_data(
         None => None,
     };
     let evidence = super::evidence::load_evidence(tx, organisation, &incident).await?.comparison();
-    let flapping =
+    let flapping_by_incident =
         super::flapping::load_statuses(tx, organisation, std::slice::from_ref(&incident)).await?;
 
     Ok(PostMortemData {
@@ -85,7 +85,7 @@ async fn load_post_mortem_data(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
-        is_settling: flapping.get(&id).is_some_and(|status| status.resolves_at.is_some()),
+        is_settling: flapping_by_incident.get(&id).is_some_and(|status| status.resolves_at.is_some()),
         acknowledged: incident.acknowledged_at.map(|at| {
             let user_name = incident.acknowledged_by.map(|id| users.display_name(id));
             (at, incident.acknowledged_as.clone().or(user_name).unwrap_or_default())
@@ -147,8 +147,8 @@ fn to_post_mortem_event(event: Event) -> post_mortem::Event {
 /// Extracts the region states from a decision's stored input. Returns an empty list if they are
 /// missing or were written by an incompatible version.
 fn regions_from_evidence(evidence: &serde_json::Value) -> Vec<RegionView> {
-    let stored = &evidence["input"]["evaluation"]["regions"];
-    serde_json::from_value(stored.clone()).unwrap_or_default()
+    let regions_json = &evidence["input"]["evaluation"]["regions"];
+    serde_json::from_value(regions_json.clone()).unwrap_or_default()
 }
 
 async fn load_deliveries(
@@ -173,10 +173,10 @@ async fn load_deliveries(
     }
 
     let mut deliveries = Vec::with_capacity(entries.len());
-    for IncidentDelivery { delivery, created_at, group_lead_id, .. } in entries {
+    for IncidentDelivery { delivery, created_at, primary_incident_id, .. } in entries {
         let channel = channel_names.get(&delivery.channel_id).cloned();
         let mut channel = channel.unwrap_or_else(|| "a deleted channel".to_owned());
-        if group_lead_id.is_some() {
+        if primary_incident_id.is_some() {
             channel.push_str(", with its group");
         }
         // Attribute a group notification to this incident's latest event at the time of the
@@ -184,7 +184,7 @@ async fn load_deliveries(
         let latest_event =
             events.iter().rfind(|event| event.at <= created_at).map_or(0, |event| event.number);
         deliveries.push(DeliveryRecord {
-            event_number: group_lead_id.map_or(delivery.notice.event_number, |_| latest_event),
+            event_number: primary_incident_id.map_or(delivery.notice.event_number, |_| latest_event),
             kind: delivery.notice.kind.to_string(),
             channel,
             recipient: delivery.recipient,

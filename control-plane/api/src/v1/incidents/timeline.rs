@@ -21,13 +21,13 @@ pub(super) async fn timeline(
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::IncidentEvent>, Problem> {
     let organisation = caller.organisation;
-    let after = query.cursor_number()?;
-    let rows = query.fetch_limit()?;
+    let after_number = query.cursor_number()?;
+    let fetch_limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     incidents::get(&mut tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    let events = incidents::timeline(&mut tx, organisation, id, after, rows).await?;
+    let events = incidents::timeline(&mut tx, organisation, id, after_number, fetch_limit).await?;
     Ok(Paged::new(events, &query, |event| event.number.to_string())?
         .map(types::IncidentEvent::from_stored))
 }

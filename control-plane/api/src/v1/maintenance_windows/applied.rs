@@ -38,22 +38,22 @@ impl ManagedResource for MaintenanceWindows {
         body: JsonBody,
         existing_id: Option<SuppressionId>,
     ) -> Result<UpsertOutcome, Problem> {
-        let new = body
+        let draft = body
             .parse_create(&returned::MAINTENANCE_WINDOW)?
             .map(types::NewMaintenanceWindow::into);
-        let new: NewSuppression = new.into_result(Vec::new()).map_err(Problem::invalid)?;
-        let name = new.text.trim().to_owned();
+        let new_window: NewSuppression = draft.into_result(Vec::new()).map_err(Problem::invalid)?;
+        let name = new_window.text.trim().to_owned();
         let now = tx.now().await?;
 
-        let existing =
+        let existing_row =
             MAINTENANCE_WINDOWS.lock_optional(tx, caller.organisation, existing_id).await?;
-        let (matching, superseded) = match existing {
-            Some(row) if has_same_schedule(&row, &new) => (Some(row), None),
+        let (matching_row, superseded_row) = match existing_row {
+            Some(row) if has_same_schedule(&row, &new_window) => (Some(row), None),
             other => (None, other),
         };
 
-        if has_expired(&new, now) {
-            let Some(row) = matching else {
+        if has_expired(&new_window, now) {
+            let Some(row) = matching_row else {
                 return Ok(UpsertOutcome {
                     id: None,
                     name,
@@ -63,7 +63,7 @@ impl ManagedResource for MaintenanceWindows {
             };
             let id = Some(row.id());
             let changes = [("state".to_owned(), json!(["active", "expired"]))];
-            suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, row).await?;
+            suppressions::expire_locked_row::<types::MaintenanceWindow>(tx, caller, row).await?;
             return Ok(UpsertOutcome {
                 id: id.map(SuppressionId::as_uuid),
                 name,
@@ -72,25 +72,25 @@ impl ManagedResource for MaintenanceWindows {
             });
         }
 
-        let change = match &matching {
+        let change = match &matching_row {
             Some(row) => change_from_file(tx, caller.organisation, row, &body).await,
             None => Err(Problem::not_found("maintenance window")),
         };
-        if let Some(row) = superseded.clone() {
-            suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, row).await?;
+        if let Some(row) = superseded_row.clone() {
+            suppressions::expire_locked_row::<types::MaintenanceWindow>(tx, caller, row).await?;
         }
 
         let new_draft = || {
-            Ok(Draft { value: NewSuppression { text: name.clone(), ..new }, problems: Vec::new() })
+            Ok(Draft { value: NewSuppression { text: name.clone(), ..new_window }, problems: Vec::new() })
         };
         let outcome = resource::upsert::<types::MaintenanceWindow>(
             tx, caller,
             name.clone(),
-            matching,
+            matching_row,
             (new_draft, |_| change),
         )
         .await?;
-        Ok(UpsertOutcome { is_new: outcome.is_new && superseded.is_none(), ..outcome })
+        Ok(UpsertOutcome { is_new: outcome.is_new && superseded_row.is_none(), ..outcome })
     }
 
     async fn delete(
@@ -102,7 +102,7 @@ impl ManagedResource for MaintenanceWindows {
         let Some(window) = window else { return Ok(None) };
         let name = window.suppression.text.clone();
         let already_ended =
-            !suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, window).await?;
+            !suppressions::expire_locked_row::<types::MaintenanceWindow>(tx, caller, window).await?;
         Ok((!already_ended).then_some(name))
     }
 }
@@ -110,23 +110,23 @@ impl ManagedResource for MaintenanceWindows {
 /// Returns `true` if the window has already ended.
 ///
 /// Returns `false` for a window that ends before it starts, so that validation can reject it later.
-pub(super) fn has_expired(new: &NewSuppression, now: Timestamp) -> bool {
-    let final_end = new.repeats.as_ref().map_or(Some(new.ends_at), |repeats| repeats.until);
+pub(super) fn has_expired(window: &NewSuppression, now: Timestamp) -> bool {
+    let final_end = window.repeats.as_ref().map_or(Some(window.ends_at), |repeats| repeats.until);
     final_end.is_some_and(|end| Timestamp::from(end) <= now)
-        && new.starts_at.is_none_or(|start| start.0 < new.ends_at.0)
+        && window.starts_at.is_none_or(|start| start.0 < window.ends_at.0)
 }
 
 /// Returns `true` if applying `new_window` at the time `row` was created would have produced the
 /// same schedule and labels.
-fn has_same_schedule(row: &StoredSuppression, new: &NewSuppression) -> bool {
+fn has_same_schedule(row: &StoredSuppression, new_window: &NewSuppression) -> bool {
     let without_end = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
-    let repeats = new.repeats.clone().map(Recurrence::from).map(without_end);
-    let stored = &row.suppression;
-    let first_occurrence = first_period(new, repeats.as_ref(), row.created_at);
-    first_occurrence.start == stored.starts_at
-        && (repeats.is_none() || first_occurrence.end == stored.ends_at)
-        && repeats == row.repeats.clone().map(without_end)
-        && new.matchers.labels == stored.matchers.labels
+    let repeats = new_window.repeats.clone().map(Recurrence::from).map(without_end);
+    let stored_window = &row.suppression;
+    let first_occurrence = first_period(new_window, repeats.as_ref(), row.created_at);
+    first_occurrence.start == stored_window.starts_at
+        && (repeats.is_none() || first_occurrence.end == stored_window.ends_at)
+        && repeats == row.recurrence.clone().map(without_end)
+        && new_window.matchers.labels == stored_window.matchers.labels
 }
 
 /// Builds the update that a configuration file specifies for a stored window.
@@ -145,7 +145,7 @@ async fn change_from_file(
 
     // Keep the stored times. They are derived from the times in the file, but may be later.
     draft.value.starts_at = None;
-    if row.repeats.is_some() {
+    if row.recurrence.is_some() {
         draft.value.ends_at = None;
     }
 

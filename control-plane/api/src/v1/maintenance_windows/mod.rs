@@ -35,9 +35,9 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 impl SuppressionView for types::MaintenanceWindow {
     const KIND: SuppressionKind = SuppressionKind::Maintenance;
 
-    fn new(name: String, common: types::Suppression, extras: KindSpecificFields) -> Self {
+    fn new(name: String, common_fields: types::Suppression, extras: KindSpecificFields) -> Self {
         let KindSpecificFields { repeats, next_starts_at, .. } = extras;
-        Self { name, shared: common, repeats: repeats.map(Into::into), next_starts_at }
+        Self { name, shared: common_fields, repeats: repeats.map(Into::into), next_starts_at }
     }
 
     fn common_fields(&self) -> &types::Suppression {
@@ -66,14 +66,14 @@ struct MaintenanceWindowChange {
 }
 
 impl From<types::NewMaintenanceWindow> for NewSuppression {
-    fn from(new: types::NewMaintenanceWindow) -> Self {
+    fn from(request: types::NewMaintenanceWindow) -> Self {
         Self {
-            text: new.name,
-            matchers: new.matchers,
+            text: request.name,
+            matchers: request.matchers,
             incident_id: None,
-            starts_at: new.starts_at,
-            ends_at: new.ends_at,
-            repeats: new.repeats,
+            starts_at: request.starts_at,
+            ends_at: request.ends_at,
+            repeats: request.repeats,
         }
     }
 }
@@ -115,9 +115,9 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new =
+    let draft =
         body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
-    resource::create::<types::MaintenanceWindow>(&api, caller, request, &body.0, new).await
+    resource::create::<types::MaintenanceWindow>(&api, caller, request, &body.0, draft).await
 }
 
 /// Returns a maintenance window.

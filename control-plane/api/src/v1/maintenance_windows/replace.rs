@@ -28,9 +28,9 @@ pub(super) async fn replace(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (body_revision, new) =
+    let (body_revision, draft) =
         body.parse_update::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
-    let new = NewSuppression::from(new.into_result(Vec::new()).map_err(Problem::invalid)?);
+    let new_window = NewSuppression::from(draft.into_result(Vec::new()).map_err(Problem::invalid)?);
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<MaintenanceWindow>(&mut tx, caller, id, &preconditions).await?;
     body_revision.require(row.revision)?;
@@ -39,8 +39,8 @@ pub(super) async fn replace(
     if row.expires_at() <= now {
         return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
     }
-    if has_expired(&new, now) {
-        let field = if new.repeats.is_some() { "repeats.until" } else { "ends_at" };
+    if has_expired(&new_window, now) {
+        let field = if new_window.repeats.is_some() { "repeats.until" } else { "ends_at" };
         return Err(Problem::invalid_field(field, "must be in the future"));
     }
 
@@ -48,6 +48,6 @@ pub(super) async fn replace(
     let new_id = outcome.id.map_or(id, SuppressionId::from_uuid);
     sources::transfer(&mut tx, caller.organisation, id, new_id).await?;
     tx.commit().await?;
-    api.shared.wake.correlator.notify_one();
+    api.shared.wake_signals.correlator.notify_one();
     resource::get::<MaintenanceWindow>(&api, caller, new_id).await
 }

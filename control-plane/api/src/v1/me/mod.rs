@@ -48,7 +48,7 @@ async fn me(
     let token =
         api_tokens::get(&mut tx, caller.organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
             .await?;
-    let has_provider = methods::has_provider(&mut tx, oidc, caller.organisation).await?;
+    let has_provider = methods::has_sso_provider(&mut tx, oidc, caller.organisation).await?;
     Ok(Json(types::Account {
         id: caller.user.as_uuid(),
         token: token.map(|token| token.name),
@@ -78,7 +78,7 @@ async fn require_password(
     field: &str,
 ) -> Result<(), Problem> {
     let origin =
-        AttemptOrigin { account: user.email.clone(), network: caller.network, is_known: true };
+        AttemptOrigin { account: user.email.clone(), network: caller.network, is_known_network: true };
     let now = hyperverge_control_base::clock::monotonic();
     api.sign_in_throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 

@@ -66,8 +66,8 @@ pub(super) async fn begin(
 
     let user_key = (user.organisation, user.id);
     let mut tx = api.shared.store.begin().await?;
-    let existing = second_factors::get(&mut tx, &api.shared.keys, user_key).await?;
-    if matches!(existing, Some((_, Some(_)))) {
+    let existing_factor = second_factors::get(&mut tx, &api.shared.keys, user_key).await?;
+    if matches!(existing_factor, Some((_, Some(_)))) {
         return Err(Problem::conflict("you have a second factor already; remove it first"));
     }
 

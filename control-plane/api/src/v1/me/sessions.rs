@@ -40,12 +40,12 @@ pub(super) async fn list(
     let now = tx.now().await?;
     let sessions =
         login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
-    let to_response = |stored: login_sessions::ActiveSession| Session {
-        id: stored.family.as_uuid(),
-        client: stored.client,
-        began_at: ApiTimestamp::from(stored.began_at),
-        seen_at: ApiTimestamp::from(stored.seen_at),
-        current: stored.family == session_id,
+    let to_response = |session: login_sessions::ActiveSession| Session {
+        id: session.family.as_uuid(),
+        client: session.client,
+        began_at: ApiTimestamp::from(session.began_at),
+        seen_at: ApiTimestamp::from(session.seen_at),
+        current: session.family == session_id,
     };
     Ok(Json(Sessions { items: sessions.into_iter().map(to_response).collect() }))
 }
@@ -59,12 +59,12 @@ pub(super) async fn end_all(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let keep_none = SessionId::nil();
+    let no_excluded_session = SessionId::nil();
     login_sessions::revoke_other_sessions(
         &mut tx,
         caller.organisation,
         caller.user,
-        keep_none,
+        no_excluded_session,
         now,
     )
     .await?;

@@ -1,8 +1,8 @@
 //! Applies monitors defined in configuration files.
 
 use super::MonitorBatch;
-use super::delete::delete_locked;
-use super::put::update_locked;
+use super::delete::delete_locked_monitor;
+use super::put::update_locked_monitor;
 use super::validate_draft;
 use crate::input::JsonBody;
 use crate::v1::apply::{ManagedResource, UpsertOutcome};
@@ -49,11 +49,11 @@ impl ManagedResource for Monitors {
     ) -> Result<UpsertOutcome, Problem> {
         let draft = Self::parse_draft(&body)?;
         let name = draft.value.name.clone();
-        let existing = match existing_id {
+        let existing_monitor = match existing_id {
             Some(id) => monitors::get(tx, caller.organisation, id).await?,
             None => None,
         };
-        let Some(monitor) = existing else {
+        let Some(monitor) = existing_monitor else {
             let mut batch = MonitorBatch::default();
             let outcome = batch.add(tx, api, caller, draft).await?;
             return batch.flush(tx, api, caller).await.map(|_| outcome);
@@ -74,12 +74,12 @@ impl ManagedResource for Monitors {
             });
         }
 
-        let revised = update_locked(tx, api, caller, monitor, |_| Ok(draft)).await?;
+        let update = update_locked_monitor(tx, api, caller, monitor, |_| Ok(draft)).await?;
         Ok(UpsertOutcome {
             id: id.map(MonitorId::as_uuid),
             name,
             is_new: false,
-            changes: revised.changes.into(),
+            changes: update.changes.into(),
         })
     }
 
@@ -87,7 +87,7 @@ impl ManagedResource for Monitors {
         let Some(monitor) = monitors::lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };
-        delete_locked(tx, &caller, &monitor).await?;
+        delete_locked_monitor(tx, &caller, &monitor).await?;
         Ok(Some(monitor.spec.name))
     }
 }

@@ -25,20 +25,20 @@ pub(super) async fn collect_warnings(
         let agents = fleet.agents.iter().filter(|agent| {
             agent.region_id == region.id && agent.is_enrolled() && agent.last_heartbeat_at.is_some()
         });
-        let missing = agents.map(|agent| {
+        let missing_per_agent = agents.map(|agent| {
             let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
             monitor.missing_capabilities(&capabilities).next().map(ToOwned::to_owned)
         });
         // `None` sorts first, so a single capable agent suppresses the warning.
-        let Some(Some(missing)) = missing.min() else { continue };
-        let remedy = if FEATURES.contains(&missing.as_str()) {
+        let Some(Some(missing_capability)) = missing_per_agent.min() else { continue };
+        let remedy = if FEATURES.contains(&missing_capability.as_str()) {
             "upgrade them"
         } else {
             "`hyperverge-agent doctor` says why"
         };
         let name = &region.name;
         warnings.push(format!(
-            "no agent in {name} can run this monitor, because they lack the capability {missing}: {remedy}"
+            "no agent in {name} can run this monitor, because they lack the capability {missing_capability}: {remedy}"
         ));
     }
     Ok(warnings)

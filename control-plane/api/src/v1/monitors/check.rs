@@ -2,12 +2,12 @@
 
 use super::pending_check::missing_region;
 use super::results::result_view;
-use super::trial::{MINUTE, millis};
+use super::trial::{MINUTE, to_time_delta};
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::limits::{
     MANUAL_CHECK_SEARCH_LIMIT, MAX_MANUAL_CHECKS_PER_MINUTE, REVISION_PROPAGATION_TIMEOUT,
-    TRIAL_GRACE_PERIOD, TRIAL_POLL_INTERVAL,
+    TEST_RUN_GRACE_PERIOD, TEST_RUN_POLL_INTERVAL,
 };
 use crate::{Api, Problem};
 use axum::Json;
@@ -47,13 +47,13 @@ pub(super) async fn check(
     }
 
     let now = tx.now().await?;
-    if confirmations::count_manual_rounds(&mut tx, organisation, now - millis(MINUTE)).await?
+    if confirmations::count_manual_checks(&mut tx, organisation, now - to_time_delta(MINUTE)).await?
         >= MAX_MANUAL_CHECKS_PER_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
-    let timeout = monitor.spec.timeout().0 + TRIAL_GRACE_PERIOD;
+    let timeout = monitor.spec.timeout().0 + TEST_RUN_GRACE_PERIOD;
     let request = NewConfirmation {
         id: clock::new_id(),
         monitor_id: id,
@@ -63,25 +63,25 @@ pub(super) async fn check(
         host: monitor.spec.connection_host(),
         max_failures: 1,
         requested_at: now,
-        expires_at: now + millis(timeout),
+        expires_at: now + to_time_delta(timeout),
     };
-    let round_id =
-        confirmations::start_manual_round(&mut tx, organisation, &request, BURST_CAPABILITY)
+    let confirmation_id =
+        confirmations::request_manual_check(&mut tx, organisation, &request, BURST_CAPABILITY)
             .await?;
     let regions = assignments::list_active_regions(&mut tx, organisation).await?;
     tx.commit().await?;
-    api.shared.wake.confirmations.notify_one();
+    api.shared.wake_signals.confirmations.notify_one();
 
     let start = clock::monotonic();
-    let (mut tx, responded_by_region) = loop {
+    let (mut tx, progress_by_region) = loop {
         let mut tx = api.shared.store.read().await?;
-        let responded_by_region =
-            confirmations::load_round_progress(&mut tx, organisation, round_id).await?;
-        if responded_by_region.values().all(|responded| *responded) || start.elapsed() >= timeout {
-            break (tx, responded_by_region);
+        let progress_by_region =
+            confirmations::load_round_progress(&mut tx, organisation, confirmation_id).await?;
+        if progress_by_region.values().all(|has_responded| *has_responded) || start.elapsed() >= timeout {
+            break (tx, progress_by_region);
         }
         drop(tx);
-        tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
+        tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
     };
 
     let recent_results =
@@ -90,7 +90,7 @@ pub(super) async fn check(
     // A region may check several times to confirm a failure. Results are sorted newest first, so
     // keep each region's first entry.
     let mut latest_by_region = BTreeMap::new();
-    for result in recent_results.into_iter().filter(|result| result.position.burst_id == round_id) {
+    for result in recent_results.into_iter().filter(|result| result.position.confirmation_id == confirmation_id) {
         latest_by_region.entry(result.region.clone()).or_insert(result);
     }
 
@@ -99,10 +99,10 @@ pub(super) async fn check(
         .into_iter()
         .filter(|region| assigned_monitor.runs_in(region))
         .map(|region| region.name);
-    let missing: Vec<_> = region_names
+    let missing_regions: Vec<_> = region_names
         .filter(|name| !latest_by_region.contains_key(name))
         .map(|name| {
-            let reason = if responded_by_region.contains_key(&name) {
+            let reason = if progress_by_region.contains_key(&name) {
                 "its agent did not answer in time"
             } else {
                 "no agent checks it there"
@@ -113,12 +113,12 @@ pub(super) async fn check(
 
     let outcomes: Vec<_> =
         latest_by_region.values().map(|result| history::decode_outcome(result.outcome)).collect();
-    let region_count = u32::try_from(latest_by_region.len() + missing.len()).unwrap_or(u32::MAX);
+    let region_count = u32::try_from(latest_by_region.len() + missing_regions.len()).unwrap_or(u32::MAX);
     let verdict = predict_verdict(monitor.spec.policy.quorum, region_count, &outcomes).into();
     let trace_url = monitor.spec.trace_url.as_deref();
     let items =
         latest_by_region.into_values().map(|result| result_view(result, trace_url)).collect();
-    Ok(Json(types::Check { verdict, items, missing, preview: None }))
+    Ok(Json(types::Check { verdict, items, missing: missing_regions, preview: None }))
 }
 
 /// Waits for a recent monitor change to reach the agents, because they can only check monitors that
@@ -131,12 +131,12 @@ async fn wait_for_propagation(
     let start = clock::monotonic();
     while start.elapsed() < REVISION_PROPAGATION_TIMEOUT {
         let mut tx = api.shared.store.read().await?;
-        let since = tx.now().await? - millis(MINUTE);
+        let since = tx.now().await? - to_time_delta(MINUTE);
         if !assignments::is_change_propagating(&mut tx, organisation, id, since).await? {
             break;
         }
         drop(tx);
-        tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
+        tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
     }
     Ok(())
 }

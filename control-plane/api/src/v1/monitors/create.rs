@@ -41,22 +41,22 @@ pub(super) async fn create(
     Params(query): Params<CreateQuery>,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let original = match query.clone_of {
+    let source_spec = match query.clone_of {
         Some(id) => load_clone_source(&api, caller, MonitorId::from_uuid(id)).await?,
         None => None,
     };
-    let draft = validate_draft(body.parse_create(&returned::MONITOR)?, original.as_ref());
+    let draft = validate_draft(body.parse_create(&returned::MONITOR)?, source_spec.as_ref());
 
-    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(create) => create,
+    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(operation) => operation,
         BeginOutcome::Replayed(response) => return Ok(response),
     };
 
-    let monitor = insert(&mut create.tx, &api, caller, draft).await?;
+    let monitor = insert(&mut operation.tx, &api, caller, draft).await?;
     let warnings =
-        capabilities::collect_warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
+        capabilities::collect_warnings(&mut operation.tx, caller.organisation, &monitor.spec).await?;
     let view = types::Monitor { warnings, ..FromStored::from_stored(monitor) };
-    let response = create.finish(&api, &view).await?;
+    let response = operation.finish(&api, &view).await?;
     wake_background_tasks(&api);
     Ok(response)
 }
@@ -99,7 +99,7 @@ pub(super) async fn prepare_monitor(
 ) -> Result<(MonitorId, MonitorSpec), Problem> {
     let organisation = caller.organisation;
     let spec = references::validate(tx, organisation, draft, None).await?;
-    let resolved = secrets::resolve(tx, api, caller, &spec, None).await?;
+    let resolved_spec = secrets::resolve(tx, api, caller, &spec, None).await?;
 
     let limit = i64::from(api.shared.settings().limits.monitors);
     if monitor_count >= limit {
@@ -108,8 +108,8 @@ pub(super) async fn prepare_monitor(
     }
 
     let id = hyperverge_control_base::clock::new_id();
-    if !resolved.secret_ids.is_empty() {
-        uses::replace(tx, organisation, id, &resolved.secret_ids).await?;
+    if !resolved_spec.secret_ids.is_empty() {
+        uses::replace(tx, organisation, id, &resolved_spec.secret_ids).await?;
     }
     Ok((id, spec))
 }

@@ -8,7 +8,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::incident::ClosureReason;
+use hyperverge_control_core::incident::IncidentCloseReason;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::audit::{self, AuditEvent, Diff};
@@ -37,7 +37,7 @@ pub(super) async fn delete(
         .await?
         .ok_or_else(|| Problem::not_found("monitor"))?;
     preconditions.require(monitor.revision)?;
-    delete_locked(&mut tx, &caller, &monitor).await?;
+    delete_locked_monitor(&mut tx, &caller, &monitor).await?;
     tx.commit().await?;
     wake_background_tasks(&api);
     api.shared.status_pages.invalidate();
@@ -45,7 +45,7 @@ pub(super) async fn delete(
 }
 
 /// Deletes a monitor that the caller has already locked.
-pub(super) async fn delete_locked(
+pub(super) async fn delete_locked_monitor(
     tx: &mut Tx,
     caller: &Caller,
     monitor: &Monitor,
@@ -73,7 +73,7 @@ pub(super) async fn delete_many(
 ) -> Result<(), Problem> {
     let now = tx.now().await?;
     let specs: Vec<_> = to_delete.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
-    evaluation::reset_monitors(tx, caller.organisation, &specs, ClosureReason::Deleted, now)
+    evaluation::reset_monitors(tx, caller.organisation, &specs, IncidentCloseReason::Deleted, now)
         .await?;
     monitors::delete_all(tx, caller.organisation, to_delete, now).await?;
     let entries = to_delete.iter().map(|monitor| {

@@ -45,8 +45,8 @@ impl MonitorsQuery {
         organisation: OrganisationId,
     ) -> Result<(PageQuery, Vec<Monitor>), Problem> {
         let page = PageQuery { limit: self.limit, cursor: self.cursor };
-        let after = page.decode_cursor()?.unwrap_or_default();
-        let rows = page.fetch_limit()?;
+        let after_name = page.decode_cursor()?.unwrap_or_default();
+        let fetch_limit = page.fetch_limit()?;
         let kinds = Kind::ALL.map(|kind| (kind.as_str(), kind));
         let filter = Filter {
             text: validate_search_text(self.text)?,
@@ -57,9 +57,9 @@ impl MonitorsQuery {
         };
 
         let mut matches = if filter.is_empty() {
-            monitors::list_page(tx, organisation, &after, rows).await?
+            monitors::list_page(tx, organisation, &after_name, fetch_limit).await?
         } else {
-            monitor_search::list_page(tx, organisation, &filter, &after, rows).await?
+            monitor_search::list_page(tx, organisation, &filter, &after_name, fetch_limit).await?
         };
         hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut matches)
             .await?;

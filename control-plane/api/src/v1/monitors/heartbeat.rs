@@ -96,14 +96,14 @@ fn ping_url(api: &Api, key: &str) -> String {
 pub(super) async fn init_state(
     tx: &mut Tx,
     api: &Api,
-    job: (OrganisationId, MonitorId),
+    monitor_key: (OrganisationId, MonitorId),
     spec: &MonitorSpec,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     if spec.kind != Kind::Heartbeat {
         return Ok(());
     }
-    heartbeats::register(tx, &api.shared.keys, job, &generate_key(), now).await
+    heartbeats::register(tx, &api.shared.keys, monitor_key, &generate_key(), now).await
 }
 
 /// Carries a heartbeat monitor's state over to its new specification. Must be called before the
@@ -111,7 +111,7 @@ pub(super) async fn init_state(
 pub(super) async fn migrate_state(
     tx: &mut Tx,
     api: &Api,
-    job: (OrganisationId, MonitorId),
+    monitor_key: (OrganisationId, MonitorId),
     new_spec: &MonitorSpec,
 ) -> Result<(), StoreError> {
     if new_spec.kind != Kind::Heartbeat {
@@ -120,10 +120,10 @@ pub(super) async fn migrate_state(
 
     let group_wait = api.shared.settings().correlator.group_wait();
     let now = tx.now().await?;
-    let Some(LockedJob { spec, mut ping_state, .. }) = lock_job(tx, job, group_wait, now).await?
+    let Some(LockedJob { spec, mut ping_state, .. }) = lock_job(tx, monitor_key, group_wait, now).await?
     else {
         return Ok(());
     };
     ping_state.apply_edit(&spec, new_spec, tx.now().await?);
-    heartbeats::save_state(tx, job, &ping_state).await
+    heartbeats::save_state(tx, monitor_key, &ping_state).await
 }

@@ -113,14 +113,14 @@ fn monitor_etag(monitor: &types::Monitor) -> HeaderValue {
 
 /// Replaces `__redacted__` placeholders with the secrets from `stored_spec`, then validates all
 /// fields.
-fn validate_draft(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
+fn validate_draft(draft: Draft<MonitorSpec>, stored_spec: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
     let Draft { value: spec, problems } = draft;
-    let (value, problems) = match restore(spec.clone(), stored) {
-        Ok(restored) => (restored, problems),
+    let (value, problems) = match restore(spec.clone(), stored_spec) {
+        Ok(restored_spec) => (restored_spec, problems),
         Err(errors) => (spec, merge_problems(problems, errors)),
     };
-    let problems = validate_monitor(&value, stored, problems);
-    let problems = merge_problems(problems, spec_validation::validate(&value, stored));
+    let problems = validate_monitor(&value, stored_spec, problems);
+    let problems = merge_problems(problems, spec_validation::validate(&value, stored_spec));
     Draft { problems, value }
 }
 
@@ -135,6 +135,6 @@ fn map_name_conflict(error: StoreError) -> Problem {
 /// Wakes the background tasks that react to monitor changes. Must be called after the transaction
 /// commits.
 fn wake_background_tasks(api: &Api) {
-    api.shared.wake.planner.notify_one();
-    api.shared.wake.correlator.notify_one();
+    api.shared.wake_signals.planner.notify_one();
+    api.shared.wake_signals.correlator.notify_one();
 }

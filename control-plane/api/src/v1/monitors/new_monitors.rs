@@ -15,12 +15,12 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub(in crate::v1) struct MonitorBatch {
     /// The organisation's total number of monitors, including pending ones. Loaded on first use.
     total_count: Option<i64>,
-    pending: Vec<(MonitorId, MonitorSpec, Diff)>,
+    pending_monitors: Vec<(MonitorId, MonitorSpec, Diff)>,
 }
 
 impl MonitorBatch {
     pub(in crate::v1) fn contains_dependency_of(&self, child: &MonitorSpec) -> bool {
-        self.pending.iter().any(|(_, spec, _)| child.depends_on.contains(&spec.name))
+        self.pending_monitors.iter().any(|(_, spec, _)| child.depends_on.contains(&spec.name))
     }
 
     pub(in crate::v1) async fn add(
@@ -39,7 +39,7 @@ impl MonitorBatch {
         self.total_count = Some(count + 1);
         let name = spec.name.clone();
         let changes = Diff::added(&spec);
-        self.pending.push((id, spec, changes.clone()));
+        self.pending_monitors.push((id, spec, changes.clone()));
         Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: true, changes: changes.into() })
     }
 
@@ -50,14 +50,14 @@ impl MonitorBatch {
         api: &Api,
         caller: Caller,
     ) -> Result<Vec<MonitorId>, Problem> {
-        let mut pending = std::mem::take(&mut self.pending);
-        if pending.is_empty() {
+        let mut pending_monitors = std::mem::take(&mut self.pending_monitors);
+        if pending_monitors.is_empty() {
             return Ok(Vec::new());
         }
 
         let mut specs = Vec::new();
         let mut audit_entries = Vec::new();
-        for (id, spec, changes) in &mut pending {
+        for (id, spec, changes) in &mut pending_monitors {
             specs.push((*id, &*spec));
             let id = id.to_string();
             let changes = std::mem::take(changes);

@@ -28,8 +28,8 @@ pub(super) async fn patch(
 ) -> Result<Response, Problem> {
     let (body_revision, patch) = body.parse_update::<Map<String, Value>>(&returned::MONITOR, id)?;
     let Draft { value: patch, problems } = patch;
-    update_monitor(&api, caller, id, &preconditions, body_revision, |current| {
-        let mut draft = apply_patch(current, patch)?;
+    update_monitor(&api, caller, id, &preconditions, body_revision, |current_spec| {
+        let mut draft = apply_patch(current_spec, patch)?;
         draft.problems = merge_problems(problems, draft.problems);
         Ok(draft)
     })
@@ -38,10 +38,10 @@ pub(super) async fn patch(
 
 /// Applies a JSON merge patch to a monitor specification.
 pub(super) fn apply_patch(
-    current: &MonitorSpec,
+    current_spec: &MonitorSpec,
     mut patch: Map<String, Value>,
 ) -> Result<Draft<MonitorSpec>, Problem> {
-    let mut target = serde_json::to_value(current).map_err(Problem::internal)?;
+    let mut target = serde_json::to_value(current_spec).map_err(Problem::internal)?;
     normalize_keys(&mut patch, &target);
 
     // If the patch switches to a different `auth` method, clear the old method instead of merging
@@ -67,7 +67,7 @@ pub(super) fn apply_patch(
 
 /// Renames the patch's `url` key to `target`, and changes the case of its header names to match
 /// `current_spec`.
-fn normalize_keys(patch: &mut Map<String, Value>, current: &Value) {
+fn normalize_keys(patch: &mut Map<String, Value>, current_spec: &Value) {
     if let Some(target) = patch.remove("url") {
         patch.entry("target").or_insert(target);
     }
@@ -75,7 +75,7 @@ fn normalize_keys(patch: &mut Map<String, Value>, current: &Value) {
     let http = patch.get_mut("http").and_then(Value::as_object_mut);
     let headers = http.and_then(|http| http.get_mut("headers")).and_then(Value::as_object_mut);
     let Some(headers) = headers else { return };
-    let existing_names = current["http"]["headers"].as_object().into_iter().flat_map(Map::keys);
+    let existing_names = current_spec["http"]["headers"].as_object().into_iter().flat_map(Map::keys);
     for name in existing_names {
         let patch_key = headers.keys().find(|key| key.eq_ignore_ascii_case(name) && *key != name);
         if let Some(patch_key) = patch_key.cloned()

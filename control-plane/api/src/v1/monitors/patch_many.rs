@@ -1,7 +1,7 @@
 //! `PATCH /monitors`: applies the same update to multiple monitors.
 
 use super::patch::apply_patch;
-use super::put::update_locked;
+use super::put::update_locked_monitor;
 use super::wake_background_tasks;
 use crate::caller::Editor;
 use crate::input::JsonBody;
@@ -99,9 +99,9 @@ pub(super) async fn patch_many(
             };
 
             let name = monitor.spec.name.clone();
-            let update = |current: &_| apply_patch(current, change.clone());
-            match update_locked(&mut tx, &api, caller, monitor, update).await {
-                Ok(revised) => response.changed += u32::from(revised.is_changed),
+            let update = |current_spec: &_| apply_patch(current_spec, change.clone());
+            match update_locked_monitor(&mut tx, &api, caller, monitor, update).await {
+                Ok(outcome) => response.changed += u32::from(outcome.is_changed),
                 Err(problem) => {
                     let mut errors = problem.into_field_errors()?;
                     errors.truncate(MAX_BULK_ERRORS.saturating_sub(error_count).max(1));

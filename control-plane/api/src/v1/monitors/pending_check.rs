@@ -2,7 +2,7 @@
 //! NDJSON stream.
 
 use super::preview::PreviewReader;
-use crate::limits::TRIAL_POLL_INTERVAL;
+use crate::limits::TEST_RUN_POLL_INTERVAL;
 use crate::{Api, Problem};
 use axum::body::Body;
 use futures_util::stream;
@@ -29,8 +29,8 @@ pub(super) fn missing_region(region: String, reason: impl Into<String>) -> types
 
 /// Returns `true` if the `Accept` header includes newline-delimited JSON.
 pub(super) fn accepts_ndjson(headers: &HeaderMap) -> bool {
-    let accepted = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
-    accepted.into_iter().any(|accepted| accepted.contains(NDJSON_CONTENT_TYPE))
+    let accept_values = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
+    accept_values.into_iter().any(|value| value.contains(NDJSON_CONTENT_TYPE))
 }
 
 /// An on-demand check that is waiting for results from agents.
@@ -57,29 +57,29 @@ struct CheckProgress {
 impl PendingCheck {
     /// Waits until every region has responded or the timeout expires.
     pub(super) async fn wait_for_all(self) -> Result<types::Check, Problem> {
-        Ok(self.wait_for_more(usize::MAX).await?.0)
+        Ok(self.wait_for_more_results(usize::MAX).await?.0)
     }
 
     /// Streams the cumulative results as NDJSON, emitting a line whenever a region responds. The
     /// last line matches the output of [`Self::wait_for_all`].
     pub(super) fn into_ndjson_stream(self) -> Body {
-        let initial = CheckProgress { result_count: 0, is_finished: false };
-        Body::from_stream(stream::unfold((self, initial), |(check, previous)| async move {
-            if previous.is_finished {
+        let initial_progress = CheckProgress { result_count: 0, is_finished: false };
+        Body::from_stream(stream::unfold((self, initial_progress), |(check, previous_progress)| async move {
+            if previous_progress.is_finished {
                 return None;
             }
             let line =
-                check.wait_for_more(previous.result_count).await.and_then(|(view, progress)| {
+                check.wait_for_more_results(previous_progress.result_count).await.and_then(|(view, progress)| {
                     let line = serde_json::to_string(&view).map_err(Problem::internal)?;
                     Ok((line + "\n", progress))
                 });
             match line {
                 Ok((line, progress)) => Some((Ok(line), (check, progress))),
                 Err(_) => {
-                    let finished = CheckProgress { is_finished: true, ..previous };
+                    let final_progress = CheckProgress { is_finished: true, ..previous_progress };
                     Some((
                         Err(std::io::Error::other("the answers cannot be read")),
-                        (check, finished),
+                        (check, final_progress),
                     ))
                 }
             }
@@ -87,7 +87,7 @@ impl PendingCheck {
     }
 
     /// Waits until more than `known_count` results have arrived, or until the check finishes.
-    async fn wait_for_more(
+    async fn wait_for_more_results(
         &self,
         known_count: usize,
     ) -> Result<(types::Check, CheckProgress), Problem> {
@@ -114,7 +114,7 @@ impl PendingCheck {
                 }
                 return Ok((check, progress));
             }
-            tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
+            tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
         }
     }
 }
@@ -124,11 +124,11 @@ impl PendingCheck {
 pub(super) fn build_check_response(
     quorum: Quorum,
     trace_url: Option<&str>,
-    mut missing: Vec<types::MissingRegion>,
+    mut missing_regions: Vec<types::MissingRegion>,
     responses: Vec<TrialRegionResult>,
     is_finished: bool,
 ) -> types::Check {
-    let region_count = u32::try_from(responses.len() + missing.len()).unwrap_or(u32::MAX);
+    let region_count = u32::try_from(responses.len() + missing_regions.len()).unwrap_or(u32::MAX);
     let mut outcomes = Vec::new();
     let mut items = Vec::new();
     for TrialRegionResult { region, agent_id, answer } in responses {
@@ -140,17 +140,17 @@ pub(super) fn build_check_response(
                     trace_url,
                 ));
             }
-            Some(None) => missing.push(missing_region(region, "its agent's answer cannot be read")),
+            Some(None) => missing_regions.push(missing_region(region, "its agent's answer cannot be read")),
             None if is_finished => {
-                missing.push(missing_region(region, "its agent did not answer in time"));
+                missing_regions.push(missing_region(region, "its agent did not answer in time"));
             }
             None => {}
         }
     }
 
-    missing.sort_by(|a, b| a.region.cmp(&b.region));
+    missing_regions.sort_by(|a, b| a.region.cmp(&b.region));
     let verdict = predict_verdict(quorum, region_count, &outcomes).into();
-    types::Check { verdict, items, missing, preview: None }
+    types::Check { verdict, items, missing: missing_regions, preview: None }
 }
 
 fn decode_result(bytes: &[u8]) -> Option<(Outcome, NewResult)> {

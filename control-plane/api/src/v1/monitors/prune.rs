@@ -22,14 +22,14 @@ pub(in crate::v1) async fn prune(
     caller: Caller,
     ids: Vec<MonitorId>,
 ) -> Result<Vec<PruneOutcome>, Problem> {
-    let locked = monitors::lock_all(tx, caller.organisation, ids).await?;
+    let locked_monitors = monitors::lock_all(tx, caller.organisation, ids).await?;
     let dependencies = references::load_dependencies(tx, caller.organisation).await?;
-    let required = find_required_monitors(
+    let required_monitors = find_required_monitors(
         &dependencies,
-        locked.iter().map(|(_, name)| name.as_str()).collect(),
+        locked_monitors.iter().map(|(_, name)| name.as_str()).collect(),
     );
-    let outcomes = locked.into_iter().map(|(id, name)| {
-        let error = required
+    let outcomes = locked_monitors.into_iter().map(|(id, name)| {
+        let error = required_monitors
             .get(name.as_str())
             .map(|dependents| has_dependents_error(dependents.iter().copied()));
         PruneOutcome { id, name, error }
@@ -53,16 +53,16 @@ fn find_required_monitors<'a>(
     dependencies: &'a BTreeMap<String, Vec<String>>,
     mut to_delete: BTreeSet<&str>,
 ) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
-    let mut required: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut required_monitors: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let mut to_visit: Vec<&String> =
         dependencies.keys().filter(|name| !to_delete.contains(name.as_str())).collect();
     while let Some(child) = to_visit.pop() {
         for parent in dependencies.get(child).into_iter().flatten() {
-            required.entry(parent).or_default().insert(child);
+            required_monitors.entry(parent).or_default().insert(child);
             if to_delete.remove(parent.as_str()) {
                 to_visit.push(parent);
             }
         }
     }
-    required
+    required_monitors
 }

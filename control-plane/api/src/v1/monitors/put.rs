@@ -20,7 +20,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::incident::ClosureReason;
+use hyperverge_control_core::incident::IncidentCloseReason;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::{redact, restore};
 use hyperverge_control_services::evaluation;
@@ -67,7 +67,7 @@ pub(super) async fn update_monitor(
     preconditions.require(monitor.revision)?;
     body_revision.require(monitor.revision)?;
 
-    let mut outcome = update_locked(&mut tx, api, caller, monitor, change).await?;
+    let mut outcome = update_locked_monitor(&mut tx, api, caller, monitor, change).await?;
     hyperverge_control_store::states::apply_display_verdicts(
         &mut tx,
         organisation,
@@ -96,7 +96,7 @@ pub(super) struct UpdateOutcome {
 
 /// Updates a monitor that the caller has already locked. Nothing is written if the new
 /// specification is invalid.
-pub(super) async fn update_locked(
+pub(super) async fn update_locked_monitor(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
@@ -106,31 +106,31 @@ pub(super) async fn update_locked(
     let id = monitor.id;
     let organisation = caller.organisation;
     let keys = &api.shared.keys;
-    let current = monitor.decrypt_spec(keys, organisation).inspect_err(|error| {
+    let current_spec = monitor.decrypt_spec(keys, organisation).inspect_err(|error| {
         let error = telemetry::error_chain(error);
         error!(monitor = %id, error, "the stored secrets cannot be decrypted; enter them again");
     });
-    let current = current.ok();
-    let draft = validate_draft(change(&monitor.spec)?, current.as_ref());
-    if Some(&draft.value) == current.as_ref() && draft.problems.is_empty() {
+    let current_spec = current_spec.ok();
+    let draft = validate_draft(change(&monitor.spec)?, current_spec.as_ref());
+    if Some(&draft.value) == current_spec.as_ref() && draft.problems.is_empty() {
         let changes = Diff::default();
         return Ok(UpdateOutcome { monitor, warnings: Vec::new(), is_changed: false, changes });
     }
 
     let spec = references::validate(tx, organisation, draft, Some(&monitor.spec)).await?;
-    let stored = current.as_ref().map(|current| (id, current));
-    let resolved = secrets::resolve(tx, api, caller, &spec, stored).await?;
+    let stored_monitor = current_spec.as_ref().map(|old_spec| (id, old_spec));
+    let resolved_spec = secrets::resolve(tx, api, caller, &spec, stored_monitor).await?;
     let rename = PendingRename::prepare(tx, organisation, &monitor, &spec.name).await?;
 
     heartbeat::migrate_state(tx, api, (organisation, id), &spec).await?;
     let now = tx.now().await?;
-    if let Some(ending) = ClosureReason::from_spec_change(&monitor.spec, &spec) {
-        evaluation::reset_monitor(tx, organisation, id, &monitor.spec, ending, now).await?;
+    if let Some(close_reason) = IncidentCloseReason::from_spec_change(&monitor.spec, &spec) {
+        evaluation::reset_monitor(tx, organisation, id, &monitor.spec, close_reason, now).await?;
     }
 
-    let before = monitor.spec.clone();
+    let old_spec = monitor.spec.clone();
     monitor.revision += 1;
-    uses::replace(tx, organisation, id, &resolved.secret_ids).await?;
+    uses::replace(tx, organisation, id, &resolved_spec.secret_ids).await?;
     monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
         .await
         .map_err(map_name_conflict)?;
@@ -143,9 +143,9 @@ pub(super) async fn update_locked(
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
 
     // Detect secret changes separately, because the diff redacts secrets on both sides.
-    let mut changes = Diff::between(&before, &monitor.spec);
-    let with_old_secrets = restore(redact(&spec), current.as_ref());
-    if changes.is_empty() || with_old_secrets.is_ok_and(|old| old != spec) {
+    let mut changes = Diff::between(&old_spec, &monitor.spec);
+    let with_old_secrets = restore(redact(&spec), current_spec.as_ref());
+    if changes.is_empty() || with_old_secrets.is_ok_and(|restored_spec| restored_spec != spec) {
         changes.add_secret_change("secrets");
     }
 

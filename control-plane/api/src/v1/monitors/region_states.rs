@@ -4,14 +4,14 @@ use super::egress::blocked_destination;
 use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
-use hyperverge_control_store::states::{MonitorRegions, RegionItem};
+use hyperverge_control_store::states::{MonitorOverview, RegionItem};
 use hyperverge_protocol::outcome::{Details, Phases};
 use hyperverge_protocol::wire;
 use prost::Message;
 use std::time::Duration;
 
-impl FromStored<MonitorRegions> for types::MonitorRegions {
-    fn from_stored(regions: MonitorRegions) -> Self {
+impl FromStored<MonitorOverview> for types::MonitorRegions {
+    fn from_stored(regions: MonitorOverview) -> Self {
         Self {
             verdict: regions.verdict.into(),
             scope: regions.scope.map(Into::into),
@@ -35,7 +35,7 @@ impl FromStored<RegionItem> for types::RegionState {
             ),
             reason: item.reason,
             message: item.message,
-            no_vote: item.no_vote_reason.map(|reason| reason.description().to_owned()),
+            no_vote: item.quorum_exclusion.map(|reason| reason.description().to_owned()),
             duration: item.phases.map(|phases| to_millis(phases.total())),
             phases: item.phases.map(phases_in_millis),
             details: item.details.as_deref().and_then(decode_details),
@@ -54,8 +54,8 @@ pub(super) fn phases_in_millis(phases: Phases) -> types::Phases {
 }
 
 /// Decodes stored check details, returning `None` if this version doesn't understand them.
-pub(super) fn decode_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
-    let mut details = wire::Details::decode(stored).ok()?;
+pub(super) fn decode_details(bytes: &[u8]) -> Option<types::Embedded<Details>> {
+    let mut details = wire::Details::decode(bytes).ok()?;
 
     // The response's `details` field excludes failure details, so return `None` if nothing else was
     // recorded.

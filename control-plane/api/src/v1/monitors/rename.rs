@@ -21,8 +21,8 @@ use hyperverge_control_store::{Record, Tx, references, states};
 /// A pending rename whose affected monitors have been locked.
 pub(super) struct PendingRename {
     monitor_id: MonitorId,
-    from: String,
-    to: String,
+    old_name: String,
+    new_name: String,
     dependents: Vec<Monitor>,
 }
 
@@ -33,28 +33,28 @@ impl PendingRename {
         tx: &mut Tx,
         organisation: OrganisationId,
         monitor: &Monitor,
-        to: &str,
+        new_name: &str,
     ) -> Result<Option<Self>, Problem> {
-        let from = monitor.spec.name.clone();
-        if from == to {
+        let old_name = monitor.spec.name.clone();
+        if old_name == new_name {
             return Ok(None);
         }
 
-        let candidates = references::find_dependents(tx, organisation, &from).await?;
+        let candidates = references::find_dependents(tx, organisation, &old_name).await?;
         let mut ids: Vec<MonitorId> = candidates.into_iter().map(|(id, _)| id).collect();
         // Lock in ID order, as bulk updates do, to avoid deadlocks.
         ids.sort_unstable();
         let mut dependents = Vec::new();
         for id in &ids {
-            let locked = monitors::lock(tx, organisation, *id).await?;
-            dependents.extend(locked.filter(|dependent| dependent.spec.depends_on.contains(&from)));
+            let locked_monitor = monitors::lock(tx, organisation, *id).await?;
+            dependents.extend(locked_monitor.filter(|dependent| dependent.spec.depends_on.contains(&old_name)));
         }
 
         // Lock the monitor states, so that incident evaluation never sees a mix of old and new
         // names.
         ids.push(monitor.id);
         states::lock(tx, organisation, ids).await?;
-        Ok(Some(Self { monitor_id: monitor.id, from, to: to.to_owned(), dependents }))
+        Ok(Some(Self { monitor_id: monitor.id, old_name, new_name: new_name.to_owned(), dependents }))
     }
 
     /// Updates all references to the monitor. `ctx.now` must be the timestamp of the monitor's new
@@ -65,12 +65,12 @@ impl PendingRename {
         keys: &Keys,
     ) -> Result<(), Problem> {
         let organisation = ctx.caller.organisation;
-        let names = (&*self.from, &*self.to);
+        let names = (&*self.old_name, &*self.new_name);
         for dependent in &self.dependents {
             self.update_dependent(ctx, keys, dependent).await?;
         }
         let candidates =
-            references::find_candidates(ctx.tx, organisation, Some(&self.from), ctx.now).await?;
+            references::find_candidates(ctx.tx, organisation, Some(&self.old_name), ctx.now).await?;
         for row in &candidates.suppressions {
             self.update_suppression(ctx, row).await?;
         }
@@ -98,13 +98,13 @@ impl PendingRename {
             Problem::field_conflict("name", message)
         })?;
 
-        let before = spec.depends_on.clone();
-        replace_name(&mut spec.depends_on, &self.from, &self.to);
+        let old_dependencies = spec.depends_on.clone();
+        replace_name(&mut spec.depends_on, &self.old_name, &self.new_name);
         let revision = dependent.revision + 1;
         monitors::replace(ctx.tx, keys, organisation, id, revision, &spec, ctx.now).await?;
 
         let changes =
-            Diff::between(&Field::DependsOn(&before), &Field::DependsOn(&spec.depends_on));
+            Diff::between(&Field::DependsOn(&old_dependencies), &Field::DependsOn(&spec.depends_on));
         let entry =
             AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
         Ok(audit::record(ctx.tx, &ctx.caller, entry).await?)
@@ -117,22 +117,22 @@ impl PendingRename {
     ) -> Result<(), Problem> {
         let is_silence = candidate.suppression.kind == SuppressionKind::Silence;
         let table = if is_silence { &SILENCES } else { &MAINTENANCE_WINDOWS };
-        let Some(before) = table.lock(ctx.tx, ctx.caller.organisation, candidate.id()).await?
+        let Some(old_row) = table.lock(ctx.tx, ctx.caller.organisation, candidate.id()).await?
         else {
             return Ok(());
         };
 
-        let mut row = before.clone();
-        let mut names = before.suppression.matchers.monitors.clone();
-        replace_name(&mut names, &self.from, &self.to);
+        let mut row = old_row.clone();
+        let mut names = old_row.suppression.matchers.monitors.clone();
+        replace_name(&mut names, &self.old_name, &self.new_name);
         row.set_monitors(names, ctx.now);
-        if row == before {
+        if row == old_row {
             return Ok(());
         }
         if is_silence {
-            resource::save_revision::<types::Silence>(ctx, before, row).await.map(drop)
+            resource::save_revision::<types::Silence>(ctx, old_row, row).await.map(drop)
         } else {
-            resource::save_revision::<types::MaintenanceWindow>(ctx, before, row).await.map(drop)
+            resource::save_revision::<types::MaintenanceWindow>(ctx, old_row, row).await.map(drop)
         }
     }
 
@@ -141,15 +141,15 @@ impl PendingRename {
         ctx: &mut Context<'_>,
         id: StatusPageId,
     ) -> Result<(), Problem> {
-        let Some(before) = STATUS_PAGES.lock(ctx.tx, ctx.caller.organisation, id).await? else {
+        let Some(old_row) = STATUS_PAGES.lock(ctx.tx, ctx.caller.organisation, id).await? else {
             return Ok(());
         };
-        let mut row = before.clone();
-        for part in row.page.components_mut() {
-            replace_name(&mut part.monitors, &self.from, &self.to);
+        let mut row = old_row.clone();
+        for component in row.page.components_mut() {
+            replace_name(&mut component.monitors, &self.old_name, &self.new_name);
         }
-        if row != before {
-            resource::save_revision::<types::StatusPage>(ctx, before, row).await?;
+        if row != old_row {
+            resource::save_revision::<types::StatusPage>(ctx, old_row, row).await?;
         }
         Ok(())
     }

@@ -21,15 +21,15 @@ pub(in crate::v1) async fn rename_in_monitors(
     keys: &Keys,
     referrers: &[(MonitorId, String)],
     (audit_field, names_mut): NameListField,
-    from: &str, to: &str,
+    old_name: &str, to: &str,
 ) -> Result<(), Problem> {
     let organisation = ctx.caller.organisation;
     let ids: Vec<MonitorId> = referrers.iter().map(|(id, _)| *id).collect();
-    let locked = monitors::lock_all(ctx.tx, organisation, ids.clone()).await?;
+    let locked_monitors = monitors::lock_all(ctx.tx, organisation, ids.clone()).await?;
     // Lock the monitor states, so that incident evaluation never sees a mix of old and new names.
     states::lock(ctx.tx, organisation, ids).await?;
 
-    for (id, name) in &locked {
+    for (id, name) in &locked_monitors {
         let Some(monitor) = monitors::get(ctx.tx, organisation, *id).await? else { continue };
         let mut spec = monitor.decrypt_spec(keys, organisation).map_err(|_| {
             Problem::conflict(format!(
@@ -37,10 +37,10 @@ pub(in crate::v1) async fn rename_in_monitors(
             ))
         })?;
 
-        let before = names_mut(&mut spec).clone();
-        replace_name(names_mut(&mut spec), from, to);
+        let old_names = names_mut(&mut spec).clone();
+        replace_name(names_mut(&mut spec), old_name, to);
         let changes =
-            Diff::between(&audit_field(&before), &audit_field(names_mut(&mut spec).as_slice()));
+            Diff::between(&audit_field(&old_names), &audit_field(names_mut(&mut spec).as_slice()));
         let revision = monitor.revision + 1;
         monitors::replace(ctx.tx, keys, organisation, *id, revision, &spec, ctx.now).await?;
         let entry =

@@ -55,7 +55,7 @@ impl ResultsQuery {
         Ok(Filter {
             region: self.region.as_deref(),
             outcomes,
-            due: from..=to - Micros::MICROSECOND,
+            due_range: from..=to - Micros::MICROSECOND,
         })
     }
 }
@@ -87,7 +87,7 @@ pub(super) async fn results(
     Params(query): Params<ResultsQuery>,
 ) -> Result<Paged<types::CheckResult>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
-    let before = page.decode_cursor()?.map(|key| decode_cursor(&key)).transpose()?;
+    let before_position = page.decode_cursor()?.map(|key| decode_cursor(&key)).transpose()?;
     let organisation = caller.organisation;
     let filter = query.to_filter()?;
     let limit = usize::try_from(page.limit()?).unwrap_or(0);
@@ -98,26 +98,26 @@ pub(super) async fn results(
     }
     named::resolve_region(&mut tx, organisation, filter.region).await?;
 
-    let matches = results::search(&mut tx, organisation, id, filter, before, limit).await?;
+    let matches = results::search(&mut tx, organisation, id, filter, before_position, limit).await?;
     let trace_url = load_trace_url(&mut tx, organisation, id).await?;
-    Ok(Paged::with_next_key(matches.results, matches.next.map(encode_cursor))
+    Ok(Paged::with_next_key(matches.results, matches.next_cursor.map(encode_cursor))
         .map(|result| result_view(result, trace_url.as_deref())))
 }
 
 fn encode_cursor(position: Position) -> String {
-    let Position { due, region_id, burst_id, burst_index } = position;
-    format!("{due}.{}.{}.{burst_index}", region_id.as_uuid().simple(), burst_id.as_uuid().simple())
+    let Position { due_at, region_id, confirmation_id, confirmation_index } = position;
+    format!("{due_at}.{}.{}.{confirmation_index}", region_id.as_uuid().simple(), confirmation_id.as_uuid().simple())
 }
 
 fn decode_cursor(cursor: &str) -> Result<Position, Problem> {
     let parts: Vec<&str> = cursor.split('.').collect();
     let parse = || {
-        let [due_us, region_id, burst_id, burst_index] = parts.as_slice() else { return None };
+        let [due_us, region_id, confirmation_id, confirmation_index] = parts.as_slice() else { return None };
         Some(Position {
-            due: TimestampMicros::from_micros(due_us.parse().ok()?),
+            due_at: TimestampMicros::from_micros(due_us.parse().ok()?),
             region_id: region_id.parse().ok()?,
-            burst_id: burst_id.parse().ok()?,
-            burst_index: burst_index.parse().ok()?,
+            confirmation_id: confirmation_id.parse().ok()?,
+            confirmation_index: confirmation_index.parse().ok()?,
         })
     };
     parse().ok_or_else(|| {
@@ -143,7 +143,7 @@ pub(in crate::v1) fn result_view(
 ) -> types::CheckResult {
     let seed = result.details.as_deref().and_then(TraceSeed::from_details);
     let trace = seed.map(|seed| {
-        seed.context_for_check(result.slot, result.position.burst_id.as_uuid(), result.burst_index)
+        seed.context_for_check(result.slot, result.position.confirmation_id.as_uuid(), result.confirmation_index)
     });
     let trace_id = trace.map(|trace| trace.trace_id_hex());
     let failure =
@@ -155,11 +155,11 @@ pub(in crate::v1) fn result_view(
         slot: result.slot,
         // Only expose the ID for confirmation checks, because results without a reliable timestamp
         // store the agent's boot ID in this column.
-        burst_id: (result.burst_index > 0).then_some(result.position.burst_id.as_uuid()),
-        burst_index: result.burst_index,
-        due_at: ApiTimestamp::from(result.due.to_millis()),
-        started_at: ApiTimestamp::from(result.started.to_millis()),
-        ended_at: ApiTimestamp::from(result.ended.to_millis()),
+        burst_id: (result.confirmation_index > 0).then_some(result.position.confirmation_id.as_uuid()),
+        burst_index: result.confirmation_index,
+        due_at: ApiTimestamp::from(result.due_at.to_millis()),
+        started_at: ApiTimestamp::from(result.started_at.to_millis()),
+        ended_at: ApiTimestamp::from(result.ended_at.to_millis()),
         outcome: history::decode_outcome(result.outcome).into(),
         blocked_destination: blocked_destination(
             result.reason.as_deref(),
@@ -192,10 +192,10 @@ mod tests {
     #[test]
     fn cursor_round_trips_and_rejects_malformed_input() {
         let original = Position {
-            due: TimestampMicros::from_micros(1_700_000_000_000_001),
+            due_at: TimestampMicros::from_micros(1_700_000_000_000_001),
             region_id: RegionId::from_u128(5),
-            burst_id: ConfirmationId::nil(),
-            burst_index: 2,
+            confirmation_id: ConfirmationId::nil(),
+            confirmation_index: 2,
         };
         assert_eq!(decode_cursor(&encode_cursor(original)).expect("a position"), original);
         for text in ["", "1.2.3", "a.b.c.d", "1.2.3.4.5"] {

@@ -27,9 +27,9 @@ pub(super) async fn resolve(
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
-    stored: Option<(MonitorId, &MonitorSpec)>,
+    stored_monitor: Option<(MonitorId, &MonitorSpec)>,
 ) -> Result<ResolvedSpec, Problem> {
-    resolve_with_overrides(tx, api, caller, spec, stored, &NamedSecrets::new()).await
+    resolve_with_overrides(tx, api, caller, spec, stored_monitor, &NamedSecrets::new()).await
 }
 
 /// Like [`resolve`], but secrets in `overrides` take precedence over stored secrets.
@@ -38,10 +38,10 @@ pub(super) async fn resolve_with_overrides(
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
-    stored: Option<(MonitorId, &MonitorSpec)>, overrides: &NamedSecrets,
+    stored_monitor: Option<(MonitorId, &MonitorSpec)>, overrides: &NamedSecrets,
 ) -> Result<ResolvedSpec, Problem> {
-    let previous_references = stored.map(|(id, spec)| (id, monitor_references(spec)));
-    let (overridden, stored_references) =
+    let previous_references = stored_monitor.map(|(id, spec)| (id, monitor_references(spec)));
+    let (overridden_references, stored_references) =
         monitor_references(spec).into_iter().partition(|(_, name)| overrides.contains_key(name));
     let ResolvedSecrets { ids, mut secrets, problems } = load_referenced_secrets(
         tx,
@@ -52,7 +52,7 @@ pub(super) async fn resolve_with_overrides(
     )
     .await?;
     secrets.extend(
-        overridden
+        overridden_references
             .into_iter()
             .filter_map(|(_, name)| Some((name.clone(), overrides.get(&name)?.clone()))),
     );
@@ -64,15 +64,15 @@ pub(super) async fn resolve_with_overrides(
         return Ok(ResolvedSpec { spec: spec.clone(), secret_ids: ids });
     }
 
-    let resolved = substitute_monitor_secrets(spec, &secrets).map_err(Problem::invalid)?;
-    let permission_error = admin_required_error(spec, stored.map(|(_, spec)| spec), &secrets);
+    let resolved_spec = substitute_monitor_secrets(spec, &secrets).map_err(Problem::invalid)?;
+    let permission_error = admin_required_error(spec, stored_monitor.map(|(_, spec)| spec), &secrets);
     if let Some(problem) = permission_error
         && caller.role < Role::Admin
     {
         return Err(Problem::forbidden_field(problem));
     }
-    match spec_validation::validate_tls_key(&resolved) {
-        problems if problems.is_empty() => Ok(ResolvedSpec { spec: resolved, secret_ids: ids }),
+    match spec_validation::validate_tls_key(&resolved_spec) {
+        problems if problems.is_empty() => Ok(ResolvedSpec { spec: resolved_spec, secret_ids: ids }),
         problems => Err(Problem::invalid(problems)),
     }
 }

@@ -127,9 +127,9 @@ pub(super) async fn series(
     let TimeBuckets { from, step, points } = query.time_buckets(now)?;
     let mut regions = Vec::new();
     for series in series::list_for_monitor(&mut tx, organisation, id, region).await? {
-        let from_us = from.to_micros();
-        let step_us = step.to_micros();
-        let chart = charts::load_chart(&mut tx, &series, from_us, step_us, points).await?;
+        let chart_start = from.to_micros();
+        let chart_step = step.to_micros();
+        let chart = charts::load_chart(&mut tx, &series, chart_start, chart_step, points).await?;
         let (successes, total) = chart.success_and_total_counts();
         regions.push(RegionSeriesView {
             region: series.region,
@@ -182,8 +182,8 @@ impl SeriesQuery {
 impl From<ChartPoint> for PointView {
     fn from(point: ChartPoint) -> Self {
         let duration =
-            |us: Option<Micros>| us.map(|us| Duration::from_micros(us.as_micros().unsigned_abs()));
-        let millis = |us| duration(us).map(|duration| duration.as_secs_f64() * 1e3);
+            |micros: Option<Micros>| micros.map(|micros| Duration::from_micros(micros.as_micros().unsigned_abs()));
+        let to_millis = |micros| duration(micros).map(|duration| duration.as_secs_f64() * 1e3);
         let [resolve, connect, tls, processing, transfer] = point.phases.map(duration);
         Self {
             at: ApiTimestamp::from(point.at.to_millis()),
@@ -195,9 +195,9 @@ impl From<ChartPoint> for PointView {
             },
             checks: point.checks,
             failed: point.failed,
-            p50: millis(point.p50),
-            p95: millis(point.p95),
-            p99: millis(point.p99),
+            p50: to_millis(point.p50),
+            p95: to_millis(point.p95),
+            p99: to_millis(point.p99),
             phases: phases_in_millis(Phases { resolve, connect, tls, processing, transfer }),
         }
     }
@@ -208,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn chooses_smallest_step_within_point_limit() {
+    fn chart_uses_smallest_interval_that_fits_point_limit() {
         let now = Timestamp::UNIX_EPOCH + 20_000 * DAY + 7 * HOUR + 3 * MINUTE;
         let buckets_for = |days: i64, points| {
             let from = Some(ApiTimestamp::from(now - days * DAY));

@@ -1,10 +1,10 @@
 //! `POST /monitors/{id}/trace`: runs a traceroute to the target from each region.
 
-use super::trial::{MINUTE, millis};
+use super::trial::{MINUTE, to_time_delta};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::Id;
-use crate::limits::{MAX_TRACEROUTES_PER_MINUTE, TRACE_ORDER_TIMEOUT, TRIAL_POLL_INTERVAL};
+use crate::limits::{MAX_TRACEROUTES_PER_MINUTE, TRACE_REQUEST_TIMEOUT, TEST_RUN_POLL_INTERVAL};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -29,7 +29,7 @@ pub(super) async fn trace(
     Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Paths>, Problem> {
     let request = request_traceroutes(&api, caller.organisation, id).await?;
-    api.shared.wake.traces.notify_one();
+    api.shared.wake_signals.traceroutes.notify_one();
     // This loop terminates because every traceroute request eventually expires.
     loop {
         let mut tx = api.shared.store.read().await?;
@@ -41,7 +41,7 @@ pub(super) async fn trace(
             }));
         }
         drop(tx);
-        tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
+        tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
     }
 }
 
@@ -63,7 +63,7 @@ async fn request_traceroutes(
 
     let request_id = clock::new_id();
     let now = tx.now().await?;
-    if traces::count_requests(&mut tx, organisation, now - millis(MINUTE)).await?
+    if traces::count_requests(&mut tx, organisation, now - to_time_delta(MINUTE)).await?
         >= MAX_TRACEROUTES_PER_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
@@ -77,7 +77,7 @@ async fn request_traceroutes(
     };
     for source in &sources {
         let trace = Trace::new(clock::new_id(), source, now);
-        traces::insert(&mut tx, organisation, &trace, Some(request_id), now + TRACE_ORDER_TIMEOUT)
+        traces::insert(&mut tx, organisation, &trace, Some(request_id), now + TRACE_REQUEST_TIMEOUT)
             .await?;
     }
     tx.commit().await?;
@@ -89,7 +89,7 @@ impl FromStored<Trace> for types::RegionPath {
         let hops = trace.path.hops.iter().zip(1..).map(|(hop, number)| types::Hop {
             number,
             address: hop.address.map(|address| address.to_string()),
-            round_trip_ms: hop.round_trip_us.map(|us| us as f64 / 1_000.0),
+            round_trip_ms: hop.round_trip_us.map(|micros| micros as f64 / 1_000.0),
         });
         Self {
             region: trace.region,

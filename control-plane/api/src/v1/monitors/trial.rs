@@ -8,7 +8,7 @@ use super::preview::{PreviewQuery, PreviewReader};
 use super::{references, secrets, validate_draft};
 use crate::caller::Editor;
 use crate::input::{JsonBody, Params};
-use crate::limits::{MAX_TRIALS_PER_MINUTE, TRIAL_GRACE_PERIOD};
+use crate::limits::{MAX_TEST_RUNS_PER_MINUTE, TEST_RUN_GRACE_PERIOD};
 use crate::{Api, Problem, returned};
 use axum::Json;
 use axum::extract::State;
@@ -49,21 +49,21 @@ pub(super) async fn check(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let (source_id, draft) = body.parse_create_with_id::<MonitorSpec>(&returned::MONITOR)?;
-    let copied = source_id.map(MonitorId::from_uuid);
+    let source_monitor_id = source_id.map(MonitorId::from_uuid);
     let organisation = caller.organisation;
     let keys = &api.shared.keys;
     let mut tx = api.shared.store.begin().await?;
-    let stored = match copied {
+    let stored_monitor = match source_monitor_id {
         Some(id) => monitors::get(&mut tx, organisation, id).await?,
         None => None,
     };
-    let stored = stored.and_then(|monitor| monitor.decrypt_spec(keys, organisation).ok());
+    let stored_spec = stored_monitor.and_then(|monitor| monitor.decrypt_spec(keys, organisation).ok());
 
     let submitted_spec = draft.value.clone();
-    let draft = validate_draft(draft, stored.as_ref());
+    let draft = validate_draft(draft, stored_spec.as_ref());
     let spec = references::validate(&mut tx, organisation, draft, None).await?;
     let spec =
-        secrets::resolve(&mut tx, &api, caller, &spec, copied.zip(stored.as_ref())).await?.spec;
+        secrets::resolve(&mut tx, &api, caller, &spec, source_monitor_id.zip(stored_spec.as_ref())).await?.spec;
     // The specifications differ only if stored or named secrets were substituted. In that case,
     // only admins may see response bodies.
     let include_bodies = spec == submitted_spec || caller.role >= Role::Admin;
@@ -75,39 +75,39 @@ pub(super) async fn check(
     }
 
     let now = tx.now().await?;
-    let minute = millis(MINUTE);
+    let minute = to_time_delta(MINUTE);
     if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await?
-        >= MAX_TRIALS_PER_MINUTE
+        >= MAX_TEST_RUNS_PER_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let (agents, missing_regions) = select_agents(&fleet, &spec);
-    let timeout = spec.timeout().0 + TRIAL_GRACE_PERIOD;
+    let timeout = spec.timeout().0 + TEST_RUN_GRACE_PERIOD;
     let id = clock::new_id();
     let spec_json = serialize_spec(&spec)?;
-    let trial = NewTrial {
+    let test_run = NewTrial {
         organisation_id: organisation,
         id,
         requested_by: caller.user,
         requested_at: now,
-        expires_at: now + millis(timeout),
-        test: None,
-        preview: query.preview,
+        expires_at: now + to_time_delta(timeout),
+        automated_test: None,
+        wants_preview: query.preview,
         spec_json: &spec_json,
     };
     trials::delete_expired(&mut tx, organisation, now - minute).await?;
-    trials::enqueue(&mut tx, keys, &trial, &agents).await?;
+    trials::enqueue(&mut tx, keys, &test_run, &agents).await?;
     tx.commit().await?;
-    api.shared.wake.trials.notify_one();
+    api.shared.wake_signals.test_runs.notify_one();
 
     let quorum = spec.policy.quorum;
     let started_at = clock::monotonic();
     let is_streaming = accepts_ndjson(&headers);
     let preview =
         query.preview.then(|| PreviewReader { api: api.clone(), organisation, id, include_bodies });
-    let pending = PendingCheck {
+    let pending_check = PendingCheck {
         api,
         organisation,
         id,
@@ -120,10 +120,10 @@ pub(super) async fn check(
     };
     if is_streaming {
         return Ok(
-            ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], pending.into_ndjson_stream()).into_response()
+            ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], pending_check.into_ndjson_stream()).into_response()
         );
     }
-    Ok(Json(pending.wait_for_all().await?).into_response())
+    Ok(Json(pending_check.wait_for_all().await?).into_response())
 }
 
 /// Selects an agent in each of the monitor's regions. Returns `(region, agent ID)` pairs, and the
@@ -134,7 +134,7 @@ pub(super) fn select_agents(
 ) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
     let monitor = Monitor::from_spec(MonitorId::nil(), 0, spec);
     let mut agents = Vec::new();
-    let mut missing = Vec::new();
+    let mut missing_regions = Vec::new();
     let matching_regions = fleet.regions.iter().filter(|region| monitor.runs_in(region));
     let explicit_regions = spec.regions.iter().filter(|_| !spec.runs_in_all_regions());
     let regions: BTreeSet<&String> =
@@ -142,11 +142,11 @@ pub(super) fn select_agents(
 
     for name in regions {
         let region = fleet.regions.iter().find(|region| region.name == *name);
-        let online = fleet.agents.iter().filter(|agent| {
+        let online_agents = fleet.agents.iter().filter(|agent| {
             region.is_some_and(|region| region.id == agent.region_id) && agent.is_online()
         });
         // Prefer trusted agents that have all required capabilities.
-        let candidates = online.map(|agent| {
+        let candidates = online_agents.map(|agent| {
             let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
             let missing_capability =
                 monitor.missing_capabilities(&capabilities).next().map(ToOwned::to_owned);
@@ -158,32 +158,32 @@ pub(super) fn select_agents(
             )
         });
 
-        match candidates.min_by_key(|(missing_capability, distrusted, _)| {
-            (missing_capability.clone(), *distrusted)
+        match candidates.min_by_key(|(missing_capability, is_distrusted, _)| {
+            (missing_capability.clone(), *is_distrusted)
         }) {
             Some((None, _, agent)) => agents.push((name.clone(), agent.id.clone())),
             Some((Some(capability), ..)) if capability == TRIAL_CAPABILITY => {
-                missing.push(missing_region(
+                missing_regions.push(missing_region(
                     name.clone(),
                     "its agents are too old to check without a saved monitor: upgrade them",
                 ));
             }
             Some((Some(capability), ..)) => {
-                missing.push(missing_region(
+                missing_regions.push(missing_region(
                     name.clone(),
                     format!("its agents lack the capability {capability}"),
                 ));
             }
-            None => missing.push(missing_region(name.clone(), "it has no agent online")),
+            None => missing_regions.push(missing_region(name.clone(), "it has no agent online")),
         }
     }
-    (agents, missing)
+    (agents, missing_regions)
 }
 
 fn serialize_spec(spec: &MonitorSpec) -> Result<String, Problem> {
     serde_json::to_string(spec).map_err(Problem::internal)
 }
 
-pub(super) fn millis(duration: Duration) -> TimeDelta {
+pub(super) fn to_time_delta(duration: Duration) -> TimeDelta {
     TimeDelta::from_std(duration)
 }

@@ -25,7 +25,7 @@ pub(super) async fn list(
     let oidc = &api.shared.settings().oidc;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let has_provider = methods::has_provider(&mut tx, oidc, organisation).await?;
+    let has_provider = methods::has_sso_provider(&mut tx, oidc, organisation).await?;
     let sso_identities = identities::list(&mut tx, &oidc.issuer, organisation).await?;
     let mut identity_by_user: BTreeMap<UserId, Identity> =
         sso_identities.into_iter().map(|identity| (identity.user_id, identity)).collect();

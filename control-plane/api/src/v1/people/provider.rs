@@ -67,7 +67,7 @@ pub(in crate::v1) async fn require_provider(
     settings: &OidcSettings,
     caller: &Caller,
 ) -> Result<(), Problem> {
-    if methods::has_provider(tx, settings, caller.organisation).await? {
+    if methods::has_sso_provider(tx, settings, caller.organisation).await? {
         Ok(())
     } else {
         Err(Problem::conflict("this organisation has no sign-in provider"))

@@ -39,9 +39,9 @@ pub(super) async fn get(
     Scraper(organisation): Scraper,
 ) -> Result<Response, Problem> {
     let permit = SCRAPE_PERMITS.acquire().await.map_err(Problem::internal)?;
-    let (readings, gauges) = collect_metrics(&api, organisation).await?;
+    let (samples, gauges) = collect_metrics(&api, organisation).await?;
     let chunks =
-        stream::iter(encode_samples(readings).chain(gauges.into_iter().map(|gauge| gauge.text)))
+        stream::iter(encode_samples(samples).chain(gauges.into_iter().map(|gauge| gauge.text)))
             .map(move |chunk| {
                 // Hold the permit until the response has been fully sent or cancelled.
                 let _permit = &permit;
@@ -61,16 +61,16 @@ async fn collect_metrics(
 ) -> Result<(Vec<ProbeSample>, Vec<Gauge>), Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let mut readings = Vec::new();
+    let mut samples = Vec::new();
     let mut cursor = String::new();
     let mut info = Gauge::new("probe_monitor_info", "An enabled monitor, with its labels.");
 
     loop {
         let page = monitors::list_page(&mut tx, organisation, &cursor, SCRAPE_BATCH_SIZE).await?;
-        let Some(last) = page.last() else { break };
-        cursor.clone_from(&last.spec.name);
+        let Some(last_monitor) = page.last() else { break };
+        cursor.clone_from(&last_monitor.spec.name);
         let ids: Vec<MonitorId> = page.iter().map(|monitor| monitor.id).collect();
-        let mut recent = states::load_recent_checks(&mut tx, organisation, &ids).await?;
+        let mut recent_checks_by_monitor = states::load_recent_checks(&mut tx, organisation, &ids).await?;
         let results = results::load_current(&mut tx, organisation, ids).await?;
 
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
@@ -79,13 +79,13 @@ async fn collect_metrics(
             info.add_info(&base_labels, &monitor.spec.labels);
             let regions =
                 results.range((monitor.id, RegionId::nil())..=(monitor.id, RegionId::max()));
-            let recent = recent.remove(&monitor.id).unwrap_or_default();
+            let recent_checks = recent_checks_by_monitor.remove(&monitor.id).unwrap_or_default();
             let age_ms = u64::try_from((now - monitor.created_at).as_millis()).unwrap_or(0);
-            let rounds = u128::from(age_ms) / monitor.spec.interval.0.as_millis().max(1);
-            let rounds = u32::try_from(rounds).unwrap_or(u32::MAX);
+            let elapsed_intervals = u128::from(age_ms) / monitor.spec.interval.0.as_millis().max(1);
+            let elapsed_intervals = u32::try_from(elapsed_intervals).unwrap_or(u32::MAX);
             let policy = &monitor.spec.policy;
-            readings.extend(regions.filter_map(|((_, region_id), result)| {
-                let compute_ratio = |_| recent.success_ratio(*region_id, policy.fail_after, rounds);
+            samples.extend(regions.filter_map(|((_, region_id), result)| {
+                let compute_ratio = |_| recent_checks.success_ratio(*region_id, policy.fail_after, elapsed_intervals);
                 let success_ratio = policy.failure_rate.0.map(compute_ratio);
                 result_to_metrics(monitor, result, success_ratio, now)
             }));
@@ -94,7 +94,7 @@ async fn collect_metrics(
 
     let mut gauges = super::objectives::collect_gauges(&mut tx, organisation, now).await?;
     gauges.push(info);
-    Ok((readings, gauges))
+    Ok((samples, gauges))
 }
 
 /// Converts a check result to metric values. Returns `None` if the result is stale.
@@ -113,7 +113,7 @@ fn result_to_metrics(
     let duration_us =
         result.ended_us.saturating_since(result.started_us).as_micros().max(0).unsigned_abs();
     let details = result.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
-    let latest = LatestProbeResult {
+    let latest_result = LatestProbeResult {
         kind: monitor.spec.kind,
         outcome: result.outcome,
         duration: Duration::from_micros(duration_us),
@@ -124,5 +124,5 @@ fn result_to_metrics(
         certificate_expires_s: result.certificate_expires_s,
         details: details.as_ref().map(Details::from_wire),
     };
-    ProbeSample::new(&monitor.spec.name, &result.region, latest)
+    ProbeSample::new(&monitor.spec.name, &result.region, latest_result)
 }

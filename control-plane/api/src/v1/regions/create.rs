@@ -41,13 +41,13 @@ pub(super) async fn create(
         return Err(Problem::invalid_field("name", NAME_RULE));
     }
 
-    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(create) => create,
+    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(operation) => operation,
         BeginOutcome::Replayed(response) => return Ok(response),
     };
     let organisation = caller.organisation;
-    let tx = &mut create.tx;
-    let now = create.now;
+    let tx = &mut operation.tx;
+    let now = operation.now;
     if regions::count(tx, organisation).await? >= limits::MAX_REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }
@@ -68,7 +68,7 @@ pub(super) async fn create(
         region.is_private = private;
     }
 
-    let response = create.finish(&api, &types::Region::from_stored(region)).await?;
-    api.shared.wake.planner.notify_one();
+    let response = operation.finish(&api, &types::Region::from_stored(region)).await?;
+    api.shared.wake_signals.planner.notify_one();
     Ok(response)
 }

@@ -17,9 +17,9 @@ pub(super) async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::Region>, Problem> {
-    let after = query.decode_cursor()?.unwrap_or_default();
+    let after_name = query.decode_cursor()?.unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
     let rows =
-        regions::list_page(&mut tx, caller.organisation, &after, query.fetch_limit()?).await?;
+        regions::list_page(&mut tx, caller.organisation, &after_name, query.fetch_limit()?).await?;
     Ok(Paged::new(rows, &query, |region| region.name.clone())?.map(types::Region::from_stored))
 }

@@ -35,58 +35,58 @@ pub(super) async fn patch(
 
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let before = regions::lock(&mut tx, organisation, id).await?;
-    let before = before.filter(|region| region.retired_at.is_none());
-    let before = before.ok_or_else(|| Problem::not_found("region"))?;
-    let after = Region {
-        name: name.unwrap_or_else(|| before.name.clone()),
-        is_private: private.unwrap_or(before.is_private),
-        ..before.clone()
+    let old_region = regions::lock(&mut tx, organisation, id).await?;
+    let old_region = old_region.filter(|region| region.retired_at.is_none());
+    let old_region = old_region.ok_or_else(|| Problem::not_found("region"))?;
+    let new_region = Region {
+        name: name.unwrap_or_else(|| old_region.name.clone()),
+        is_private: private.unwrap_or(old_region.is_private),
+        ..old_region.clone()
     };
-    if after == before {
-        return Ok(Json(FromStored::from_stored(after)));
+    if new_region == old_region {
+        return Ok(Json(FromStored::from_stored(new_region)));
     }
 
     let now = tx.now().await?;
-    regions::set_private(&mut tx, organisation, id, after.is_private, now).await?;
-    if after.name != before.name {
-        if regions::find_by_name(&mut tx, organisation, &after.name).await?.is_some() {
+    regions::set_private(&mut tx, organisation, id, new_region.is_private, now).await?;
+    if new_region.name != old_region.name {
+        if regions::find_by_name(&mut tx, organisation, &new_region.name).await?.is_some() {
             return Err(Problem::field_conflict(
                 "name",
                 "is the name of another region, perhaps a retired one",
             ));
         }
-        let referrers = monitors::referencing_region(&mut tx, organisation, &before.name).await?;
+        let referrers = monitors::referencing_region(&mut tx, organisation, &old_region.name).await?;
         let mut ctx = Context { tx: &mut tx, caller, now };
         rename_in_monitors(
             &mut ctx,
             &api.shared.keys,
             &referrers,
             REGIONS_FIELD,
-            &before.name, &after.name,
+            &old_region.name, &new_region.name,
         )
         .await?;
         crate::v1::status_pages::propagate_region_rename(
             &mut tx,
             caller,
-            &before.name, &after.name,
+            &old_region.name, &new_region.name,
         )
         .await?;
-        regions::rename(&mut tx, organisation, &before, &after.name, now).await?;
+        regions::rename(&mut tx, organisation, &old_region, &new_region.name, now).await?;
     }
 
-    let [old, new] = [&before, &after]
+    let [old_fields, new_fields] = [&old_region, &new_region]
         .map(|region| [Field::Name(&region.name), Field::Private(region.is_private)]);
-    let changes = Diff::between(&old, &new);
+    let changes = Diff::between(&old_fields, &new_fields);
     let entry = AuditEvent {
         action: "changed",
         kind: "region",
         id: id.to_string(),
-        name: &after.name,
+        name: &new_region.name,
         changes,
     };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
-    api.shared.wake.planner.notify_one();
-    Ok(Json(FromStored::from_stored(after)))
+    api.shared.wake_signals.planner.notify_one();
+    Ok(Json(FromStored::from_stored(new_region)))
 }

@@ -42,6 +42,6 @@ pub(super) async fn retire(
     regions::set_retired(&mut tx, organisation, id, Some(now)).await?;
     audit::record_action(&mut tx, &caller, "retired", ("region", id, &region.name)).await?;
     tx.commit().await?;
-    api.shared.wake.planner.notify_one();
+    api.shared.wake_signals.planner.notify_one();
     Ok(StatusCode::NO_CONTENT)
 }

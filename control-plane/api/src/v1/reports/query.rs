@@ -153,17 +153,17 @@ impl ReportQuery {
             _ if period.start >= now => {
                 Err(Problem::invalid_field(field, "must not be in the future"))
             }
-            clamped if clamped.is_empty() => Err(Problem::invalid_field(
+            clamped_period if clamped_period.is_empty() => Err(Problem::invalid_field(
                 "to",
                 "must be after `from`; it is the first moment that is left out",
             )),
-            clamped if clamped.end - clamped.start > MAX_UPTIME_DAYS * DAY => {
+            clamped_period if clamped_period.end - clamped_period.start > MAX_UPTIME_DAYS * DAY => {
                 Err(Problem::invalid_field(
                     "from",
                     format!("must be within {MAX_UPTIME_DAYS} days of `to`"),
                 ))
             }
-            clamped => Ok(clamped),
+            clamped_period => Ok(clamped_period),
         }
     }
 }

@@ -104,8 +104,8 @@ impl CrudResource for types::Route {
     const NAME: &'static str = "route";
     const LIMIT: (i64, &'static str) = (limits::MAX_ROUTES, "routes");
 
-    async fn build_row(ctx: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
-        let RouteBody { name, matches, channels, escalate, hours } = new;
+    async fn build_row(ctx: &mut Context<'_>, request: RouteBody) -> Result<StoredRoute, Problem> {
+        let RouteBody { name, matches, channels, escalate, hours } = request;
         let route = Route { name, matcher: convert_match(matches), channels, escalate, hours };
         let id = hyperverge_control_base::clock::new_id();
         let now = ctx.now;
@@ -151,17 +151,17 @@ impl CrudResource for types::Route {
         rows: Vec<StoredRoute>,
     ) -> Result<Vec<Self>, StoreError> {
         let owners = ctx.load_sources("Route", &rows).await?;
-        let to_response = |stored: StoredRoute| Self {
-            id: stored.id.as_uuid(),
-            source: owners.get(&stored.id).cloned(),
-            name: stored.route.name,
-            matches: stored.route.matcher.into(),
-            channels: stored.route.channels,
-            escalate: stored.route.escalate.into(),
-            hours: stored.route.hours.into(),
-            revision: stored.revision,
-            created_at: ApiTimestamp::from(stored.created_at),
-            updated_at: ApiTimestamp::from(stored.updated_at),
+        let to_response = |row: StoredRoute| Self {
+            id: row.id.as_uuid(),
+            source: owners.get(&row.id).cloned(),
+            name: row.route.name,
+            matches: row.route.matcher.into(),
+            channels: row.route.channels,
+            escalate: row.route.escalate.into(),
+            hours: row.route.hours.into(),
+            revision: row.revision,
+            created_at: ApiTimestamp::from(row.created_at),
+            updated_at: ApiTimestamp::from(row.updated_at),
         };
         Ok(rows.into_iter().map(to_response).collect())
     }
@@ -192,8 +192,8 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.parse_create(&returned::ROUTE)?;
-    resource::create::<types::Route>(&api, caller, request, &body.0, new).await
+    let draft = body.parse_create(&returned::ROUTE)?;
+    resource::create::<types::Route>(&api, caller, request, &body.0, draft).await
 }
 
 /// Returns a route.
@@ -262,13 +262,13 @@ async fn delete(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<types::Route>(&mut tx, caller, id, &preconditions).await?;
-    delete_locked(&mut tx, caller, row).await?;
+    delete_locked_route(&mut tx, caller, row).await?;
     tx.commit().await?;
-    api.shared.wake.correlator.notify_one();
+    api.shared.wake_signals.correlator.notify_one();
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn delete_locked(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Problem> {
+async fn delete_locked_route(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Problem> {
     let id = row.id;
     resource::audit_deletion::<types::Route>(tx, caller, row).await?;
     routes::delete(tx, caller.organisation, id).await?;
@@ -288,28 +288,28 @@ impl ManagedResource for Routes {
         body: JsonBody,
         existing_id: Option<RouteId>,
     ) -> Result<UpsertOutcome, Problem> {
-        let mut desired: Value = body.parse()?;
-        let name = to_slug(desired["name"].as_str().unwrap_or_default().to_owned());
-        let existing = ROUTES.lock_optional(tx, caller.organisation, existing_id).await?;
+        let mut desired_route: Value = body.parse()?;
+        let name = to_slug(desired_route["name"].as_str().unwrap_or_default().to_owned());
+        let existing_row = ROUTES.lock_optional(tx, caller.organisation, existing_id).await?;
 
         // Reset fields that the file omits to their defaults.
         for field in ["match", "escalate", "hours"] {
-            if desired.get(field).is_none() {
-                desired[field] = Value::Null;
+            if desired_route.get(field).is_none() {
+                desired_route[field] = Value::Null;
             }
         }
 
-        let change_body = JsonBody(desired.to_string().into());
+        let change_body = JsonBody(desired_route.to_string().into());
         let parse_new = || body.parse_create(&returned::ROUTE);
         let parse_change = |id| Ok(change_body.parse_update(&returned::ROUTE, id)?.1);
-        resource::upsert::<types::Route>(tx, caller, name, existing, (parse_new, parse_change))
+        resource::upsert::<types::Route>(tx, caller, name, existing_row, (parse_new, parse_change))
             .await
     }
 
     async fn delete(tx: &mut Tx, caller: Caller, id: RouteId) -> Result<Option<String>, Problem> {
         let Some(row) = ROUTES.lock(tx, caller.organisation, id).await? else { return Ok(None) };
         let name = row.route.name.clone();
-        delete_locked(tx, caller, row).await?;
+        delete_locked_route(tx, caller, row).await?;
         Ok(Some(name))
     }
 }

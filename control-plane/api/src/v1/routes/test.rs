@@ -36,26 +36,26 @@ pub(super) async fn test(
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let requested_time = request.value.at;
-    let (facts, notify) = build_test_incident(&mut tx, organisation, request).await?;
+    let (incident, monitor_channels) = build_test_incident(&mut tx, organisation, request).await?;
     let now = requested_time.map_or(tx.now().await?, Timestamp::from);
     let suppressions = suppressions::list_active(&mut tx, organisation, now).await?;
     let mut routes = routes::list_all(&mut tx, organisation).await?;
 
     // Latency anomalies open a separate incident for each route's label set. Adjust the matching
     // routes so that one test incident represents all of those incidents.
-    for route in routes.iter_mut().filter(|_| facts.subject == SubjectKind::Latency) {
-        if has_labels(&facts.labels, &route.matcher.labels) {
-            route.matcher.labels.clone_from(&facts.labels);
+    for route in routes.iter_mut().filter(|_| incident.subject == SubjectKind::Latency) {
+        if has_labels(&incident.labels, &route.matcher.labels) {
+            route.matcher.labels.clone_from(&incident.labels);
         }
     }
 
     let (recipient_kind, mut channels, mut reason) = match select_recipients(
-        &notify,
+        &monitor_channels,
         routes.iter().filter(|route| route.active_since(now).is_some()),
-        &facts,
+        &incident,
     ) {
         Recipients::Channels(names) => (RouteRecipients::Channels, names, None),
-        Recipients::Nobody { reason: why } => (RouteRecipients::Nobody, Vec::new(), Some(why)),
+        Recipients::Nobody { reason: explanation } => (RouteRecipients::Nobody, Vec::new(), Some(explanation)),
         Recipients::Defaults => {
             let defaults = channels::list_defaults(&mut tx, organisation).await?;
             let names: Vec<String> = defaults.into_iter().map(|channel| channel.name).collect();
@@ -64,37 +64,37 @@ pub(super) async fn test(
         }
     };
 
-    let disabled = channels::list_all(&mut tx, organisation)
+    let disabled_channels = channels::list_all(&mut tx, organisation)
         .await?
         .into_iter()
         .filter(|channel| channel.disabled_reason.is_some());
-    let disabled: Vec<String> =
-        disabled.map(|channel| channel.name).filter(|name| channels.contains(name)).collect();
-    if !disabled.is_empty() {
-        channels.retain(|name| !disabled.contains(name));
+    let disabled_names: Vec<String> =
+        disabled_channels.map(|channel| channel.name).filter(|name| channels.contains(name)).collect();
+    if !disabled_names.is_empty() {
+        channels.retain(|name| !disabled_names.contains(name));
         reason = Some(format!(
             "{} {} disabled",
-            disabled.join(", "),
-            if disabled.len() == 1 { "is" } else { "are" }
+            disabled_names.join(", "),
+            if disabled_names.len() == 1 { "is" } else { "are" }
         ));
     }
-    let recipient_kind = if channels.is_empty() && !disabled.is_empty() {
+    let recipient_kind = if channels.is_empty() && !disabled_names.is_empty() {
         RouteRecipients::Nobody
     } else {
         recipient_kind
     };
 
     Ok(Json(types::RouteTestResult {
-        quiet: facts.is_low_priority(),
-        severity: facts.severity.into(),
-        verdict: facts.verdict.into(),
-        scope: facts.scope.into(),
-        subject: facts.subject.as_str().to_owned(),
+        quiet: incident.is_low_priority(),
+        severity: incident.severity.into(),
+        verdict: incident.verdict.into(),
+        scope: incident.scope.into(),
+        subject: incident.subject.as_str().to_owned(),
         told: recipient_kind.into(),
         channels,
         why: reason,
-        hold: matching_suppression(&suppressions, &facts, now).map(FromStored::from_stored),
-        routes: routes.into_iter().map(|route| evaluate_route(route, &facts, now)).collect(),
+        hold: matching_suppression(&suppressions, &incident, now).map(FromStored::from_stored),
+        routes: routes.into_iter().map(|route| evaluate_route(route, &incident, now)).collect(),
     }))
 }
 
@@ -126,22 +126,22 @@ async fn build_test_incident(
     if !matches!(verdict, Verdict::Down | Verdict::Degraded) {
         errors.push(FieldProblem::new("verdict", "must be down or degraded"));
     }
-    let labels = draft.value.labels.iter().flat_map(|labels| check_labels(labels, "labels"));
-    errors.extend(labels);
+    let label_errors = draft.value.labels.iter().flat_map(|label_errors| check_labels(label_errors, "labels"));
+    errors.extend(label_errors);
     let request = draft.into_result(errors).map_err(Problem::invalid)?;
 
     let scope = request.scope.unwrap_or(Scope::Global);
-    let (monitor_labels, notify) =
+    let (monitor_labels, monitor_channels) =
         monitor.map(|monitor| (monitor.spec.labels, monitor.spec.notify)).unwrap_or_default();
     let labels = request.labels.unwrap_or(monitor_labels);
     let severity = request.severity.unwrap_or_else(|| severity(verdict, scope, &labels));
     let name = request.monitor.unwrap_or_default();
-    Ok((IncidentAttributes { subject, name, labels, severity, verdict, scope }, notify))
+    Ok((IncidentAttributes { subject, name, labels, severity, verdict, scope }, monitor_channels))
 }
 
-fn evaluate_route(route: Route, facts: &IncidentAttributes, now: Timestamp) -> types::RouteOutcome {
+fn evaluate_route(route: Route, incident: &IncidentAttributes, now: Timestamp) -> types::RouteOutcome {
     let mut reasons: Vec<String> =
-        route.matcher.mismatches(facts).iter().map(ToString::to_string).collect();
+        route.matcher.mismatches(incident).iter().map(ToString::to_string).collect();
     if route.active_since(now).is_none() {
         reasons.push("the time is outside its hours".to_owned());
     }

@@ -1,8 +1,8 @@
 //! Applies secrets defined in configuration files.
 
 use super::create::insert;
-use super::delete::delete_locked;
-use super::revision::{SecretChange, update_locked};
+use super::delete::delete_locked_secret;
+use super::revision::{SecretChange, update_locked_secret};
 use crate::input::JsonBody;
 use crate::resource::audit_change;
 use crate::v1::apply::UpsertOutcome;
@@ -29,9 +29,9 @@ impl Secrets {
     ) -> Result<UpsertOutcome, Problem> {
         let organisation = caller.organisation;
         let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;
-        if let Some(before) = SECRETS.lock_optional(tx, organisation, existing_id).await? {
+        if let Some(old_row) = SECRETS.lock_optional(tx, organisation, existing_id).await? {
             let change = (draft.map(SecretChange::from), values);
-            let (secret, changes) = update_locked(tx, api, caller, before, change).await?;
+            let (secret, changes) = update_locked_secret(tx, api, caller, old_row, change).await?;
             return Ok(UpsertOutcome {
                 id: Some(secret.id),
                 name: secret.name,
@@ -64,7 +64,7 @@ impl Secrets {
         if caller.role < Role::Admin {
             return Err(Problem::forbidden("only admins delete a secret"));
         }
-        delete_locked(tx, &caller, &row).await?;
+        delete_locked_secret(tx, &caller, &row).await?;
         Ok(Some(row.name))
     }
 }

@@ -1,6 +1,6 @@
 //! `PUT` and `PATCH /secrets/{id}`.
 
-use super::revision::{SecretChange, propagate_changes, update_locked};
+use super::revision::{SecretChange, propagate_changes, update_locked_secret};
 use super::{fetch_external_values, lock_secret, response_with_etag};
 use crate::caller::Editor;
 use crate::input::{Id, JsonBody};
@@ -59,14 +59,14 @@ async fn update_secret<T: DeserializeOwned + Into<SecretChange>>(
     let values = fetch_external_values(api, caller, sources).await;
 
     let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let before = lock_secret(&mut tx, organisation, id).await?;
-    preconditions.require(before.revision)?;
-    body_revision.require(before.revision)?;
-    let (secret, changes) = update_locked(&mut tx, api, caller, before, (change, &values)).await?;
+    let old_row = lock_secret(&mut tx, organisation, id).await?;
+    preconditions.require(old_row.revision)?;
+    body_revision.require(old_row.revision)?;
+    let (secret, changes) = update_locked_secret(&mut tx, api, caller, old_row, (change, &values)).await?;
     propagate_changes(&mut tx, api, (organisation, id), &changes).await?;
     tx.commit().await?;
 
-    api.shared.wake.planner.notify_one();
-    api.shared.wake.delivery.notify_one();
+    api.shared.wake_signals.planner.notify_one();
+    api.shared.wake_signals.delivery.notify_one();
     Ok(response_with_etag(&secret))
 }

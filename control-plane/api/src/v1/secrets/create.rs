@@ -30,12 +30,12 @@ pub(super) async fn create(
     let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;
     let values =
         fetch_external_values(&api, caller, draft.value.source.iter().cloned().collect()).await;
-    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(create) => create,
+    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(operation) => operation,
         BeginOutcome::Replayed(response) => return Ok(response),
     };
-    let secret = insert(&mut create.tx, &api, caller.organisation, draft, &values).await?;
-    create.finish(&api, &secret).await
+    let secret = insert(&mut operation.tx, &api, caller.organisation, draft, &values).await?;
+    operation.finish(&api, &secret).await
 }
 
 /// Validates and stores a new secret.
@@ -47,7 +47,7 @@ pub(super) async fn insert(
     values: &SourceValues,
 ) -> Result<types::Secret, Problem> {
     let now = tx.now().await?;
-    let empty = StoredSecret {
+    let empty_row = StoredSecret {
         id: hyperverge_control_base::clock::new_id(),
         name: String::new(),
         hosts: Vec::new(),
@@ -62,7 +62,7 @@ pub(super) async fn insert(
         updated_at: now,
     };
 
-    let row = apply_change(api, organisation, empty, draft.map(SecretChange::from), values, now)?;
+    let row = apply_change(api, organisation, empty_row, draft.map(SecretChange::from), values, now)?;
     if SECRETS.count(tx, organisation, Vec::new()).await? >= limits::MAX_SECRETS {
         let detail = format!("an organisation may have at most {} secrets", limits::MAX_SECRETS);
         return Err(Problem::conflict(detail));

@@ -26,13 +26,13 @@ pub(super) async fn delete(
     let mut tx = api.shared.store.begin().await?;
     let row = lock_secret(&mut tx, caller.organisation, id).await?;
     preconditions.require(row.revision)?;
-    delete_locked(&mut tx, &caller, &row).await?;
+    delete_locked_secret(&mut tx, &caller, &row).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Deletes a secret that the caller has already locked.
-pub(super) async fn delete_locked(
+pub(super) async fn delete_locked_secret(
     tx: &mut Tx,
     caller: &Caller,
     row: &StoredSecret,

@@ -19,11 +19,11 @@ pub(super) async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::Secret>, Problem> {
-    let after = query.cursor_id()?;
+    let after_id = query.cursor_id()?;
     let limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let mut secrets = Vec::new();
-    for row in SECRETS.list(&mut tx, caller.organisation, after, limit, Vec::new()).await? {
+    for row in SECRETS.list(&mut tx, caller.organisation, after_id, limit, Vec::new()).await? {
         secrets.push(load_secret_view(&mut tx, caller.organisation, row).await?);
     }
     Paged::new(secrets, &query, |secret| secret.id.to_string())

@@ -30,27 +30,27 @@ pub(in crate::v1) async fn load_referenced_secrets(
     keys: &Keys,
     organisation: OrganisationId,
     references: &SecretReferences,
-    stored: Option<(impl Id, SecretReferences)>,
+    stored_resource: Option<(impl Id, SecretReferences)>,
 ) -> Result<ResolvedSecrets, StoreError> {
-    let mut resolved = ResolvedSecrets::default();
-    let already_used = match &stored {
+    let mut resolved_secrets = ResolvedSecrets::default();
+    let secrets_in_use = match &stored_resource {
         Some((owner, _)) if !references.is_empty() => {
             uses::list_secrets(tx, organisation, *owner).await?
         }
         _ => Vec::new(),
     };
 
-    let mut seen = BTreeSet::new();
+    let mut seen_names = BTreeSet::new();
     for (field, name) in
-        references.iter().filter(|(_, name)| seen.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1)
+        references.iter().filter(|(_, name)| seen_names.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1)
     {
         let mut add_error =
-            |message: &str| resolved.problems.push(FieldProblem::new(field, message));
-        let is_existing_reference = stored
+            |message: &str| resolved_secrets.problems.push(FieldProblem::new(field, message));
+        let is_existing_reference = stored_resource
             .iter()
-            .flat_map(|(_, previous)| previous)
+            .flat_map(|(_, previous_references)| previous_references)
             .any(|(_, previous_name)| previous_name == name);
-        let row = match already_used.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
+        let row = match secrets_in_use.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
             Some(row) => Some(row.clone()),
             None if is_existing_reference => continue,
             None if is_valid_name(name) => {
@@ -60,7 +60,7 @@ pub(in crate::v1) async fn load_referenced_secrets(
         };
 
         match row.map(|row| (row.id, row.decrypt(keys, organisation))) {
-            _ if resolved.ids.len() == MAX_SECRETS_PER_RESOURCE => {
+            _ if resolved_secrets.ids.len() == MAX_SECRETS_PER_RESOURCE => {
                 add_error(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets"))
             }
             None => add_error("names a secret that does not exist"),
@@ -68,10 +68,10 @@ pub(in crate::v1) async fn load_referenced_secrets(
                 add_error("names a secret that cannot be decrypted; enter its value again")
             }
             Some((id, Ok(secret))) => {
-                resolved.ids.push(id);
-                resolved.secrets.insert(name.clone(), secret);
+                resolved_secrets.ids.push(id);
+                resolved_secrets.secrets.insert(name.clone(), secret);
             }
         }
     }
-    Ok(resolved)
+    Ok(resolved_secrets)
 }

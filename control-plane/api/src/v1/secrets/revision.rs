@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::secrets::named::{
-    NAME_RULE, is_valid_name, normalise_hosts, normalise_value,
+    INVALID_NAME_MESSAGE, is_valid_name, normalise_hosts, normalise_value,
 };
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_core::time::Timestamp;
@@ -47,11 +47,11 @@ impl From<types::NewNamedSecret> for SecretChange {
 
 /// Updates a secret that the caller has already locked. Returns the updated secret and the changed
 /// fields, which must then be passed to [`propagate_changes`].
-pub(super) async fn update_locked(
+pub(super) async fn update_locked_secret(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
-    before: StoredSecret,
+    old_row: StoredSecret,
     (change, values): (Draft<SecretChange>, &SourceValues),
 ) -> Result<(types::Secret, Changes), Problem> {
     let organisation = caller.organisation;
@@ -64,43 +64,43 @@ pub(super) async fn update_locked(
         .as_ref()
         .map(|source| source.as_ref().and_then(|source| source.parse().ok()));
     let current_source =
-        before.source.as_ref().and_then(|source| source.parse::<SecretSource>().ok());
+        old_row.source.as_ref().and_then(|source| source.parse::<SecretSource>().ok());
     if caller.role < Role::Admin && source.is_some_and(|source| source != current_source) {
         return Err(forbidden());
     }
 
-    let mut row = apply_change(api, organisation, before.clone(), change, values, now)?;
-    if caller.role < Role::Admin && (&row.name, &row.hosts) != (&before.name, &before.hosts) {
+    let mut row = apply_change(api, organisation, old_row.clone(), change, values, now)?;
+    if caller.role < Role::Admin && (&row.name, &row.hosts) != (&old_row.name, &old_row.hosts) {
         return Err(forbidden());
     }
 
-    let old = load_secret_view(tx, organisation, before.clone()).await?;
-    if row == before {
-        return Ok((old, Changes::new()));
+    let old_secret = load_secret_view(tx, organisation, old_row.clone()).await?;
+    if row == old_row {
+        return Ok((old_secret, Changes::new()));
     }
-    if !row.name.eq_ignore_ascii_case(&before.name) {
+    if !row.name.eq_ignore_ascii_case(&old_row.name) {
         require_unused(tx, organisation, row.id, "renamed").await?;
     }
 
     row.bump_revision(now);
     SECRETS.update(tx, organisation, &row).await.map_err(map_name_conflict)?;
-    let has_new_value = row.sealed_value != before.sealed_value;
-    let new = load_secret_view(tx, organisation, row).await?;
+    let has_new_value = row.sealed_value != old_row.sealed_value;
+    let new_secret = load_secret_view(tx, organisation, row).await?;
 
-    let mut changes = Diff::between(&old, &new);
+    let mut changes = Diff::between(&old_secret, &new_secret);
     if has_new_value {
         changes.add_secret_change("value");
     }
-    let id = new.id.to_string();
+    let id = new_secret.id.to_string();
     let entry = AuditEvent {
         action: "changed",
         kind: "secret",
         id,
-        name: &new.name,
+        name: &new_secret.name,
         changes: changes.clone(),
     };
     audit::record(tx, &caller, entry).await?;
-    Ok((new, changes.into()))
+    Ok((new_secret, changes.into()))
 }
 
 /// Validates a secret's `changes` against the monitors and channels that use it, and updates them
@@ -119,9 +119,9 @@ pub(in crate::v1) async fn propagate_changes(
     propagate_to_owners(tx, &api.shared.keys, secret, value_changed).await.map_err(|error| {
         match error {
             PropagateError::Store(error) => error.into(),
-            invalid => Problem::invalid_field(
+            validation_error => Problem::invalid_field(
                 if hosts_changed { "hosts" } else { "value" },
-                invalid.to_string(),
+                validation_error.to_string(),
             ),
         }
     })
@@ -138,7 +138,7 @@ pub(super) fn apply_change(
     let change = &draft.value;
     let mut problems = Vec::new();
     row.name = change.name.as_deref().map_or(row.name, |name| name.trim().to_owned());
-    problems.extend((!is_valid_name(&row.name)).then(|| FieldProblem::new("name", NAME_RULE)));
+    problems.extend((!is_valid_name(&row.name)).then(|| FieldProblem::new("name", INVALID_NAME_MESSAGE)));
     match change.hosts.as_deref().map(normalise_hosts) {
         Some(Ok(hosts)) => row.hosts = hosts,
         Some(Err(errors)) => problems.extend(errors),

@@ -1,7 +1,7 @@
 //! Applies status pages defined in configuration files.
 
 use super::body::{parse_new_page, parse_page_change};
-use super::delete_locked;
+use super::delete_locked_page;
 use crate::input::JsonBody;
 use crate::v1::apply::{ManagedResource, UpsertOutcome};
 use crate::{Api, Problem, resource};
@@ -26,8 +26,8 @@ impl ManagedResource for StatusPages {
         body: JsonBody,
         existing_id: Option<StatusPageId>,
     ) -> Result<UpsertOutcome, Problem> {
-        let mut desired: Value = body.parse()?;
-        let name = to_slug(desired["name"].as_str().unwrap_or_default().to_owned());
+        let mut desired_page: Value = body.parse()?;
+        let name = to_slug(desired_page["name"].as_str().unwrap_or_default().to_owned());
 
         // Reset fields that the file omits to their defaults, except for the password.
         let empty_list = || Value::Array(Vec::new());
@@ -44,15 +44,15 @@ impl ManagedResource for StatusPages {
             ("links", empty_list()),
             ("embed_in", empty_list()),
         ] {
-            if desired.get(field).is_none_or(Value::is_null) {
-                desired[field] = default;
+            if desired_page.get(field).is_none_or(Value::is_null) {
+                desired_page[field] = default;
             }
         }
 
-        let existing = STATUS_PAGES.lock_optional(tx, caller.organisation, existing_id).await?;
-        let Some(row) = existing else {
-            let new = parse_new_page(api, &body).await;
-            let parsers = (|| new, |_| Err(Problem::not_found("status page")));
+        let existing_row = STATUS_PAGES.lock_optional(tx, caller.organisation, existing_id).await?;
+        let Some(row) = existing_row else {
+            let draft = parse_new_page(api, &body).await;
+            let parsers = (|| draft, |_| Err(Problem::not_found("status page")));
             return resource::upsert::<types::StatusPage>(tx, caller, name, None, parsers).await;
         };
 
@@ -60,10 +60,10 @@ impl ManagedResource for StatusPages {
         // Ignore the password in a viewer's dry run, so that the result can't reveal whether a
         // guess is correct.
         if caller.role < Role::Editor && stored_password.is_some() {
-            desired["password"] = MARKER.into();
+            desired_page["password"] = MARKER.into();
         }
         let change =
-            parse_page_change(api, &JsonBody(desired.to_string().into()), row.id, stored_password)
+            parse_page_change(api, &JsonBody(desired_page.to_string().into()), row.id, stored_password)
                 .await?;
         let parsers = (|| Err(Problem::not_found("status page")), |_| Ok(change.1));
         resource::upsert::<types::StatusPage>(tx, caller, name, Some(row), parsers).await
@@ -78,7 +78,7 @@ impl ManagedResource for StatusPages {
             return Ok(None);
         };
         let name = row.page.name.clone();
-        delete_locked(tx, caller, row).await?;
+        delete_locked_page(tx, caller, row).await?;
         Ok(Some(name))
     }
 }

@@ -58,9 +58,9 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = parse_new_page(&api, &body).await?;
+    let draft = parse_new_page(&api, &body).await?;
     let response =
-        resource::create::<types::StatusPage>(&api, caller, request, &body.0, new).await?;
+        resource::create::<types::StatusPage>(&api, caller, request, &body.0, draft).await?;
     api.shared.status_pages.invalidate();
     Ok(response)
 }
@@ -117,9 +117,9 @@ async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let stored =
+    let stored_page =
         STATUS_PAGES.get(&mut api.shared.store.read().await?, caller.organisation, id).await?;
-    let password = stored.ok_or_else(|| Problem::not_found("status page"))?.page.password;
+    let password = stored_page.ok_or_else(|| Problem::not_found("status page"))?.page.password;
     let change = parse_page_change(&api, &body, id, password.as_ref()).await?;
     let response =
         resource::update::<types::StatusPage>(&api, caller, id, &preconditions, change).await?;
@@ -140,13 +140,13 @@ async fn delete(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<types::StatusPage>(&mut tx, caller, id, &preconditions).await?;
-    delete_locked(&mut tx, caller, row).await?;
+    delete_locked_page(&mut tx, caller, row).await?;
     tx.commit().await?;
     api.shared.status_pages.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn delete_locked(tx: &mut Tx, caller: Caller, row: StoredPage) -> Result<(), Problem> {
+async fn delete_locked_page(tx: &mut Tx, caller: Caller, row: StoredPage) -> Result<(), Problem> {
     let id = row.id;
     resource::audit_deletion::<types::StatusPage>(tx, caller, row).await?;
     Ok(status_pages::delete(tx, caller.organisation, id).await?)

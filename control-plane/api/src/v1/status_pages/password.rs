@@ -12,12 +12,12 @@ use hyperverge_protocol::problem::FieldProblem;
 /// stay signed in.
 pub(super) async fn hash_if_set(
     api: &Api,
-    (plaintext, remove): (Option<String>, Option<bool>),
-    stored: Option<&PagePassword>,
+    (plaintext, remove_password): (Option<String>, Option<bool>),
+    stored_password: Option<&PagePassword>,
     problems: &mut Vec<FieldProblem>,
 ) -> Result<Option<PagePassword>, Problem> {
     let change =
-        PasswordChange::from_request(plaintext.as_deref(), remove == Some(true), stored.is_some());
+        PasswordChange::from_request(plaintext.as_deref(), remove_password == Some(true), stored_password.is_some());
     let is_set = change == Ok(PasswordChange::Set);
     problems.extend(change.err());
     let Some(plaintext) = plaintext.filter(|_| is_set) else { return Ok(None) };
@@ -26,10 +26,10 @@ pub(super) async fn hash_if_set(
         return Ok(None);
     }
 
-    if let Some(stored) = stored
-        && api.passwords.verify(plaintext.clone(), Some(stored.hash.clone()), false).await?
+    if let Some(stored_password) = stored_password
+        && api.passwords.verify(plaintext.clone(), Some(stored_password.hash.clone()), false).await?
     {
-        return Ok(Some(stored.clone()));
+        return Ok(Some(stored_password.clone()));
     }
 
     let hash = api.passwords.hash(plaintext).await?;

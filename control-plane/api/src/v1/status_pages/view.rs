@@ -27,11 +27,11 @@ impl CrudResource for types::StatusPage {
 
     async fn build_row(
         ctx: &mut Context<'_>,
-        new: CreateStatusPage,
+        request: CreateStatusPage,
     ) -> Result<StoredPage, Problem> {
         let id = hyperverge_control_base::clock::new_id();
         let now = ctx.now;
-        Ok(StoredPage { id, page: new.into(), revision: 1, created_at: now, updated_at: now })
+        Ok(StoredPage { id, page: request.into(), revision: 1, created_at: now, updated_at: now })
     }
 
     fn apply_update(
@@ -50,8 +50,8 @@ impl CrudResource for types::StatusPage {
         let mut problems = row.page.validate();
         if !is_slug(&row.page.name) {
             // Older versions accepted any name, so only reject an invalid name if it has changed.
-            let stored = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
-            if stored.is_none_or(|stored| stored.page.name != row.page.name) {
+            let stored_row = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
+            if stored_row.is_none_or(|old_row| old_row.page.name != row.page.name) {
                 problems.push(FieldProblem::new("name", NAME_RULE));
             }
         }
@@ -65,24 +65,24 @@ impl CrudResource for types::StatusPage {
             problems.push(FieldProblem::new("host", "is the host of another status page"));
         }
 
-        let stored = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
-        let stored = stored.map(|stored| stored.page).unwrap_or_default();
-        problems.extend(validate_references(ctx, &row.page, &stored).await?);
+        let stored_row = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
+        let stored_page = stored_row.map(|stored_page| stored_page.page).unwrap_or_default();
+        problems.extend(validate_references(ctx, &row.page, &stored_page).await?);
         Ok(problems)
     }
 
     async fn after_write(
         ctx: &mut Context<'_>,
-        before: Option<&StoredPage>,
+        old_row: Option<&StoredPage>,
         row: &StoredPage,
     ) -> Result<(), StoreError> {
         former_names::remove_redirect(ctx.tx, &row.page.name).await?;
-        let Some(before) = before else { return Ok(()) };
-        if before.page.name != row.page.name {
-            former_names::add_redirect(ctx.tx, ctx.caller.organisation, before).await?;
+        let Some(old_row) = old_row else { return Ok(()) };
+        if old_row.page.name != row.page.name {
+            former_names::add_redirect(ctx.tx, ctx.caller.organisation, old_row).await?;
         }
-        let renamed = renamed_components(&before.page, &row.page);
-        status_pages::rename_parts(ctx.tx, ctx.caller.organisation, row.id, &renamed).await
+        let component_renames = renamed_components(&old_row.page, &row.page);
+        status_pages::rename_components(ctx.tx, ctx.caller.organisation, row.id, &component_renames).await
     }
 
     async fn from_rows(
@@ -100,31 +100,31 @@ impl CrudResource for types::StatusPage {
         let is_unknown = |name: &String| !existing_monitors.contains_key(name);
         let owners = ctx.load_sources("StatusPage", &rows).await?;
 
-        let to_response = |stored: StoredPage| Self {
-            source: owners.get(&stored.id).cloned(),
-            id: stored.id.as_uuid(),
-            unknown_monitors: stored.page.monitor_names().into_iter().filter(is_unknown).collect(),
-            name: stored.page.name,
-            title: stored.page.title,
-            published: stored.page.published,
-            host: stored.page.host,
-            networks: stored.page.networks.into(),
-            password: stored.page.password.as_ref().map(|_| MARKER.to_owned()),
-            password_changed_at: stored
+        let to_response = |row: StoredPage| Self {
+            source: owners.get(&row.id).cloned(),
+            id: row.id.as_uuid(),
+            unknown_monitors: row.page.monitor_names().into_iter().filter(is_unknown).collect(),
+            name: row.page.name,
+            title: row.page.title,
+            published: row.page.published,
+            host: row.page.host,
+            networks: row.page.networks.into(),
+            password: row.page.password.as_ref().map(|_| MARKER.to_owned()),
+            password_changed_at: row
                 .page
                 .password
                 .map(|password| ApiTimestamp::from(password.set_at)),
-            parts: convert_all::<_, types::StatusPageComponent>(stored.page.ungrouped).into(),
-            groups: convert_all::<_, types::StatusPageGroup>(stored.page.groups).into(),
-            response_times: stored.page.response_times.into(),
-            maintenance: Some(stored.page.maintenance.into()),
-            logo: stored.page.appearance.logo,
-            colour: stored.page.appearance.colour,
-            links: stored.page.appearance.links.into(),
-            embed_in: stored.page.appearance.embed_in,
-            revision: stored.revision,
-            created_at: ApiTimestamp::from(stored.created_at),
-            updated_at: ApiTimestamp::from(stored.updated_at),
+            parts: convert_all::<_, types::StatusPageComponent>(row.page.ungrouped).into(),
+            groups: convert_all::<_, types::StatusPageGroup>(row.page.groups).into(),
+            response_times: row.page.response_times.into(),
+            maintenance: Some(row.page.maintenance.into()),
+            logo: row.page.appearance.logo,
+            colour: row.page.appearance.colour,
+            links: row.page.appearance.links.into(),
+            embed_in: row.page.appearance.embed_in,
+            revision: row.revision,
+            created_at: ApiTimestamp::from(row.created_at),
+            updated_at: ApiTimestamp::from(row.updated_at),
         };
         Ok(rows.into_iter().map(to_response).collect())
     }
@@ -132,7 +132,7 @@ impl CrudResource for types::StatusPage {
     fn etag(&self) -> HeaderValue {
         let tag = match self.unknown_monitors.as_slice() {
             [] => etag(self.revision),
-            unknown => etag_with_state(self.revision, &short_hash(unknown)),
+            unknown_monitors => etag_with_state(self.revision, &short_hash(unknown_monitors)),
         };
         etag_with_source(tag, self.source.as_ref())
     }
@@ -143,11 +143,11 @@ impl CrudResource for types::StatusPage {
 async fn validate_references(
     ctx: &mut Context<'_>,
     page: &StatusPage,
-    stored: &StatusPage,
+    stored_page: &StatusPage,
 ) -> Result<Vec<FieldProblem>, StoreError> {
     let organisation = ctx.caller.organisation;
     let monitor_names = page.monitor_names();
-    let stored_names = stored.monitor_names();
+    let stored_names = stored_page.monitor_names();
     references::lock_referenced_monitors(
         ctx.tx,
         organisation,
@@ -169,7 +169,7 @@ async fn validate_references(
 
     for (index, entry) in page.response_times.iter().enumerate() {
         let is_stored =
-            stored.response_times.iter().any(|stored_entry| stored_entry.region == entry.region);
+            stored_page.response_times.iter().any(|stored_entry| stored_entry.region == entry.region);
         if !is_stored && regions::find_by_name(ctx.tx, organisation, &entry.region).await?.is_none()
         {
             let message = "names a region that does not exist";
@@ -183,23 +183,23 @@ async fn validate_references(
 pub(in crate::v1) async fn propagate_region_rename(
     tx: &mut Tx,
     caller: Caller,
-    from: &str, to: &str,
+    old_name: &str, to: &str,
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
     let now = tx.now().await?;
     let mut pages =
         STATUS_PAGES.list(tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new()).await?;
-    pages.retain(|row| row.page.response_times.iter().any(|entry| entry.region == from));
+    pages.retain(|row| row.page.response_times.iter().any(|entry| entry.region == old_name));
 
     for candidate in pages {
-        let Some(before) = STATUS_PAGES.lock(tx, organisation, candidate.id).await? else {
+        let Some(old_row) = STATUS_PAGES.lock(tx, organisation, candidate.id).await? else {
             continue;
         };
-        let mut row = before.clone();
-        for entry in row.page.response_times.iter_mut().filter(|entry| entry.region == from) {
+        let mut row = old_row.clone();
+        for entry in row.page.response_times.iter_mut().filter(|entry| entry.region == old_name) {
             to.clone_into(&mut entry.region);
         }
-        resource::save_revision::<types::StatusPage>(&mut Context { tx, caller, now }, before, row)
+        resource::save_revision::<types::StatusPage>(&mut Context { tx, caller, now }, old_row, row)
             .await?;
     }
     Ok(())

@@ -210,7 +210,7 @@ async fn account_changes_revoke_or_downgrade_credentials() {
 }
 
 #[tokio::test]
-async fn transferred_token_survives_removal_of_creator() {
+async fn transferred_api_token_works_after_its_creator_is_removed() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     let app = &fixture.app;
     let owner = &fixture.owner_token;
@@ -240,7 +240,7 @@ async fn transferred_token_survives_removal_of_creator() {
 }
 
 #[tokio::test]
-async fn demoting_inviter_revokes_owner_invitation() {
+async fn demoting_owner_revokes_their_invitations_for_owner_role() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     let app = &fixture.app;
     let (_, email) = app.create_user(fixture.organisation, Role::Owner).await;
@@ -254,6 +254,6 @@ async fn demoting_inviter_revokes_owner_invitation() {
     app.request(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" }))
         .await
         .assert_status(204);
-    let invited = &app.get("/api/v1/people", &fixture.owner_token).await.json()["invited"];
-    assert_eq!((invited.as_array().unwrap().len(), &invited[0]["role"]), (1, &json!("admin")));
+    let invitations = &app.get("/api/v1/people", &fixture.owner_token).await.json()["invited"];
+    assert_eq!((invitations.as_array().unwrap().len(), &invitations[0]["role"]), (1, &json!("admin")));
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::net::IpAddr;
 
 #[tokio::test]
-async fn audit_log_records_sign_ins_and_caps_failures() {
+async fn audit_log_records_sign_ins_and_limits_failed_attempt_entries() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     sign_in(&fixture.app, OWNER_EMAIL, "not the password", "").await.assert_status(401);
     let expected = [
@@ -26,7 +26,7 @@ async fn audit_log_records_sign_ins_and_caps_failures() {
 }
 
 #[tokio::test]
-async fn multi_batch_export_includes_each_entry_once() {
+async fn large_audit_log_export_includes_each_entry_once() {
     let app = TestApp::new().await;
     let (organisation, owner) = app.create_organisation().await;
     let mut tx = app.shared.store.begin().await.unwrap();

@@ -52,14 +52,14 @@ async fn user_or_admin_can_link_sso_identity() {
 }
 
 #[tokio::test]
-async fn email_change_at_provider_keeps_same_account() {
+async fn email_change_at_sso_provider_keeps_same_account() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     fixture.sign_in(user_claims("ann", &["dev"])).await.unwrap();
-    let before = fixture.get_user("ann@example.com").await;
+    let original_user = fixture.get_user("ann@example.com").await;
     let mut new_claims = user_claims("ann.new", &["dev"]);
     new_claims["sub"] = json!("ann");
     fixture.sign_in(new_claims).await.unwrap();
-    assert_eq!(fixture.get_user("ann.new@example.com").await["id"], before["id"]);
+    assert_eq!(fixture.get_user("ann.new@example.com").await["id"], original_user["id"]);
 }
 
 #[tokio::test]
@@ -89,7 +89,7 @@ async fn disabling_passwords_allows_only_sso_sign_in() {
     let app = &fixture.app;
     let session = app.login(OWNER_EMAIL).await;
     let body = json!({ "email": "guest@example.com", "role": "viewer" });
-    let invited =
+    let invitation =
         app.post("/api/v1/people", &fixture.owner_token, body).await.assert_status(201).json();
 
     fixture.configure(|oidc| oidc.passwords = false);
@@ -98,7 +98,7 @@ async fn disabling_passwords_allows_only_sso_sign_in() {
         .await
         .assert_status(401);
     let join_request =
-        json!({ "token": super::token_from_link(&invited["invitation"]), "password": PASSWORD });
+        json!({ "token": super::token_from_link(&invitation["invitation"]), "password": PASSWORD });
     app.post("/api/v1/auth/join", "", join_request).await.assert_status(403);
     let guest = fixture.sign_in(user_claims("guest", &[])).await.unwrap();
     assert_eq!(fixture.role(&guest).await, "viewer");

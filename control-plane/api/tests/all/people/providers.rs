@@ -11,7 +11,7 @@ use hyperverge_test_fixtures::app::TestApp;
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn provider_claims_map_to_role_or_clear_error() {
+async fn oidc_claims_produce_expected_role_or_error_message() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     let claims_with = |name: &str, overrides: Value| {
         let mut claims = user_claims(name, &["dev"]);
@@ -64,8 +64,8 @@ async fn provider_claims_map_to_role_or_clear_error() {
         (json!({ "sub": "d", "groups": ["dev"] }), no_user_info, "no usable e-mail address"),
     ] {
         {
-            let mut script = fixture.provider();
-            (script.id_token, script.user_info) = (id_token.clone(), user_info);
+            let mut mock_provider = fixture.provider();
+            (mock_provider.id_token, mock_provider.user_info) = (id_token.clone(), user_info);
         }
         let outcome = match fixture.sign_in_with_current_claims().await {
             Ok(session) => fixture.role(&session).await,
@@ -97,7 +97,7 @@ async fn manually_assigned_role_is_kept_without_group_mapping() {
 }
 
 #[tokio::test]
-async fn provider_errors_do_not_revoke_access() {
+async fn sso_provider_errors_do_not_revoke_access() {
     let (fixture, token) = fixture_with_sso_admin().await;
     for failure in [
         (503, json!("busy")),
@@ -109,8 +109,8 @@ async fn provider_errors_do_not_revoke_access() {
     }
 
     {
-        let mut script = fixture.provider();
-        (script.refresh_error, script.id_token, script.user_info) =
+        let mut mock_provider = fixture.provider();
+        (mock_provider.refresh_error, mock_provider.id_token, mock_provider.user_info) =
             (None, json!({ "sub": "ann" }), Value::Null);
     }
     fixture.run_daily_check().await;
@@ -125,7 +125,7 @@ async fn provider_errors_do_not_revoke_access() {
 }
 
 #[tokio::test]
-async fn losing_group_revokes_api_tokens_permanently() {
+async fn removal_from_sso_group_permanently_revokes_api_tokens() {
     let (fixture, token) = fixture_with_sso_admin().await;
     fixture.sign_in(user_claims("ann", &[])).await.unwrap_err();
     fixture.sign_in(user_claims("ann", &["ops"])).await.unwrap();
@@ -133,7 +133,7 @@ async fn losing_group_revokes_api_tokens_permanently() {
 }
 
 #[tokio::test]
-async fn owner_keeps_access_when_provider_rejects_refresh() {
+async fn owner_keeps_access_when_sso_provider_rejects_token_refresh() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     fixture.provider().refresh_token = Some("first".into());
     fixture.sign_in(user_claims("owner", &["sales"])).await.unwrap();
@@ -148,7 +148,7 @@ async fn owner_keeps_access_when_provider_rejects_refresh() {
 }
 
 #[tokio::test]
-async fn short_lived_refresh_token_is_not_used() {
+async fn daily_sso_check_skips_short_lived_refresh_tokens() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
     let claims = json!({ "exp": clock::wall().as_secs() + 1_800 }).to_string();
     fixture.provider().refresh_token = Some(format!("e30.{}.c2ln", URL_SAFE_NO_PAD.encode(claims)));

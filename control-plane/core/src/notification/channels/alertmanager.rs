@@ -92,7 +92,7 @@ impl Channel for AlertmanagerConfig {
         secrets
             .map(|(field, text)| SecretText {
                 field: field.into(),
-                form: FieldFormat::Secret,
+                format: FieldFormat::Secret,
                 text,
             })
             .collect()
@@ -111,10 +111,10 @@ impl Channel for AlertmanagerConfig {
 
         let mut alerts = vec![with_expiry(alert.clone(), now)];
         // Changing the severity label creates a new alert, so resolve the old alert.
-        if let Some(old) =
-            outgoing.reference.as_ref().filter(|old| old["labels"] != alert["labels"])
+        if let Some(previous_alert) =
+            outgoing.reference.as_ref().filter(|previous_alert| previous_alert["labels"] != alert["labels"])
         {
-            alerts.push(mark_resolved(old.clone(), now));
+            alerts.push(mark_resolved(previous_alert.clone(), now));
         }
         Payload::Http(self.alerts_request(&alerts))
     }
@@ -148,13 +148,13 @@ fn build_alert(outgoing: &OutgoingMessage) -> Value {
     }
 
     let Content::Notice(notice, _) = &outgoing.content else { return alert };
-    let old = outgoing.reference.as_ref();
+    let previous_alert = outgoing.reference.as_ref();
     let ended_at = alert_resolved_at(outgoing);
     // Reuse the existing labels on resolution even if the severity differs, so that the existing
     // alert is resolved.
-    let existing =
-        old.filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
-    alert["labels"] = existing.map_or_else(|| alert_labels(notice), |old| old["labels"].clone());
+    let existing_alert =
+        previous_alert.filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
+    alert["labels"] = existing_alert.map_or_else(|| alert_labels(notice), |old| old["labels"].clone());
     alert["startsAt"] = json!(format_timestamp(notice.started_at));
     if let Some(runbook) = &notice.runbook {
         alert["annotations"]["runbook_url"] = json!(runbook);
@@ -197,7 +197,7 @@ fn mark_resolved(mut alert: Value, now: Timestamp) -> Value {
     alert
 }
 
-fn format_timestamp(ms: Timestamp) -> String {
-    let digits = if ms % TimeDelta::from_secs(1) == TimeDelta::ZERO { 0 } else { 3 };
-    format!("{:.digits$}+00:00", hyperverge_protocol::date::utc(ms.as_millis()))
+fn format_timestamp(timestamp: Timestamp) -> String {
+    let digits = if timestamp % TimeDelta::from_secs(1) == TimeDelta::ZERO { 0 } else { 3 };
+    format!("{:.digits$}+00:00", hyperverge_protocol::date::utc(timestamp.as_millis()))
 }

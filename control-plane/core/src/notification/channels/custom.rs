@@ -119,20 +119,20 @@ impl Channel for CustomConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         let mut secrets = vec![SecretText {
             field: "config.url".into(),
-            form: FieldFormat::WebhookUrl,
+            format: FieldFormat::WebhookUrl,
             text: &mut self.url,
         }];
         secrets.extend(self.headers.iter_mut().map(|(name, text)| SecretText {
             field: format!("config.headers.{name}").into(),
-            form: FieldFormat::Secret,
+            format: FieldFormat::Secret,
             text,
         }));
 
         let form = FieldFormat::Text;
-        secrets.push(SecretText { field: "config.body".into(), form, text: &mut self.body });
-        let resolved = self.resolved_body.iter_mut();
+        secrets.push(SecretText { field: "config.body".into(), format: form, text: &mut self.body });
+        let resolved_body = self.resolved_body.iter_mut();
         let field = "config.resolved_body";
-        secrets.extend(resolved.map(|text| SecretText { field: field.into(), form, text }));
+        secrets.extend(resolved_body.map(|text| SecretText { field: field.into(), format: form, text }));
         secrets
     }
 

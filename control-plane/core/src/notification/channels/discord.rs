@@ -64,7 +64,7 @@ impl Channel for DiscordConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.url".into(),
-            form: FieldFormat::SecretPathUrl,
+            format: FieldFormat::SecretPathUrl,
             text: &mut self.url,
         }]
     }

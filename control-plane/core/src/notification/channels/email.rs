@@ -40,18 +40,18 @@ impl Channel for EmailConfig {
     }
 }
 
-pub(crate) fn validate_recipients(to: &[String], field: &str) -> Vec<FieldProblem> {
-    if !(1..=MAX_EMAIL_RECIPIENTS).contains(&to.len()) {
+pub(crate) fn validate_recipients(recipients: &[String], field: &str) -> Vec<FieldProblem> {
+    if !(1..=MAX_EMAIL_RECIPIENTS).contains(&recipients.len()) {
         let message = format!("must hold 1 to {MAX_EMAIL_RECIPIENTS} addresses");
         return vec![FieldProblem::new(field, message)];
     }
 
     let mut problems = Vec::new();
-    for (index, address) in to.iter().enumerate() {
+    for (index, address) in recipients.iter().enumerate() {
         let field = format!("{field}[{index}]");
         if !is_email_address(address) {
             problems.push(FieldProblem::new(field, "must be an e-mail address"));
-        } else if to[..index].iter().any(|other| other.eq_ignore_ascii_case(address)) {
+        } else if recipients[..index].iter().any(|other| other.eq_ignore_ascii_case(address)) {
             problems.push(FieldProblem::new(field, "must not repeat"));
         }
     }
@@ -91,15 +91,15 @@ mod tests {
 
     #[test]
     fn invalid_recipient_is_reported_by_index() {
-        let valid =
+        let valid_config =
             json!({"to": ["on-call@example.com", "a.b+c@localhost", "x'y@sub.example.org"]});
-        assert!(ChannelConfig::parse(ChannelKind::Email, valid).is_ok());
+        assert!(ChannelConfig::parse(ChannelKind::Email, valid_config).is_ok());
         let comma_separated =
             ChannelConfig::parse(ChannelKind::Email, json!({"to": " a@b.example, c@b.example"}));
         let recipients = comma_separated.map(|config| config.recipients());
         assert_eq!(recipients, Ok(vec!["a@b.example".to_owned(), "c@b.example".to_owned()]));
 
-        for invalid in [
+        for invalid_address in [
             "",
             "a",
             "@example.com",
@@ -119,8 +119,8 @@ mod tests {
             "a,b@example.com",
             "a@example.com,",
         ] {
-            let errors = invalid_fields(json!({ "to": ["ok@example.com", invalid] }));
-            assert_eq!(errors, ["config.to[1]"], "{invalid:?}");
+            let errors = invalid_fields(json!({ "to": ["ok@example.com", invalid_address] }));
+            assert_eq!(errors, ["config.to[1]"], "{invalid_address:?}");
         }
         assert_eq!(invalid_fields(json!({"to": []})), ["config.to"]);
         assert_eq!(invalid_fields(json!({"to": ["a@b", "A@B"]})), ["config.to[1]"]);

@@ -53,7 +53,7 @@ pub(super) fn alert_resolved_at(outgoing: &OutgoingMessage) -> Option<Timestamp>
 /// isn't shown in green.
 pub fn display_urgency(outgoing: &OutgoingMessage) -> Urgency {
     let is_unrecovered = matches!(&outgoing.content,
-        Content::Notice(notice, _) if notice.ending().is_some_and(|end| !end.is_recovery()));
+        Content::Notice(notice, _) if notice.resolution().is_some_and(|end| !end.is_recovery()));
     match urgency(outgoing) {
         Urgency::Resolved if is_unrecovered => Urgency::Info,
         urgency => urgency,

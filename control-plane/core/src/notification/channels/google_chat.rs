@@ -42,7 +42,7 @@ impl Channel for GoogleChatConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.url".into(),
-            form: FieldFormat::SecretPathUrl,
+            format: FieldFormat::SecretPathUrl,
             text: &mut self.url,
         }]
     }
@@ -54,13 +54,13 @@ impl Channel for GoogleChatConfig {
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         let mut url = self.url.clone();
         let mut body = build_message(outgoing);
-        if let (Content::Notice(notice, _), Ok(mut parsed)) = (&outgoing.content, parse_url(&url))
+        if let (Content::Notice(notice, _), Ok(mut parsed_url)) = (&outgoing.content, parse_url(&url))
             && notice.digest.is_none()
         {
             // Without this option, Google Chat ignores `threadKey` and starts a new thread.
             let option = "REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD";
-            parsed.query_pairs_mut().append_pair("messageReplyOption", option);
-            url = parsed.to_string();
+            parsed_url.query_pairs_mut().append_pair("messageReplyOption", option);
+            url = parsed_url.to_string();
             body["thread"] = json!({ "threadKey": notice.incident_id });
         }
         Payload::Http(HttpRequest::new(url, &body))

@@ -132,7 +132,7 @@ pub trait Channel: Send + Sync {
 pub struct SecretText<'a> {
     /// The field's path as shown in errors, such as `config.url`.
     pub field: Cow<'static, str>,
-    pub form: FieldFormat,
+    pub format: FieldFormat,
     pub text: &'a mut String,
 }
 

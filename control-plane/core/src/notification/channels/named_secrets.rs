@@ -25,7 +25,7 @@ pub fn channel_secret_names(config: &ChannelConfig) -> BTreeSet<(String, String)
 pub fn with_dummy_secrets(config: &ChannelConfig) -> ChannelConfig {
     let mut config = config.clone();
     for secret in config.secrets() {
-        let is_url = matches!(secret.form, FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl)
+        let is_url = matches!(secret.format, FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl)
             && is_reference(secret.text);
         let origin = if is_url { "https://receiver.example/" } else { "" };
         substitute_secrets(secret, |_| Some(format!("{origin}{DUMMY_VALUE}")));
@@ -44,34 +44,34 @@ pub fn resolve_channel_secrets(
     config: &ChannelConfig,
     secrets: &NamedSecrets,
 ) -> Result<ChannelConfig, Vec<FieldProblem>> {
-    let mut resolved = config.clone();
+    let mut resolved_config = config.clone();
     let mut size = SubstitutionSize::default();
-    for secret in resolved.secrets() {
+    for secret in resolved_config.secrets() {
         size.add(&secret.field, secret.text, secrets);
     }
     size.check()?;
 
-    for secret in resolved.secrets() {
+    for secret in resolved_config.secrets() {
         substitute_secrets(secret, |name| secrets.get(name).map(|secret| secret.value.clone()));
     }
 
-    let mut problems: Vec<_> = resolved.validate().iter().map(invalid_value_error).collect();
+    let mut problems: Vec<_> = resolved_config.validate().iter().map(invalid_value_error).collect();
     if problems.is_empty() {
-        let receiver = resolved.destination().unwrap_or_default();
-        let used = channel_secret_names(config);
-        let used = used.iter().filter_map(|(field, name)| Some((field, secrets.get(name)?)));
+        let receiver = resolved_config.destination().unwrap_or_default();
+        let secret_names = channel_secret_names(config);
+        let referenced_secrets = secret_names.iter().filter_map(|(field, name)| Some((field, secrets.get(name)?)));
         problems
-            .extend(used.filter_map(|(field, secret)| secret.check_destination(field, receiver)));
+            .extend(referenced_secrets.filter_map(|(field, secret)| secret.check_destination(field, receiver)));
     }
-    if problems.is_empty() { Ok(resolved) } else { Err(problems) }
+    if problems.is_empty() { Ok(resolved_config) } else { Err(problems) }
 }
 
 /// Validates `config` using dummy secret values, and reports references in fields that don't allow
 /// them.
 pub(super) fn validate(config: &ChannelConfig) -> Vec<FieldProblem> {
-    let with_dummies = with_dummy_secrets(config);
-    let fields = fields_with_references(&json!({ "config": with_dummies }));
-    let mut problems = with_dummies.validate();
+    let placeholder_config = with_dummy_secrets(config);
+    let fields = fields_with_references(&json!({ "config": placeholder_config }));
+    let mut problems = placeholder_config.validate();
     problems.retain(|problem| !fields.contains(&problem.field));
     problems.extend(fields.iter().map(|field| unsupported_reference_error(field)));
     problems
@@ -79,7 +79,7 @@ pub(super) fn validate(config: &ChannelConfig) -> Vec<FieldProblem> {
 
 fn substitute_secrets(secret: SecretText<'_>, value: impl Fn(&str) -> Option<String>) {
     let text = &*secret.text;
-    *secret.text = match secret.form {
+    *secret.text = match secret.format {
         _ if is_reference(text) => substitute(text, value),
         FieldFormat::Url | FieldFormat::WebhookUrl | FieldFormat::SecretPathUrl => {
             substitute_url(text, value)

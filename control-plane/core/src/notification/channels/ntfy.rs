@@ -68,13 +68,13 @@ impl Channel for NtfyConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         let mut secrets = vec![SecretText {
             field: "config.url".into(),
-            form: FieldFormat::SecretPathUrl,
+            format: FieldFormat::SecretPathUrl,
             text: &mut self.url,
         }];
         let token = self.token.as_mut();
         secrets.extend(token.map(|text| SecretText {
             field: "config.token".into(),
-            form: FieldFormat::Secret,
+            format: FieldFormat::Secret,
             text,
         }));
         secrets

@@ -63,7 +63,7 @@ impl Channel for OpsgenieConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.api_key".into(),
-            form: FieldFormat::Secret,
+            format: FieldFormat::Secret,
             text: &mut self.api_key,
         }]
     }

@@ -65,12 +65,12 @@ impl Channel for PushoverConfig {
         vec![
             SecretText {
                 field: "config.token".into(),
-                form: FieldFormat::Secret,
+                format: FieldFormat::Secret,
                 text: &mut self.token,
             },
             SecretText {
                 field: "config.user".into(),
-                form: FieldFormat::Secret,
+                format: FieldFormat::Secret,
                 text: &mut self.user,
             },
         ]

@@ -18,7 +18,7 @@ const MIN_SECRET_PART_BYTES: usize = 8;
 pub fn redact_channel(config: &ChannelConfig) -> ChannelConfig {
     let mut redacted = config.clone();
     for secret in redacted.secrets() {
-        *secret.text = secret.form.redact(secret.text);
+        *secret.text = secret.format.redact(secret.text);
     }
     redacted
 }
@@ -31,7 +31,7 @@ pub fn redact_response(config: &ChannelConfig, body: &str) -> String {
 
     let mut patterns = Vec::new();
     for secret in config.clone().secrets() {
-        for value in secret.form.secrets(secret.text) {
+        for value in secret.format.secrets(secret.text) {
             let value = value.trim_matches('"');
             let parts = value.split(SEPARATORS).filter(|part| part.len() >= MIN_SECRET_PART_BYTES);
             for part in parts.chain([value]) {
@@ -49,40 +49,40 @@ pub fn redact_response(config: &ChannelConfig, body: &str) -> String {
 /// Returns an error for a redacted field that has no stored value, or whose secret would be sent to
 /// a different host.
 pub fn restore_channel_secrets(
-    new: ChannelConfig,
-    stored: Option<&ChannelConfig>,
+    new_config: ChannelConfig,
+    stored_config: Option<&ChannelConfig>,
 ) -> Result<ChannelConfig, FieldProblem> {
-    let Some(field) = first_redacted_field(&new) else { return Ok(new) };
+    let Some(field) = first_redacted_field(&new_config) else { return Ok(new_config) };
     let reject = |message: &str| Err(FieldProblem::new(field.clone(), message));
-    let not_stored = "must be given in full: `__redacted__` only keeps what this channel has";
-    let Some(stored) = stored.filter(|stored| stored.kind() == new.kind()) else {
-        return reject(not_stored);
+    let missing_secret_message = "must be given in full: `__redacted__` only keeps what this channel has";
+    let Some(stored_config) = stored_config.filter(|stored_config| stored_config.kind() == new_config.kind()) else {
+        return reject(missing_secret_message);
     };
 
-    let mut restored = new.clone();
-    let mut stored_copy = stored.clone();
+    let mut restored_config = new_config.clone();
+    let mut stored_copy = stored_config.clone();
     let stored_secrets = stored_copy.secrets();
-    for secret in restored.secrets() {
+    for secret in restored_config.secrets() {
         if let Some(original) =
             stored_secrets.iter().find(|original| original.field == secret.field)
         {
-            *secret.text = restore_text(secret.form, secret.text, original.text);
+            *secret.text = restore_text(secret.format, secret.text, original.text);
         }
     }
-    if first_redacted_field(&restored).is_some() {
-        return reject(not_stored);
+    if first_redacted_field(&restored_config).is_some() {
+        return reject(missing_secret_message);
     }
 
     let origin = |config: &ChannelConfig| {
         config.destination().map(|url| parse_url(url).map(|url| url.origin()))
     };
-    if origin(&restored) != origin(stored) {
+    if origin(&restored_config) != origin(stored_config) {
         return reject("must be given in full, because it leads to another host");
     }
-    if redact_channel(&restored) != redact_channel(&new) {
+    if redact_channel(&restored_config) != redact_channel(&new_config) {
         return reject("must be given in full: the text around the marker changed");
     }
-    Ok(restored)
+    Ok(restored_config)
 }
 
 /// Returns the first field that contains a redaction marker.
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn url_keys_are_redacted_and_restored() {
+    fn secrets_in_webhook_url_are_redacted_and_restored() {
         for (url, expected) in [
             (
                 "https://a.test/hooks/T0123/B0123456789/abcdEFGH0123ijkl",
@@ -123,16 +123,16 @@ mod tests {
         for length in [8, 80, 2_000] {
             let key = &"k4Jq/81L".repeat(length / 8);
             let config = webhook(&format!("https://a.test/in?token={}", key.replace('/', "%2F")));
-            for echoed in [key, &key.replace('/', "\\/"), &key[..length.min(30)]] {
-                let redacted = redact_response(&config, &format!("bad key <{echoed}>"));
-                assert_eq!(redacted, format!("bad key <{MARKER}>"), "{echoed}");
+            for echoed_key in [key, &key.replace('/', "\\/"), &key[..length.min(30)]] {
+                let redacted = redact_response(&config, &format!("bad key <{echoed_key}>"));
+                assert_eq!(redacted, format!("bad key <{MARKER}>"), "{echoed_key}");
             }
         }
     }
 
     #[test]
     fn secret_is_not_restored_for_different_origin() {
-        let stored = webhook("https://a.test/in?token=abc");
+        let stored_config = webhook("https://a.test/in?token=abc");
         for url in [
             "https://b.test/in?token=#",
             "http://a.test/in?token=#",
@@ -140,13 +140,13 @@ mod tests {
             "https://a.test/in?x=#",
         ] {
             let url = url.replace('#', MARKER);
-            assert!(restore_channel_secrets(webhook(&url), Some(&stored)).is_err(), "{url}");
+            assert!(restore_channel_secrets(webhook(&url), Some(&stored_config)).is_err(), "{url}");
             assert!(restore_channel_secrets(webhook(&url), None).is_err(), "{url}");
         }
 
         let new_path = webhook(&format!("https://a.test/out?token={MARKER}"));
         assert_eq!(
-            restore_channel_secrets(new_path, Some(&stored)),
+            restore_channel_secrets(new_path, Some(&stored_config)),
             Ok(webhook("https://a.test/out?token=abc"))
         );
     }
@@ -154,15 +154,15 @@ mod tests {
     #[test]
     fn slack_url_path_is_fully_redacted() {
         let slack = |url: &str| ChannelConfig::SlackWebhook(SlackWebhookConfig { url: url.into() });
-        let stored = slack("https://hooks.slack.com/services/T0/B0/x");
-        let redacted = redact_channel(&stored);
+        let stored_config = slack("https://hooks.slack.com/services/T0/B0/x");
+        let redacted = redact_channel(&stored_config);
         assert_eq!(redacted, slack("https://hooks.slack.com/__redacted__"));
-        assert_eq!(restore_channel_secrets(redacted.clone(), Some(&stored)), Ok(stored.clone()));
+        assert_eq!(restore_channel_secrets(redacted.clone(), Some(&stored_config)), Ok(stored_config.clone()));
         assert!(
             restore_channel_secrets(redacted, Some(&webhook("https://hooks.slack.com/x"))).is_err()
         );
 
         let response = "Cannot POST /services/T0/B0/x";
-        assert_eq!(redact_response(&stored, response), "Cannot POST /__redacted__");
+        assert_eq!(redact_response(&stored_config, response), "Cannot POST /__redacted__");
     }
 }

@@ -61,7 +61,7 @@ impl Channel for SlackWebhookConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.url".into(),
-            form: FieldFormat::SecretPathUrl,
+            format: FieldFormat::SecretPathUrl,
             text: &mut self.url,
         }]
     }
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn truncation_respects_limits_and_entities() {
+    fn slack_text_is_truncated_without_splitting_html_entities() {
         for (text, limit, expected) in [
             ("a<b>&c", 20, "a&lt;b&gt;&amp;c"),
             ("abcd", 4, "abcd"),
@@ -212,9 +212,9 @@ mod tests {
             assert_eq!(escape_text(text, limit), expected, "{text}");
         }
 
-        let mut long = test_message(&"<".repeat(200), "");
-        long.regions = vec!["&".repeat(300); 64];
-        let body = request_body(long);
+        let mut long_message = test_message(&"<".repeat(200), "");
+        long_message.regions = vec!["&".repeat(300); 64];
+        let body = request_body(long_message);
         let length = |text: &Value| text.as_str().unwrap().encode_utf16().count();
         assert!(length(&body["text"]) <= 4_000);
         for block in body["blocks"].as_array().unwrap() {
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn link_is_omitted_without_absolute_url() {
+    fn slack_message_omits_link_if_url_is_not_absolute() {
         let link =
             |url: &str| request_body(test_message("x", url))["blocks"][1]["text"]["text"].clone();
         assert_eq!(
@@ -275,18 +275,18 @@ mod tests {
         let gone = |error: &str| AttemptResult::Gone { error: error.into() };
         let rejected = |error: &str| AttemptResult::Rejected { error: error.into() };
         let failed = |error: &str| AttemptResult::Failed { error: error.into(), retry_after: None };
-        let deleted = "the webhook was deleted in Slack (Slack answered no_service)";
-        let unreadable = "Slack cannot read the message (Slack answered invalid_payload)";
+        let deleted_webhook_error = "the webhook was deleted in Slack (Slack answered no_service)";
+        let invalid_payload_error = "Slack cannot read the message (Slack answered invalid_payload)";
 
         for (status, body, expected) in [
             (200, "ok", AttemptResult::Accepted),
             (200, "{\"success\":true}", AttemptResult::Accepted),
-            (400, "invalid_payload", rejected(unreadable)),
-            (404, "no_service\n", gone(deleted)),
+            (400, "invalid_payload", rejected(invalid_payload_error)),
+            (404, "no_service\n", gone(deleted_webhook_error)),
             (404, "<html>", rejected("answered 404")),
             (410, "", gone("answered 410")),
             (429, "", failed("answered 429")),
-            (500, "no_service", failed(deleted)),
+            (500, "no_service", failed(deleted_webhook_error)),
             (302, "", failed("answered 302")),
         ] {
             assert_eq!(classify(status, body), expected, "{status} {body}");

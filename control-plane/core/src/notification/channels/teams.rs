@@ -34,8 +34,8 @@ impl TeamsConfig {
 impl Channel for TeamsConfig {
     fn validate(&self) -> Vec<FieldProblem> {
         let problems = validate_url(&self.url);
-        let parsed = parse_url(&self.url).ok();
-        let host = parsed.as_ref().and_then(|url| url.host_str()).unwrap_or_default();
+        let parsed_url = parse_url(&self.url).ok();
+        let host = parsed_url.as_ref().and_then(|url| url.host_str()).unwrap_or_default();
         let legacy_hosts = ["webhook.office.com", "outlook.office.com", "outlook.office365.com"];
         if !problems.is_empty()
             || !legacy_hosts.iter().any(|legacy_host| host.ends_with(legacy_host))
@@ -50,7 +50,7 @@ impl Channel for TeamsConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.url".into(),
-            form: FieldFormat::SecretPathUrl,
+            format: FieldFormat::SecretPathUrl,
             text: &mut self.url,
         }]
     }

@@ -77,7 +77,7 @@ impl Channel for TelegramConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.token".into(),
-            form: FieldFormat::Secret,
+            format: FieldFormat::Secret,
             text: &mut self.token,
         }]
     }
@@ -135,18 +135,18 @@ impl Channel for TelegramConfig {
         let body: Value = serde_json::from_str(&response.body).unwrap_or_default();
         let description = body["description"].as_str().unwrap_or_default();
         let parameters = &body["parameters"];
-        let gone = |reason: &str| AttemptResult::Gone {
+        let permanent_failure = |reason: &str| AttemptResult::Gone {
             error: format!("{reason} ({})", response.description),
         };
         if let Some(id) = parameters["migrate_to_chat_id"].as_i64() {
-            return gone(&format!("the group has a new id: change chat_id to {id}"));
+            return permanent_failure(&format!("the group has a new id: change chat_id to {id}"));
         }
 
         match response.status {
-            401 | 404 => gone("Telegram does not know this bot's token"),
-            403 => gone("the bot may not write into this chat"),
+            401 | 404 => permanent_failure("Telegram does not know this bot's token"),
+            403 => permanent_failure("the bot may not write into this chat"),
             400 if description.contains("chat not found") => {
-                gone("the bot does not know this chat")
+                permanent_failure("the bot does not know this chat")
             }
             429 => {
                 let requested_delay = parameters["retry_after"].as_u64().map(Duration::from_secs);

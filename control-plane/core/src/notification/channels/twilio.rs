@@ -97,8 +97,8 @@ impl Channel for TwilioConfig {
             ));
             return problems;
         }
-        let invalid = self.to.iter().enumerate().filter(|(_, number)| !is_phone_number(number));
-        problems.extend(invalid.map(|(index, _)| {
+        let invalid_numbers = self.to.iter().enumerate().filter(|(_, number)| !is_phone_number(number));
+        problems.extend(invalid_numbers.map(|(index, _)| {
             FieldProblem::new(format!("config.to[{index}]"), INVALID_NUMBER_MESSAGE)
         }));
         crate::notification::route::report_duplicates(&self.to, "config.to", &mut problems);
@@ -112,7 +112,7 @@ impl Channel for TwilioConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.token".into(),
-            form: FieldFormat::Secret,
+            format: FieldFormat::Secret,
             text: &mut self.token,
         }]
     }

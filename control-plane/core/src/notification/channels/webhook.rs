@@ -47,7 +47,7 @@ impl Channel for WebhookConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![SecretText {
             field: "config.url".into(),
-            form: FieldFormat::WebhookUrl,
+            format: FieldFormat::WebhookUrl,
             text: &mut self.url,
         }]
     }
@@ -97,8 +97,8 @@ fn build_body(outgoing: &OutgoingMessage) -> String {
                 let body = WebhookBody::new(outgoing, notice, context, include_messages);
                 serde_json::to_string(&body).unwrap_or_default()
             };
-            let full = serialise(true);
-            if full.len() < MAX_WEBHOOK_BODY_BYTES { full } else { serialise(false) }
+            let full_body = serialise(true);
+            if full_body.len() < MAX_WEBHOOK_BODY_BYTES { full_body } else { serialise(false) }
         }
     }
 }

@@ -119,7 +119,7 @@ impl<'a> WebhookBody<'a> {
             opened_at: rfc3339(notice.opened_at),
             resolved_at: notice.resolved_at.map(rfc3339),
             recovered_at: notice.recovered_at.or(notice.resolved_at).map(rfc3339),
-            end: notice.ending().map(|end| EndData { kind: &end.kind, reason: &end.reason }),
+            end: notice.resolution().map(|end| EndData { kind: &end.kind, reason: &end.reason }),
             runbook: &notice.runbook,
             output: &notice.output,
             follow_up: &notice.follow_up,

@@ -3,7 +3,7 @@
 use super::*;
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeSubject;
-use crate::recovery::{ClosureReason, ResolutionOutcome, StoredResolution};
+use crate::recovery::{IncidentCloseReason, ResolutionOutcome, StoredResolution};
 use crate::time::units::{ms, ts};
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -62,7 +62,7 @@ fn notice(kind: NoticeKind) -> Notice {
 }
 
 #[test]
-fn confirmed_outage_omits_agent_advice() {
+fn outage_message_omits_agent_troubleshooting_advice() {
     let mut notice = notice(NoticeKind::Opened);
     notice.regions[1] = region("us-east", "unknown", Some("pending"));
     let has_advice =
@@ -73,7 +73,7 @@ fn confirmed_outage_omits_agent_advice() {
 }
 
 #[test]
-fn headline_uses_title_and_body_keeps_name() {
+fn headline_shows_monitor_title_and_body_adds_its_name() {
     let notice = Notice { title: Some("Shop (EU)".into()), ..notice(NoticeKind::Opened) };
     let message = compose(&notice, None, &on_time_context(&notice));
     assert!(message.headline.starts_with("[DOWN] Shop (EU): "), "{}", message.headline);
@@ -81,7 +81,7 @@ fn headline_uses_title_and_body_keeps_name() {
 }
 
 #[test]
-fn group_is_composed_as_single_message() {
+fn grouped_incidents_share_one_message() {
     let group = NoticeGroup {
         id: GroupId::nil(),
         cause: "host edge.example.com".into(),
@@ -103,21 +103,21 @@ fn group_is_composed_as_single_message() {
         compose(&notice, None, &on_time_context(&notice))
     };
 
-    let opened = message_for(NoticeKind::Opened);
-    assert_eq!(opened.headline, "[DOWN] 42 monitors on the host edge.example.com");
-    assert_eq!(opened.lead, group.summary);
-    assert_eq!(opened.members, ["checkout-api", "search", "and 40 more"]);
+    let alert_message = message_for(NoticeKind::Opened);
+    assert_eq!(alert_message.headline, "[DOWN] 42 monitors on the host edge.example.com");
+    assert_eq!(alert_message.lead, group.summary);
+    assert_eq!(alert_message.members, ["checkout-api", "search", "and 40 more"]);
 
-    let widened = message_for(NoticeKind::Widened);
-    assert_eq!(widened.headline, opened.headline, "mail programs keep them together");
-    assert_eq!(widened.lead, "checkout-api is down in 2 of 3 regions");
+    let update_message = message_for(NoticeKind::Widened);
+    assert_eq!(update_message.headline, alert_message.headline, "mail programs keep them together");
+    assert_eq!(update_message.lead, "checkout-api is down in 2 of 3 regions");
 
-    let resolved = message_for(NoticeKind::Resolved);
-    assert_eq!(resolved.headline, "[RESOLVED] 42 monitors on the host edge.example.com");
+    let recovery_message = message_for(NoticeKind::Resolved);
+    assert_eq!(recovery_message.headline, "[RESOLVED] 42 monitors on the host edge.example.com");
 }
 
 #[test]
-fn group_message_spans_all_members_and_lists_additions() {
+fn grouped_message_reports_total_duration_and_newly_failing_monitors() {
     let started_at = 1_767_323_045_000;
     let group = NoticeGroup {
         id: GroupId::nil(),
@@ -143,21 +143,21 @@ fn group_message_spans_all_members_and_lists_additions() {
         compose(&notice, None, &on_time_context(&notice))
     };
 
-    let resolved = message_for(NoticeKind::Resolved, true);
-    let lead = "2 monitors on the host edge.example.com: all of it is over after 16m";
-    assert_eq!(resolved.lead, lead);
+    let recovery_message = message_for(NoticeKind::Resolved, true);
+    let expected_sentence = "2 monitors on the host edge.example.com: all of it is over after 16m";
+    assert_eq!(recovery_message.lead, expected_sentence);
     let fact = |message: &Message, label| {
         let mut facts = message.facts.iter();
         facts.find(|fact| fact.label == label).map(|fact| fact.text.clone())
     };
-    let span = ["Since", "Until", "Lasted"].map(|label| fact(&resolved, label));
+    let span = ["Since", "Until", "Lasted"].map(|label| fact(&recovery_message, label));
     let expected = ["2026-01-02 03:03:05 UTC", "2026-01-02 03:19:05 UTC", "16m"];
     assert_eq!(span, expected.map(|text| Some(text.to_owned())));
 
-    let widened = message_for(NoticeKind::Widened, true);
-    let lead = "search is down too. 2 monitors on the host edge.example.com are down";
-    assert_eq!(widened.lead, lead);
-    let end = (fact(&widened, "Until"), fact(&widened, "Lasted"));
+    let update_message = message_for(NoticeKind::Widened, true);
+    let expected_sentence = "search is down too. 2 monitors on the host edge.example.com are down";
+    assert_eq!(update_message.lead, expected_sentence);
+    let end = (fact(&update_message, "Until"), fact(&update_message, "Lasted"));
     assert_eq!(end, (None, None), "it is not over");
 }
 
@@ -168,22 +168,22 @@ fn on_time_context(notice: &Notice) -> DeliveryContext {
 
 #[test]
 fn headline_includes_cause_and_region_count() {
-    let opening = notice(NoticeKind::Opened);
+    let opening_notice = notice(NoticeKind::Opened);
     let headline =
-        |notice: &Notice| compose(notice, Some(&opening), &on_time_context(notice)).headline;
+        |notice: &Notice| compose(notice, Some(&opening_notice), &on_time_context(notice)).headline;
     let topic = "checkout-api: connection refused, 2 of 3 regions";
-    assert_eq!(headline(&opening), format!("[DOWN] {topic}"));
+    assert_eq!(headline(&opening_notice), format!("[DOWN] {topic}"));
 
-    let mut widened = notice(NoticeKind::Widened);
-    widened.regions[1].state = "down".into();
-    assert_eq!(headline(&widened), "[DOWN] checkout-api: connection refused, 3 of 3 regions");
+    let mut update_notice = notice(NoticeKind::Widened);
+    update_notice.regions[1].state = "down".into();
+    assert_eq!(headline(&update_notice), "[DOWN] checkout-api: connection refused, 3 of 3 regions");
     assert_eq!(headline(&notice(NoticeKind::Resolved)), format!("[RESOLVED] {topic}"));
 
     let end = Some(
-        StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Disabled)).into(),
+        StoredResolution::from(ResolutionOutcome::Unrecovered(IncidentCloseReason::Disabled)).into(),
     );
-    let paused = Notice { end, ..notice(NoticeKind::Resolved) };
-    assert_eq!(headline(&paused), format!("[RESOLVED] no longer watched: {topic}"));
+    let paused_notice = Notice { end, ..notice(NoticeKind::Resolved) };
+    assert_eq!(headline(&paused_notice), format!("[RESOLVED] no longer watched: {topic}"));
 
     let mut status_failure = notice(NoticeKind::Opened);
     status_failure.cause = Some("status".into());
@@ -193,15 +193,15 @@ fn headline_includes_cause_and_region_count() {
 }
 
 #[test]
-fn outage_duration_excludes_settling_period() {
+fn outage_duration_ends_at_recovery_not_at_resolution() {
     let started_at = notice(NoticeKind::Resolved).started_at;
-    let settled = Notice {
+    let resolved_notice = Notice {
         recovered_at: Some(started_at + ms(99_000)),
         end: None,
         resolved_at: Some(started_at + ms(710_000)),
         ..notice(NoticeKind::Resolved)
     };
-    let message = compose(&settled, None, &on_time_context(&settled));
+    let message = compose(&resolved_notice, None, &on_time_context(&resolved_notice));
     let fact = |label| {
         message.facts.iter().find(|fact| fact.label == label).map(|fact| fact.text.as_str())
     };
@@ -211,9 +211,9 @@ fn outage_duration_excludes_settling_period() {
 }
 
 #[test]
-fn message_lists_target_start_regions_and_cause() {
-    let opened = notice(NoticeKind::Opened);
-    let message = compose(&opened, None, &on_time_context(&opened));
+fn alert_includes_target_start_time_regions_and_cause() {
+    let opening_notice = notice(NoticeKind::Opened);
+    let message = compose(&opening_notice, None, &on_time_context(&opening_notice));
     let fact = |label| {
         message.facts.iter().find(|fact| fact.label == label).map(|fact| fact.text.as_str())
     };
@@ -227,38 +227,38 @@ fn message_lists_target_start_regions_and_cause() {
 }
 
 #[test]
-fn late_message_notes_delay_and_current_state() {
-    let opened = notice(NoticeKind::Opened);
-    let late = DeliveryContext {
-        now: opened.opened_at + ms(3_600_000),
+fn delayed_message_mentions_delay_and_current_incident_state() {
+    let opening_notice = notice(NoticeKind::Opened);
+    let late_context = DeliveryContext {
+        now: opening_notice.opened_at + ms(3_600_000),
         incident_state: Some(CurrentIncidentState {
             state: "resolved".into(),
             verdict: "up".into(),
             resolved_at: Some(ts(1_767_323_770_000)),
         }),
-        ..on_time_context(&opened)
+        ..on_time_context(&opening_notice)
     };
     assert_eq!(
-        compose(&opened, None, &late).notes,
+        compose(&opening_notice, None, &late_context).notes,
         [
             "This message was made at 2026-01-02 03:04:10 UTC; it is 1h late.",
             "The incident has been over since 2026-01-02 03:16:10 UTC.",
         ]
     );
 
-    let replayed = DeliveryContext { replayed: true, ..on_time_context(&opened) };
-    assert_eq!(replayed.late_by(), Some(ms(0)), "a replay always says so");
+    let resend_context = DeliveryContext { replayed: true, ..on_time_context(&opening_notice) };
+    assert_eq!(resend_context.late_by(), Some(ms(0)), "a replay always says so");
 }
 
 proptest! {
     #[test]
     fn untrusted_text_cannot_inject_line_breaks(text in "\\PC*|(?s).{0,600}") {
-        let mut hostile = notice(NoticeKind::Opened);
-        hostile.subject.name = text.clone();
-        hostile.summary = text.clone();
-        hostile.target = Some(text.clone());
-        hostile.regions[0].message = Some(text);
-        let message = compose(&hostile, None, &on_time_context(&hostile));
+        let mut malicious_notice = notice(NoticeKind::Opened);
+        malicious_notice.subject.name = text.clone();
+        malicious_notice.summary = text.clone();
+        malicious_notice.target = Some(text.clone());
+        malicious_notice.regions[0].message = Some(text);
+        let message = compose(&malicious_notice, None, &on_time_context(&malicious_notice));
         let lines = [message.headline, message.lead].into_iter()
             .chain(message.facts.into_iter().map(|fact| fact.text))
             .chain(message.regions);

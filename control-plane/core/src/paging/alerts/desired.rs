@@ -38,12 +38,12 @@ impl AlertSnapshot {
     ) -> Option<ActiveSuppression> {
         let paging = &self.paging;
         let ids = [incident.id, self.lead_id(incident)];
-        incident_suppression(&paging.suppressions, &paging.routing_facts(incident), &ids, now)
+        incident_suppression(&paging.suppressions, &paging.routing_attributes(incident), &ids, now)
     }
 
     pub(super) fn mute_state(&self, incident: &Incident, now: Timestamp) -> MuteState {
         let is_open_and_idle =
-            incident.resolved_at.is_none() && !self.pending.contains(&incident.id);
+            incident.resolved_at.is_none() && !self.pending_incidents.contains(&incident.id);
         let Some(announcement) = incident.announcement.filter(|_| is_open_and_idle) else {
             return MuteState::Muted(None);
         };
@@ -71,7 +71,7 @@ impl AlertSnapshot {
 /// must be acknowledged again.
 pub(super) fn update_severities(
     snapshot: &mut AlertSnapshot,
-    sent: &SentAlerts,
+    sent_alerts: &SentAlerts,
     now: Timestamp,
 ) -> Vec<SeverityChange> {
     let open_incidents =
@@ -81,7 +81,7 @@ pub(super) fn update_severities(
             let state = (incident.verdict, incident.scope);
             severity_with_cause(state, incident.cause.as_deref(), &monitor.spec.labels)
         });
-        let notified_severity = sent.for_incident(incident.id).map(|row| row.level.severity).max();
+        let notified_severity = sent_alerts.for_incident(incident.id).map(|row| row.level.severity).max();
         let needs_acknowledgement = incident.state == IncidentState::Acknowledged
             && severity > notified_severity.unwrap_or(incident.severity)
             && snapshot.mute_state(incident, now) == MuteState::Unmuted;
@@ -106,7 +106,7 @@ pub(super) fn update_severities(
 }
 
 impl Reconciler<'_> {
-    pub(super) fn add_desired_alerts(&mut self, sent: &mut SentAlerts) {
+    pub(super) fn add_desired_alerts(&mut self, sent_alerts: &mut SentAlerts) {
         let snapshot = self.snapshot;
         let routes = &self.recipients.routes;
         let next_route_change = routes.iter().filter_map(|route| route.next_change(self.now)).min();
@@ -122,40 +122,40 @@ impl Reconciler<'_> {
             }
 
             let is_being_handled = incident.state != IncidentState::Open
-                && sent.for_incident(incident.id).next().is_some();
+                && sent_alerts.for_incident(incident.id).next().is_some();
             let channels = if snapshot.is_newly_announced(incident) {
                 self.recipients
-                    .channels_for_incident(&snapshot.paging, &self.as_announced(incident))
+                    .channels_for_incident(&snapshot.paging, &self.incident_at_announcement(incident))
             } else if mute_state == MuteState::Unmuted && !is_being_handled {
-                self.channels_to_notify(incident, sent)
+                self.channels_to_notify(incident, sent_alerts)
             } else {
                 continue;
             };
             for channel_id in channels {
-                self.add_to_alert(sent, incident, channel_id);
+                self.add_to_alert(sent_alerts, incident, channel_id);
             }
         }
     }
 
     /// Returns the incident as it was when announced. In a large group, an outage may narrow in
     /// scope before its alerts are reconciled.
-    fn as_announced(&self, incident: &Incident) -> Incident {
-        let mut announced = incident.clone();
+    fn incident_at_announcement(&self, incident: &Incident) -> Incident {
+        let mut announced_incident = incident.clone();
         if incident.paged && incident.finding() != Finding::Down {
-            (announced.verdict, announced.scope) = (Verdict::Down, Scope::Regional);
-            announced.severity = self.snapshot.paging.notification_severity(incident, true);
+            (announced_incident.verdict, announced_incident.scope) = (Verdict::Down, Scope::Regional);
+            announced_incident.severity = self.snapshot.paging.notification_severity(incident, true);
         }
-        announced
+        announced_incident
     }
 
     /// Returns the channels to notify of `incident`.
     ///
     /// A global outage narrows in scope as regions recover. Routes that only match the narrower
     /// scope are not notified.
-    fn channels_to_notify(&self, incident: &Incident, sent: &SentAlerts) -> Vec<ChannelId> {
+    fn channels_to_notify(&self, incident: &Incident, sent_alerts: &SentAlerts) -> Vec<ChannelId> {
         let mut channels = self.recipients.channels_for_incident(&self.snapshot.paging, incident);
         if incident.scope != Scope::Global
-            && sent.for_incident(incident.id).any(|row| row.level.is_global)
+            && sent_alerts.for_incident(incident.id).any(|row| row.level.is_global)
         {
             let global_channels = self.channels_if_global(incident);
             channels.retain(|channel| global_channels.contains(channel));
@@ -172,13 +172,13 @@ impl Reconciler<'_> {
     /// Adds the incident to an alert on the channel, unless it already belongs to one.
     pub(super) fn add_to_alert(
         &mut self,
-        sent: &mut SentAlerts,
+        sent_alerts: &mut SentAlerts,
         incident: &Incident,
         channel_id: ChannelId,
     ) {
-        if sent.contains(incident.id, channel_id)
+        if sent_alerts.contains(incident.id, channel_id)
             || incident.details.exempt_channels.contains(&channel_id)
-            || (incident.resolved_at.is_some() && sent.has_ended(incident.id, channel_id))
+            || (incident.resolved_at.is_some() && sent_alerts.has_ended(incident.id, channel_id))
         {
             return;
         }
@@ -193,8 +193,8 @@ impl Reconciler<'_> {
             is_ended: false,
         };
 
-        sent.insert(row);
-        self.changes.sent.push(row);
+        sent_alerts.insert(row);
+        self.changes.sent_alerts.push(row);
         if !incident.paged && !incident.stays_warning {
             self.changes.new_warnings.extend([incident.id]);
         }

@@ -25,7 +25,7 @@ const MAX_GROUP_RECOVERY_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 /// An alert on one channel, with the current state of its member incidents.
 pub(super) struct Alert<'a> {
     pub(super) key: AlertKey,
-    pub(super) lead: &'a Incident,
+    pub(super) lead_incident: &'a Incident,
     pub(super) group: Option<&'a StoredGroup>,
     /// The alert's incidents. The primary incident comes first, then the others in order of first
     /// notification and start time.
@@ -66,20 +66,20 @@ impl<'a> Reconciler<'a> {
         } else {
             self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         };
-        let queued = message.map(|(kind, follow_up)| {
+        let queued_message = message.map(|(kind, follow_up)| {
             self.due_reminder(key.channel_id, &incidents, (self.now, true));
             (kind, self.queue_message(&alert, kind, follow_up))
         });
 
-        let is_ended = queued.is_some_and(|(kind, _)| kind == NoticeKind::Resolved);
+        let is_ended = queued_message.is_some_and(|(kind, _)| kind == NoticeKind::Resolved);
         for Member { sent, raised_level, .. } in &alert.members {
             let row = AlertMembership {
                 level: raised_level.map_or(sent.level, |level| level.at_least(sent.level)),
-                event_number: sent.event_number.or(queued.map(|(_, number)| number)),
+                event_number: sent.event_number.or(queued_message.map(|(_, number)| number)),
                 is_ended,
                 ..*sent
             };
-            self.changes.sent.extend((row != *sent).then_some(row));
+            self.changes.sent_alerts.extend((row != *sent).then_some(row));
         }
     }
 
@@ -102,7 +102,7 @@ impl<'a> Reconciler<'a> {
             member_groups.chain(snapshot.groups.values().filter(|_| members.len() > 1));
         let group = candidates.find(|group| group.lead_incident_id == key.lead);
         let group = group.filter(|_| !self.recipients.is_per_incident(key.channel_id));
-        Some(Alert { key, lead: snapshot.paging.incidents.get(&key.lead)?, group, members })
+        Some(Alert { key, lead_incident: snapshot.paging.incidents.get(&key.lead)?, group, members })
     }
 
     /// Returns `true` if the alert should resolve now. Waits briefly for the rest of the group, so
@@ -139,17 +139,17 @@ impl<'a> Reconciler<'a> {
         incidents: &[&'a Incident],
         step: Option<NoticeFollowUp>,
     ) -> Option<(NoticeKind, Option<NoticeFollowUp>)> {
-        let notified = || alert.members.iter().filter(|member| !member.is_new());
+        let notified_members = || alert.members.iter().filter(|member| !member.is_new());
         let Some(sent_level) =
-            notified().map(|member| member.sent.level).reduce(AlertLevel::at_least)
+            notified_members().map(|member| member.sent.level).reduce(AlertLevel::at_least)
         else {
             return Some((NoticeKind::Opened, step));
         };
 
-        let changed = alert.members.iter().filter(|member| {
+        let changed_members = alert.members.iter().filter(|member| {
             member.is_notifiable && (member.is_new() || member.raised_level.is_some())
         });
-        let higher_levels = changed
+        let higher_levels = changed_members
             .map(|member| AlertLevel::from_incident(member.incident))
             .filter(|level| level.is_worse_than(sent_level));
         if let Some(finding) = higher_levels.map(|level| level.finding).max() {
@@ -165,7 +165,7 @@ impl<'a> Reconciler<'a> {
             .map(|entry| entry.at)
             .filter(|at| (TimeDelta::ZERO..MIN_GROUP_UPDATE_INTERVAL).contains(&(self.now - *at)));
         if let Some(new_member) = alert.members.iter().find(|member| member.is_new()) {
-            match recently_sent_at.filter(|_| step.is_none() && notified().any(Member::is_failing))
+            match recently_sent_at.filter(|_| step.is_none() && notified_members().any(Member::is_failing))
             {
                 Some(at) => self.schedule_at(new_member.incident, at + MIN_GROUP_UPDATE_INTERVAL),
                 None => return Some((NoticeKind::Widened, step)),
@@ -208,7 +208,7 @@ impl<'a> Reconciler<'a> {
         let channel_id = alert.key.channel_id;
         let mut notice = self.build_notice(alert, kind);
         (notice.event_number, notice.follow_up) =
-            (self.assign_event_number(alert.lead, channel_id, reason), follow_up);
+            (self.assign_event_number(alert.lead_incident, channel_id, reason), follow_up);
         self.notified_groups.extend(alert.group.map(|group| group.id));
 
         let is_first_report = |member: &&Member<'_>| {
@@ -229,8 +229,8 @@ impl<'a> Reconciler<'a> {
 /// `true` if an incident has failed again, provided that it is the primary incident or no other is
 /// down.
 fn has_widened(alert: &Alert<'_>) -> bool {
-    let notified = || alert.members.iter().filter(|member| !member.is_new());
-    let worsened = || notified().filter_map(|member| Some((member, member.raised_level?)));
+    let notified_members = || alert.members.iter().filter(|member| !member.is_new());
+    let worsened_members = || notified_members().filter_map(|member| Some((member, member.raised_level?)));
     let has_relapsed = |member: &Member<'_>| {
         member.raised_level.is_some_and(|level| level.relapses > member.sent.level.relapses)
     };
@@ -238,11 +238,11 @@ fn has_widened(alert: &Alert<'_>) -> bool {
         member.is_failing() && member.incident.finding() == Finding::Down && !has_relapsed(member)
     };
 
-    let became_global = worsened().any(|(member, level)| level.has_spread(member.sent.level))
-        && !notified().any(|member| member.sent.level.is_global);
+    let became_global = worsened_members().any(|(member, level)| level.has_spread(member.sent.level))
+        && !notified_members().any(|member| member.sent.level.is_global);
     became_global
-        || notified()
+        || notified_members()
             .filter(|member| has_relapsed(member))
             .any(|member| member.incident.id == alert.key.lead)
-        || (notified().any(has_relapsed) && !notified().any(is_down))
+        || (notified_members().any(has_relapsed) && !notified_members().any(is_down))
 }

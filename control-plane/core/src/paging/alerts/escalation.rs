@@ -25,21 +25,21 @@ type DueSteps = BTreeMap<AlertKey, NoticeFollowUp>;
 
 impl<'a> Reconciler<'a> {
     /// Adds incidents to the alerts of every channel whose escalation step is due.
-    pub(super) fn apply_escalations(&mut self, sent: &mut SentAlerts) -> DueSteps {
+    pub(super) fn apply_escalations(&mut self, sent_alerts: &mut SentAlerts) -> DueSteps {
         let snapshot = self.snapshot;
         let mut steps = DueSteps::new();
         for route in self.recipients.routes.iter().filter(|route| !route.escalate.is_empty()) {
             let Some(since) = route.active_since(self.now) else { continue };
-            let mut by_lead: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
+            let mut incidents_by_alert: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
             for incident in
                 snapshot.paging.incidents.values().filter(|incident| self.needs_attention(incident))
             {
-                if route.matcher.mismatches(&snapshot.paging.routing_facts(incident)).is_empty() {
-                    by_lead.entry(snapshot.lead_id(incident)).or_default().push(incident);
+                if route.matcher.mismatches(&snapshot.paging.routing_attributes(incident)).is_empty() {
+                    incidents_by_alert.entry(snapshot.lead_id(incident)).or_default().push(incident);
                 }
             }
-            for matched in by_lead.values() {
-                self.apply_route_steps(matched, route, since, sent, &mut steps);
+            for matched_incidents in incidents_by_alert.values() {
+                self.apply_route_steps(matched_incidents, route, since, sent_alerts, &mut steps);
             }
         }
         steps
@@ -47,42 +47,42 @@ impl<'a> Reconciler<'a> {
 
     fn apply_route_steps(
         &mut self,
-        matched: &[&Incident],
+        matched_incidents: &[&Incident],
         route: &Route, since: Timestamp,
-        sent: &mut SentAlerts,
+        sent_alerts: &mut SentAlerts,
         steps: &mut DueSteps,
     ) {
         let snapshot = self.snapshot;
         let recipients = self.recipients;
-        let Some(first) = matched.iter().min_by_key(|incident| announced_at(incident)) else {
+        let Some(first_incident) = matched_incidents.iter().min_by_key(|incident| announced_at(incident)) else {
             return;
         };
-        let incident_ids = [first.id, snapshot.lead_id(first)].map(IncidentId::as_uuid);
-        let ids = first.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
-        let paused = ids.filter_map(|id| snapshot.suppressed_periods.get(&id)).flatten();
-        let from = announced_at(first).max(since);
-        let paused = merge_ranges(paused.cloned().collect());
+        let incident_ids = [first_incident.id, snapshot.lead_id(first_incident)].map(IncidentId::as_uuid);
+        let ids = first_incident.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
+        let paused_periods = ids.filter_map(|id| snapshot.suppressed_periods.get(&id)).flatten();
+        let timer_start = announced_at(first_incident).max(since);
+        let paused_periods = merge_ranges(paused_periods.cloned().collect());
 
         // If several steps became due during downtime, each channel only gets the last of them.
         for (index, step) in route.escalate.iter().enumerate() {
-            let due_at = deadline_excluding_pauses(from, step.after(), &paused);
+            let due_at = deadline_excluding_pauses(timer_start, step.after(), &paused_periods);
             if due_at > self.now {
-                self.schedule_at(first, due_at);
+                self.schedule_at(first_incident, due_at);
                 continue;
             }
-            if self.is_awaiting_results(matched) {
-                return self.schedule_at(first, self.now + RESUME_POLL_INTERVAL);
+            if self.is_awaiting_results(matched_incidents) {
+                return self.schedule_at(first_incident, self.now + RESUME_POLL_INTERVAL);
             }
 
             let follow_up = NoticeFollowUp {
-                unacknowledged: self.now - announced_at(first),
+                unacknowledged: self.now - announced_at(first_incident),
                 route: Some(route.name.clone()),
                 step: Some(index + 1),
             };
             for channel_id in recipients.channels_by_name(&step.channels) {
-                for incident in matched {
-                    self.add_to_alert(sent, incident, channel_id);
-                    let Some(key) = sent.alert_key(incident.id, channel_id) else { continue };
+                for incident in matched_incidents {
+                    self.add_to_alert(sent_alerts, incident, channel_id);
+                    let Some(key) = sent_alerts.alert_key(incident.id, channel_id) else { continue };
                     let outbox = snapshot.outbox.get(&key);
                     if outbox.is_none_or(|entry| entry.at < due_at || entry.end_event.is_some()) {
                         steps.insert(key, follow_up.clone());
@@ -109,22 +109,22 @@ impl<'a> Reconciler<'a> {
                 && self.needs_attention(incident)
                 && self.is_responsible(incident, channel_id)
         };
-        let first =
+        let first_incident =
             members.iter().filter(needs_reminder).min_by_key(|incident| announced_at(incident))?;
 
         if due_at > self.now || is_pending {
             self.schedule_at(
-                first,
+                first_incident,
                 if due_at > self.now { due_at } else { self.now + UNSTABLE_RECHECK_DELAY },
             );
             return None;
         }
         if self.is_awaiting_results(members) {
-            self.schedule_at(first, self.now + RESUME_POLL_INTERVAL);
+            self.schedule_at(first_incident, self.now + RESUME_POLL_INTERVAL);
             return None;
         }
 
-        let unacknowledged = self.now - announced_at(first);
+        let unacknowledged = self.now - announced_at(first_incident);
         Some(NoticeFollowUp { unacknowledged, route: None, step: None })
     }
 
@@ -145,7 +145,7 @@ impl<'a> Reconciler<'a> {
     fn is_responsible(&self, incident: &Incident, channel_id: ChannelId) -> bool {
         let recipients = self.recipients;
         let paging = &self.snapshot.paging;
-        let routes = matching_routes(recipients.active_routes(), &paging.routing_facts(incident));
+        let routes = matching_routes(recipients.active_routes(), &paging.routing_attributes(incident));
         let steps = routes.into_iter().flat_map(|route| &route.escalate);
         recipients.channels_for_incident(paging, incident).contains(&channel_id)
             || self.channels_if_global(incident).contains(&channel_id)

@@ -23,8 +23,8 @@ const MAX_ITERATIONS: usize = 32;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Forecast {
     /// Number of open incidents that haven't been acknowledged.
-    pub unacknowledged: usize,
-    pub acknowledged: usize,
+    pub unacknowledged_count: usize,
+    pub acknowledged_count: usize,
     /// The suppression that ends first, if all of the open incidents are suppressed.
     pub suppression: Option<ActiveSuppression>,
     pub escalation: Option<FollowUp>,
@@ -56,14 +56,14 @@ pub fn forecast(
         incident.resolved_at.is_none()
             && [incident.id, snapshot.lead_id(incident)].contains(&incident_id)
     };
-    let open: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_relevant).collect();
-    let unacknowledged = open.iter().filter(|incident| incident.state == IncidentState::Open);
-    let ids: BTreeSet<IncidentId> = unacknowledged.map(|incident| incident.id).collect();
+    let open_incidents: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_relevant).collect();
+    let unacknowledged_incidents = open_incidents.iter().filter(|incident| incident.state == IncidentState::Open);
+    let ids: BTreeSet<IncidentId> = unacknowledged_incidents.map(|incident| incident.id).collect();
 
     // Disable reminders when searching for an escalation, because frequent reminders could exhaust
     // the iteration limit first.
-    let mut without_reminders = recipients.clone();
-    without_reminders.channels.values_mut().for_each(|channel| channel.remind_every = None);
+    let mut escalation_recipients = recipients.clone();
+    escalation_recipients.channels.values_mut().for_each(|channel| channel.remind_every = None);
     let has_steps = recipients.routes.iter().any(|route| !route.escalate.is_empty());
     let has_reminders = recipients.channels.values().any(|channel| channel.remind_every.is_some());
     let search = |recipients, is_escalation| {
@@ -71,15 +71,15 @@ pub fn forecast(
     };
 
     Forecast {
-        unacknowledged: ids.len(),
-        acknowledged: open.len() - ids.len(),
-        suppression: open
+        unacknowledged_count: ids.len(),
+        acknowledged_count: open_incidents.len() - ids.len(),
+        suppression: open_incidents
             .iter()
             .map(|incident| snapshot.active_suppression(incident, now))
             .min()
             .flatten(),
         escalation: (has_steps && !ids.is_empty())
-            .then(|| search(without_reminders, true))
+            .then(|| search(escalation_recipients, true))
             .flatten(),
         reminder: (has_reminders && !ids.is_empty())
             .then(|| search(recipients.clone(), false))
@@ -101,7 +101,7 @@ fn find_next_follow_up(
         let changes = reconcile_alerts(snapshot.clone(), &recipients, "", at);
         snapshot.apply_changes(&changes, at);
 
-        let rows = snapshot.sent.iter().filter(|row| ids.contains(&row.incident_id));
+        let rows = snapshot.sent_alerts.iter().filter(|row| ids.contains(&row.incident_id));
         let alerts: BTreeSet<AlertKey> = rows.map(|row| row.key).collect();
         let messages =
             changes.messages.iter().filter(|message| alerts.contains(&alert_key(message)));
@@ -109,12 +109,12 @@ fn find_next_follow_up(
             .filter_map(|message| Some((message.channel_id, message.notice.follow_up.as_ref()?)));
         let follow_ups: Vec<_> =
             follow_ups.filter(|(_, follow_up)| follow_up.step.is_some() == is_escalation).collect();
-        if let Some((_, last)) = follow_ups.iter().max_by_key(|(_, follow_up)| follow_up.step) {
+        if let Some((_, last_follow_up)) = follow_ups.iter().max_by_key(|(_, follow_up)| follow_up.step) {
             let channels = follow_ups.iter().map(|(channel_id, _)| *channel_id).collect();
-            return Some(FollowUp { at, channels, route: last.route.clone(), step: last.step });
+            return Some(FollowUp { at, channels, route: last_follow_up.route.clone(), step: last_follow_up.step });
         }
 
-        at = changes.due.into_values().min().filter(|due| *due <= now + FORECAST_HORIZON)?;
+        at = changes.next_reconcile_at.into_values().min().filter(|due_at| *due_at <= now + FORECAST_HORIZON)?;
     }
     None
 }
@@ -126,14 +126,14 @@ fn alert_key(message: &AlertMessage) -> AlertKey {
 impl AlertSnapshot {
     /// Updates the snapshot as if `changes` had been stored and their messages delivered.
     fn apply_changes(&mut self, changes: &AlertChanges, at: Timestamp) {
-        let rows = self.sent.iter().chain(&changes.sent);
+        let rows = self.sent_alerts.iter().chain(&changes.sent_alerts);
         let rows: BTreeMap<_, _> =
             rows.map(|row| ((row.incident_id, row.key.channel_id), *row)).collect();
-        (self.sent, self.announced_since) = (rows.into_values().collect(), None);
+        (self.sent_alerts, self.announced_since) = (rows.into_values().collect(), None);
         for message in &changes.messages {
             let first_event = message.notice.event_number;
-            let sent = Outbox { first_event, at, end_event: None, is_pending: false };
-            self.outbox.insert(alert_key(message), sent);
+            let outbox_entry = Outbox { first_event, at, end_event: None, is_pending: false };
+            self.outbox.insert(alert_key(message), outbox_entry);
         }
     }
 }

@@ -15,7 +15,7 @@
 //! identified by the ID of its incident or its group's lead. Suppressions, acknowledgements and
 //! route hours only prevent new messages.
 //!
-//! Reconciling again has no effect until the state changes or a time in [`AlertChanges::due`] is
+//! Reconciling again has no effect until the state changes or a time in [`AlertChanges::next_reconcile_at`] is
 //! reached.
 
 mod desired;
@@ -49,10 +49,10 @@ pub struct AlertSnapshot {
     pub paging: PagingSnapshot,
     /// The groups that the incidents belong to or are the primary incident of, keyed by group ID.
     pub groups: BTreeMap<GroupId, StoredGroup>,
-    pub sent: Vec<AlertMembership>,
+    pub sent_alerts: Vec<AlertMembership>,
     pub outbox: BTreeMap<AlertKey, Outbox>,
     /// Incidents with a change that hasn't been announced yet.
-    pub pending: BTreeSet<IncidentId>,
+    pub pending_incidents: BTreeSet<IncidentId>,
     /// Incidents announced at or after this time haven't had their alerts created yet.
     pub announced_since: Option<Timestamp>,
     /// Announcement times for incidents that an older version announced, keyed by incident ID.
@@ -75,7 +75,7 @@ pub struct AlertSnapshot {
 #[derive(Debug, Default)]
 pub struct AlertChanges {
     /// New and updated records of the alerts sent to each channel.
-    pub sent: Vec<AlertMembership>,
+    pub sent_alerts: Vec<AlertMembership>,
     pub messages: Vec<AlertMessage>,
     /// The timeline events that the messages refer to. They are numbered on from each incident's
     /// latest event.
@@ -89,7 +89,7 @@ pub struct AlertChanges {
     pub groups: Vec<StoredGroup>,
     /// When to reconcile the alerts again even if nothing changes, keyed by incident ID. A group
     /// uses the ID of its primary incident.
-    pub due: BTreeMap<IncidentId, Timestamp>,
+    pub next_reconcile_at: BTreeMap<IncidentId, Timestamp>,
 }
 
 /// A notification to add to the outbox.
@@ -119,13 +119,13 @@ pub fn reconcile_alerts(
     now: Timestamp,
 ) -> AlertChanges {
     let mut changes = AlertChanges::default();
-    let mut sent = old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
-    changes.severity_changes = desired::update_severities(&mut snapshot, &sent, now);
+    let mut sent_alerts = old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
+    changes.severity_changes = desired::update_severities(&mut snapshot, &sent_alerts, now);
 
     let mut reconciler = Reconciler::new(&snapshot, recipients, public_url, now, changes);
-    reconciler.add_desired_alerts(&mut sent);
-    let mut steps = reconciler.apply_escalations(&mut sent);
-    for (key, members) in sent.into_alerts() {
+    reconciler.add_desired_alerts(&mut sent_alerts);
+    let mut steps = reconciler.apply_escalations(&mut sent_alerts);
+    for (key, members) in sent_alerts.into_alerts() {
         reconciler.reconcile_alert(key, members, steps.remove(&key));
     }
     reconciler.finish()
@@ -175,26 +175,26 @@ impl<'a> Reconciler<'a> {
 
     /// Schedules another reconciliation of the incident and its group, no later than `at`.
     fn schedule_at(&mut self, incident: &Incident, at: Timestamp) {
-        let due = self.changes.due.entry(self.snapshot.lead_id(incident)).or_insert(at);
-        *due = (*due).min(at);
+        let due_at = self.changes.next_reconcile_at.entry(self.snapshot.lead_id(incident)).or_insert(at);
+        *due_at = (*due_at).min(at);
     }
 
     /// Returns the timeline event number for a message. Channels that are notified for the same
     /// reason share an event.
     fn assign_event_number(
         &mut self,
-        lead: &Incident,
+        lead_incident: &Incident,
         channel_id: ChannelId,
         reason: String,
     ) -> i64 {
-        let events = self.events.entry(lead.id).or_default();
+        let events = self.events.entry(lead_incident.id).or_default();
         let index =
             events.iter().position(|(existing, _)| *existing == reason).unwrap_or(events.len());
         if index == events.len() {
             events.push((reason, Vec::new()));
         }
         events[index].1.push(channel_id);
-        lead.last_event + 1 + index as i64
+        lead_incident.last_event + 1 + index as i64
     }
 
     fn finish(mut self) -> AlertChanges {
@@ -228,8 +228,8 @@ impl<'a> Reconciler<'a> {
 
         // If a row was updated more than once, keep only the last update.
         let rows =
-            self.changes.sent.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row));
-        self.changes.sent = rows.collect::<BTreeMap<_, _>>().into_values().collect();
+            self.changes.sent_alerts.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row));
+        self.changes.sent_alerts = rows.collect::<BTreeMap<_, _>>().into_values().collect();
         self.changes
     }
 
@@ -245,16 +245,16 @@ impl<'a> Reconciler<'a> {
             channels.iter().filter_map(|id| self.recipients.channels.get(id)).collect();
         channels.sort_by_key(|channel| &channel.name);
         let names = |is_disabled: bool| {
-            let matching = channels.iter().filter(|channel| channel.is_disabled == is_disabled);
-            matching.map(|channel| channel.name.as_str()).collect::<Vec<_>>()
+            let matching_channels = channels.iter().filter(|channel| channel.is_disabled == is_disabled);
+            matching_channels.map(|channel| channel.name.as_str()).collect::<Vec<_>>()
         };
 
-        let enabled = names(false);
-        let disabled = names(true);
-        let verb = if disabled.len() == 1 { "is" } else { "are" };
-        let disabled =
-            (!disabled.is_empty()).then(|| format!("{} {verb} disabled", disabled.join(", ")));
-        let (kind, summary) = match (enabled.join(", "), disabled) {
+        let enabled_names = names(false);
+        let disabled_names = names(true);
+        let verb = if disabled_names.len() == 1 { "is" } else { "are" };
+        let disabled_text =
+            (!disabled_names.is_empty()).then(|| format!("{} {verb} disabled", disabled_names.join(", ")));
+        let (kind, summary) = match (enabled_names.join(", "), disabled_text) {
             (names, None) => ("paged", format!("Queued for {names} ({reason})")),
             (names, Some(disabled_note)) if names.is_empty() => {
                 ("held", format!("Nobody was notified ({reason}): {disabled_note}"))
@@ -266,7 +266,7 @@ impl<'a> Reconciler<'a> {
 
         let mut evidence =
             self.snapshot.evidence.get(&incident_id).cloned().unwrap_or_else(|| json!({}));
-        evidence["channels"] = json!(enabled);
+        evidence["channels"] = json!(enabled_names);
         TimelineNote::new(incident_id, kind, summary, evidence)
     }
 }
@@ -285,6 +285,6 @@ impl AlertSnapshot {
 
     /// Returns `true` if the incident is resolved and its resolution has been announced.
     fn is_resolution_announced(&self, incident: &Incident) -> bool {
-        incident.resolved_at.is_some() && !self.pending.contains(&incident.id)
+        incident.resolved_at.is_some() && !self.pending_incidents.contains(&incident.id)
     }
 }

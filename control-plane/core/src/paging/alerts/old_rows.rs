@@ -15,17 +15,17 @@ pub(super) fn reconstruct_sent_alerts(
     recipients: &RecipientResolver,
     changes: &mut AlertChanges,
 ) -> SentAlerts {
-    let mut sent = SentAlerts::default();
+    let mut sent_alerts = SentAlerts::default();
     for row in
-        snapshot.sent.iter().filter(|row| recipients.channels.contains_key(&row.key.channel_id))
+        snapshot.sent_alerts.iter().filter(|row| recipients.channels.contains_key(&row.key.channel_id))
     {
         let resolution_event = snapshot.outbox.get(&row.key).and_then(|outbox| outbox.end_event);
         let is_ended = row.is_ended
             || row.event_number.is_some_and(|first_event| resolution_event > Some(first_event));
         changes
-            .sent
+            .sent_alerts
             .extend((is_ended != row.is_ended).then_some(AlertMembership { is_ended, ..*row }));
-        sent.insert(AlertMembership { is_ended, ..*row });
+        sent_alerts.insert(AlertMembership { is_ended, ..*row });
     }
 
     let is_legacy = |id: &IncidentId| snapshot.legacy_announcements.contains_key(id);
@@ -38,7 +38,7 @@ pub(super) fn reconstruct_sent_alerts(
                 Some((key, snapshot.outbox.get(&key).filter(|outbox| outbox.end_event.is_none())?))
             });
             let is_known =
-                sent.contains(incident.id, *channel_id) || sent.has_ended(incident.id, *channel_id);
+                sent_alerts.contains(incident.id, *channel_id) || sent_alerts.has_ended(incident.id, *channel_id);
             if !is_known && let Some((key, outbox)) = open_alerts.next() {
                 let mut level = AlertLevel::from_incident(incident);
                 if incident.paged {
@@ -56,8 +56,8 @@ pub(super) fn reconstruct_sent_alerts(
                     event_number,
                     is_ended: false,
                 };
-                sent.insert(row);
-                changes.sent.push(row);
+                sent_alerts.insert(row);
+                changes.sent_alerts.push(row);
             }
         }
     }
@@ -69,11 +69,11 @@ pub(super) fn reconstruct_sent_alerts(
             incident.announcement = Some(announcement);
             // Leave a resolved incident unmigrated if it belongs to no alert, because its legacy
             // flags are then the only record that users were notified.
-            if incident.resolved_at.is_none() || sent.for_incident(*id).next().is_some() {
+            if incident.resolved_at.is_none() || sent_alerts.for_incident(*id).next().is_some() {
                 changes.migrated_announcements.insert(*id, announcement);
             }
         }
     }
 
-    sent
+    sent_alerts
 }

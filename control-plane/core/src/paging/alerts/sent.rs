@@ -117,25 +117,25 @@ pub struct ReconcileRequest {
 /// Alert memberships, keyed by incident ID and channel ID.
 #[derive(Debug, Default)]
 pub(super) struct SentAlerts {
-    open: BTreeMap<(IncidentId, ChannelId), AlertMembership>,
+    open_memberships: BTreeMap<(IncidentId, ChannelId), AlertMembership>,
     /// Incident and channel IDs of the memberships whose alert has been resolved.
-    ended: BTreeSet<(IncidentId, ChannelId)>,
+    resolved_memberships: BTreeSet<(IncidentId, ChannelId)>,
 }
 
 impl SentAlerts {
     pub(super) fn has_ended(&self, incident_id: IncidentId, channel_id: ChannelId) -> bool {
-        self.ended.contains(&(incident_id, channel_id))
+        self.resolved_memberships.contains(&(incident_id, channel_id))
     }
 
     pub(super) fn contains(&self, incident_id: IncidentId, channel_id: ChannelId) -> bool {
-        self.open.contains_key(&(incident_id, channel_id))
+        self.open_memberships.contains_key(&(incident_id, channel_id))
     }
 
     pub(super) fn for_incident(
         &self,
         incident_id: IncidentId,
     ) -> impl Iterator<Item = &AlertMembership> {
-        self.open
+        self.open_memberships
             .range((incident_id, ChannelId::nil())..=(incident_id, ChannelId::max()))
             .map(|(_, row)| row)
     }
@@ -145,21 +145,21 @@ impl SentAlerts {
         incident_id: IncidentId,
         channel_id: ChannelId,
     ) -> Option<AlertKey> {
-        self.open.get(&(incident_id, channel_id)).map(|row| row.key)
+        self.open_memberships.get(&(incident_id, channel_id)).map(|row| row.key)
     }
 
     pub(super) fn insert(&mut self, row: AlertMembership) {
         let key = (row.incident_id, row.key.channel_id);
         if row.is_ended {
-            self.ended.insert(key);
+            self.resolved_memberships.insert(key);
         } else {
-            self.open.insert(key, row);
+            self.open_memberships.insert(key, row);
         }
     }
 
     pub(super) fn into_alerts(self) -> BTreeMap<AlertKey, Vec<AlertMembership>> {
         let mut alerts: BTreeMap<AlertKey, Vec<AlertMembership>> = BTreeMap::new();
-        for row in self.open.into_values() {
+        for row in self.open_memberships.into_values() {
             alerts.entry(row.key).or_default().push(row);
         }
         alerts

@@ -31,7 +31,7 @@ impl<'a> Reconciler<'a> {
             .map(|member| member.sent.level.severity)
             .max();
         notice.severity_increased =
-            !is_resolution && notified_severity.is_some_and(|notified| primary.severity > notified);
+            !is_resolution && notified_severity.is_some_and(|previous_severity| primary.severity > previous_severity);
         (notice.incident_id, notice.opening_included) =
             (alert.key.lead, is_resolution && is_first_message);
         if let Some((base_url, _)) = notice.incident_url.rsplit_once('#') {
@@ -85,14 +85,14 @@ impl<'a> Reconciler<'a> {
         let is_open_on_channel =
             |row: &&AlertMembership| row.key.channel_id == alert.key.channel_id && !row.is_ended;
         let sent_ids =
-            self.snapshot.sent.iter().filter(is_open_on_channel).map(|row| row.incident_id);
+            self.snapshot.sent_alerts.iter().filter(is_open_on_channel).map(|row| row.incident_id);
         let alerted_ids: BTreeSet<IncidentId> =
             sent_ids.chain(alert.members.iter().map(|member| member.incident.id)).collect();
-        let failing = members.iter().filter(|incident| incident.resolved_at.is_none());
-        let announced = failing.filter(|incident| {
+        let failing_incidents = members.iter().filter(|incident| incident.resolved_at.is_none());
+        let announced_incidents = failing_incidents.filter(|incident| {
             alert.group.is_some_and(|group| !is_suppressed_dependant(group, incident))
         });
-        announced.map(|incident| incident.id).filter(|id| !alerted_ids.contains(id)).collect()
+        announced_incidents.map(|incident| incident.id).filter(|id| !alerted_ids.contains(id)).collect()
     }
 
     /// Returns a one-sentence summary of the group. A flapping monitor that is currently up is not
@@ -105,12 +105,12 @@ impl<'a> Reconciler<'a> {
                 .monitor(incident)
                 .is_some_and(|monitor| monitor.verdict == Verdict::Up)
         };
-        let is_settling =
+        let is_flapping_but_up =
             |incident: &Incident| is_open(incident) && incident.flaps && is_up(incident);
         let (_, summary) = title_and_summary(group, &latest_incidents, |incident| {
-            is_open(incident) && !is_settling(incident)
+            is_open(incident) && !is_flapping_but_up(incident)
         });
-        match latest_incidents.iter().filter(|incident| is_settling(incident)).count() {
+        match latest_incidents.iter().filter(|incident| is_flapping_but_up(incident)).count() {
             0 => summary,
             1 => format!("{summary}; 1 is flapping"),
             count => format!("{summary}; {count} are flapping"),
@@ -130,7 +130,7 @@ fn primary_incident<'a>(alert: &Alert<'a>, is_resolution: bool) -> &'a Incident 
             (member.is_failing(), member.is_notifiable, incident.severity, incident.finding());
         (!is_resolution).then_some(Reverse((state, incident.id == alert.key.lead, is_new_or_worse)))
     };
-    alert.members.iter().min_by_key(rank).map_or(alert.lead, |member| member.incident)
+    alert.members.iter().min_by_key(rank).map_or(alert.lead_incident, |member| member.incident)
 }
 
 /// Keeps only each subject's latest incident, so that a monitor that failed again is counted once.

@@ -15,33 +15,33 @@ impl Planner<'_> {
             || members.iter().map(|position| (*position, &self.input.candidates[*position]));
         // Choose the group's primary incident: prefer an incident that was already announced, then
         // the first that is still failing.
-        let notified = candidates().find(|(_, member)| member.paged);
-        let failing = candidates().find(|(position, _)| self.is_unannounced_failure(*position));
-        let Some((lead_position, lead)) = notified.or(failing).or_else(|| candidates().next())
+        let notified_member = candidates().find(|(_, member)| member.paged);
+        let failing_member = candidates().find(|(position, _)| self.is_unannounced_failure(*position));
+        let Some((lead_position, lead)) = notified_member.or(failing_member).or_else(|| candidates().next())
         else {
             return;
         };
 
-        let all_resolved = notified.is_none() && failing.is_none();
+        let all_resolved = notified_member.is_none() && failing_member.is_none();
         let group = GroupRef::LedBy(lead.incident_id);
-        if notified.is_none() {
-            let event = match self.stages[lead_position] {
+        if notified_member.is_none() {
+            let event = match self.steps[lead_position] {
                 NotificationStep::Announce { event_number, .. } => event_number,
-                _ => lead.pending.first().map_or(0, |intent| intent.event_number),
+                _ => lead.pending.first().map_or(0, |notification| notification.event_number),
             };
             let kind = if all_resolved { NoticeKind::Resolved } else { NoticeKind::Opened };
             self.plan_notification(lead, event, kind, all_resolved, low_priority, Some(group));
         }
 
         // Skip members that were announced individually, because they keep their own alerts.
-        let others =
+        let other_members =
             candidates().filter(|(position, member)| *position != lead_position && !member.paged);
-        let others: Vec<&Candidate> = others.map(|(_, member)| member).collect();
-        let suppressed = self.suppressed_dependants(members);
+        let other_members: Vec<&Candidate> = other_members.map(|(_, member)| member).collect();
+        let dependant_ids = self.suppressed_dependants(members);
         self.plan.new_groups.push(PlannedGroup {
             cause: cause.clone(),
             lead: lead.incident_id,
-            members: others.iter().map(|member| member.incident_id).collect(),
+            members: other_members.iter().map(|member| member.incident_id).collect(),
             summary: cause.summary(
                 members.len(),
                 cause::group_verdict(
@@ -49,11 +49,11 @@ impl Planner<'_> {
                     candidates().all(|(_, member)| member.is_degraded()),
                 ),
             ),
-            suppressed,
+            suppressed: dependant_ids,
             is_low_priority: low_priority,
         });
 
-        for member in others {
+        for member in other_members {
             self.add_to_group(member, group);
         }
     }
@@ -61,7 +61,7 @@ impl Planner<'_> {
     pub(super) fn is_unannounced_failure(&self, position: usize) -> bool {
         use NotificationStep::{Announce, OutagePending, WarningPending};
         matches!(
-            self.stages[position],
+            self.steps[position],
             Announce { resolved: false, .. } | OutagePending | WarningPending
         )
     }
@@ -98,23 +98,23 @@ impl Planner<'_> {
     /// Announces a candidate that has no common cause, listing any suppressed dependants with it.
     pub(super) fn announce_individually(&mut self, position: usize, low_priority: bool) {
         let candidate = &self.input.candidates[position];
-        let NotificationStep::Announce { event_number, resolved, .. } = self.stages[position]
+        let NotificationStep::Announce { event_number, resolved, .. } = self.steps[position]
         else {
             return;
         };
         let kind = if resolved { NoticeKind::Resolved } else { NoticeKind::Opened };
 
-        let suppressed =
+        let dependant_ids =
             if resolved { Vec::new() } else { self.suppressed_dependants(&[position]) };
-        let group = (!suppressed.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
-        if !suppressed.is_empty() {
+        let group = (!dependant_ids.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
+        if !dependant_ids.is_empty() {
             let cause = Cause::new(CauseKind::Parent, &candidate.name);
             self.plan.new_groups.push(PlannedGroup {
-                summary: cause.describe_parent_outage(suppressed.len()),
+                summary: cause.describe_parent_outage(dependant_ids.len()),
                 cause,
                 lead: candidate.incident_id,
                 members: Vec::new(),
-                suppressed,
+                suppressed: dependant_ids,
                 is_low_priority: low_priority,
             });
         }
@@ -126,7 +126,7 @@ impl Planner<'_> {
     /// of `members` is down.
     fn suppressed_dependants(&self, members: &[usize]) -> Vec<IncidentId> {
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        for (position, stage) in self.stages.iter().enumerate() {
+        for (position, stage) in self.steps.iter().enumerate() {
             let candidate = &self.input.candidates[position];
             let parent = match stage {
                 _ if candidate.group.is_some() => None,
@@ -135,8 +135,8 @@ impl Planner<'_> {
                 NotificationStep::Idle
                     if candidate.verdict == Verdict::Down && !candidate.paged =>
                 {
-                    let unresolved = Some(candidate).filter(|candidate| !candidate.resolved);
-                    unresolved.and_then(|candidate| {
+                    let open_candidate = Some(candidate).filter(|candidate| !candidate.resolved);
+                    open_candidate.and_then(|candidate| {
                         self.graph.find_suppression(candidate, self.now)?.down_parent
                     })
                 }

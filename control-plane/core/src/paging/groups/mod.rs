@@ -6,8 +6,8 @@ mod opening;
 use super::parents::DependencyGraph;
 use super::stage::{NotificationStep, QUORUM_LOST_REASON, next_step};
 use super::{
-    Candidate, DismissedIntents, Group, GroupRef, Input, Plan, PlannedAnnouncement,
-    SuppressedIntents, SuppressionReason,
+    Candidate, DismissedNotifications, Group, GroupRef, Input, Plan, PlannedAnnouncement,
+    SuppressedNotifications, SuppressionReason,
 };
 use crate::ids::GroupId;
 use crate::notification::NoticeKind;
@@ -18,7 +18,7 @@ pub(super) struct Planner<'a> {
     input: &'a Input,
     now: Timestamp,
     graph: DependencyGraph<'a>,
-    stages: Vec<NotificationStep<'a>>,
+    steps: Vec<NotificationStep<'a>>,
     groups: BTreeMap<GroupId, &'a Group>,
     /// IDs of the groups to which this plan adds a member that is still failing.
     extended_groups: BTreeSet<GroupId>,
@@ -28,14 +28,14 @@ pub(super) struct Planner<'a> {
 impl<'a> Planner<'a> {
     pub(super) fn new(input: &'a Input, now: Timestamp) -> Self {
         let graph = DependencyGraph::new(&input.candidates);
-        let stages =
+        let steps =
             input.candidates.iter().map(|candidate| next_step(candidate, &graph, now)).collect();
         let groups = input.groups.iter().map(|group| (group.id, group)).collect();
         Self {
             input,
             now,
             graph,
-            stages,
+            steps,
             groups,
             extended_groups: BTreeSet::new(),
             plan: Plan::default(),
@@ -46,24 +46,24 @@ impl<'a> Planner<'a> {
         let mut outages = Vec::new();
         let mut warnings = Vec::new();
         for (position, candidate) in self.input.candidates.iter().enumerate() {
-            match self.stages[position].clone() {
+            match self.steps[position].clone() {
                 NotificationStep::Idle
                 | NotificationStep::OutagePending
                 | NotificationStep::WarningPending => {}
-                NotificationStep::Discard { explanation: why } => {
-                    self.discard_intents(candidate, why)
+                NotificationStep::Discard { explanation } => {
+                    self.discard_notifications(candidate, explanation)
                 }
-                NotificationStep::BelowQuorum => self.discard_outage_intents(candidate),
+                NotificationStep::BelowQuorum => self.discard_outage_notifications(candidate),
                 NotificationStep::Suppressed { until, reason, explanation, down_parent } => {
                     self.suppress(candidate, until, reason, explanation);
                     self.list_in_parent_group(candidate, down_parent);
                 }
-                NotificationStep::Escalate { event_number: event, low_priority: quiet } => {
+                NotificationStep::Escalate { event_number: event, low_priority } => {
                     self.plan_notification(
                         candidate,
                         event,
                         NoticeKind::Widened,
-                        false, quiet,
+                        false, low_priority,
                         None,
                     );
                 }
@@ -93,8 +93,8 @@ impl<'a> Planner<'a> {
         self.plan
     }
 
-    fn discard_intents(&mut self, candidate: &Candidate, explanation: &str) {
-        self.plan.dismissals.push(DismissedIntents {
+    fn discard_notifications(&mut self, candidate: &Candidate, explanation: &str) {
+        self.plan.dismissals.push(DismissedNotifications {
             incident_id: candidate.incident_id,
             events: pending_event_numbers(candidate),
             explanation: explanation.to_owned(),
@@ -103,11 +103,11 @@ impl<'a> Planner<'a> {
 
     /// Discards the incident's pending outage notifications. Low-priority notifications remain
     /// pending.
-    fn discard_outage_intents(&mut self, candidate: &Candidate) {
-        let outage_intents = candidate.pending.iter().filter(|intent| !intent.is_low_priority);
-        self.plan.dismissals.push(DismissedIntents {
+    fn discard_outage_notifications(&mut self, candidate: &Candidate) {
+        let outage_notifications = candidate.pending.iter().filter(|notification| !notification.is_low_priority);
+        self.plan.dismissals.push(DismissedNotifications {
             incident_id: candidate.incident_id,
-            events: outage_intents.map(|intent| intent.event_number).collect(),
+            events: outage_notifications.map(|notification| notification.event_number).collect(),
             explanation: QUORUM_LOST_REASON.to_owned(),
         });
     }
@@ -118,9 +118,9 @@ impl<'a> Planner<'a> {
         until: Timestamp,
         reason: SuppressionReason, explanation: String,
     ) {
-        let due_intents = candidate.pending.iter().filter(|intent| intent.due_at <= self.now);
-        let events = due_intents.map(|intent| intent.event_number).collect();
-        self.plan.suppressions.push(SuppressedIntents {
+        let due_notifications = candidate.pending.iter().filter(|notification| notification.due_at <= self.now);
+        let events = due_notifications.map(|notification| notification.event_number).collect();
+        self.plan.suppressions.push(SuppressedNotifications {
             incident_id: candidate.incident_id,
             events,
             until,
@@ -142,7 +142,7 @@ impl<'a> Planner<'a> {
         opening_included: bool, low_priority: bool,
         group: Option<GroupRef>,
     ) {
-        let pending_events = candidate.pending.iter().map(|intent| intent.event_number);
+        let pending_events = candidate.pending.iter().map(|notification| notification.event_number);
         self.plan.announcements.push(PlannedAnnouncement {
             incident_id: candidate.incident_id,
             event_number,
@@ -157,19 +157,19 @@ impl<'a> Planner<'a> {
     /// Closes groups whose members are all resolved, unless a member's recovery notification is
     /// still waiting for its verdict history.
     fn close_resolved_groups(&mut self) {
-        let candidates = self.input.candidates.iter().zip(&self.stages);
+        let candidates = self.input.candidates.iter().zip(&self.steps);
         let awaiting_history = candidates
             .filter(|(candidate, stage)| candidate.resolved && **stage == NotificationStep::Idle);
-        let mut keep_open: BTreeSet<GroupId> =
+        let mut groups_to_keep: BTreeSet<GroupId> =
             awaiting_history.filter_map(|(candidate, _)| candidate.group).collect();
-        keep_open.extend(&self.extended_groups);
+        groups_to_keep.extend(&self.extended_groups);
         let groups = self.input.groups.iter();
-        let resolved =
-            groups.filter(|group| group.unresolved == 0 && !keep_open.contains(&group.id));
-        self.plan.closed_groups.extend(resolved.map(|group| group.id));
+        let resolved_groups =
+            groups.filter(|group| group.unresolved_count == 0 && !groups_to_keep.contains(&group.id));
+        self.plan.closed_groups.extend(resolved_groups.map(|group| group.id));
     }
 }
 
 fn pending_event_numbers(candidate: &Candidate) -> Vec<i64> {
-    candidate.pending.iter().map(|intent| intent.event_number).collect()
+    candidate.pending.iter().map(|notification| notification.event_number).collect()
 }

@@ -12,14 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 impl<'a> Planner<'a> {
     /// Delays each warning that is likely to be followed by related warnings, and returns the
     /// indices of the rest.
-    pub(super) fn delay_groupable_warnings(&mut self, mut ready: Vec<usize>) -> Vec<usize> {
-        if ready.is_empty() {
-            return ready;
+    pub(super) fn delay_groupable_warnings(&mut self, mut due_indices: Vec<usize>) -> Vec<usize> {
+        if due_indices.is_empty() {
+            return due_indices;
         }
 
         let input = self.input;
         let warnings = WarningIndex::new(self.input);
-        ready.retain(|position| {
+        due_indices.retain(|position| {
             let candidate = &input.candidates[*position];
             let group = self.find_matching_group(candidate, true);
             let joins_open_group = group.is_some_and(|group| candidate.group != Some(group.id));
@@ -35,30 +35,30 @@ impl<'a> Planner<'a> {
             );
             false
         });
-        ready
+        due_indices
     }
 
     /// Announces each severity separately. A group can't mix severities, because an alert keeps the
     /// severity that it opened with.
-    pub(super) fn announce_by_severity(&mut self, ready: Vec<usize>, low_priority: bool) {
+    pub(super) fn announce_by_severity(&mut self, due_indices: Vec<usize>, low_priority: bool) {
         let mut by_severity: BTreeMap<Option<Severity>, Vec<usize>> = BTreeMap::new();
-        for position in ready {
+        for position in due_indices {
             by_severity.entry(self.input.candidates[position].severity).or_default().push(position);
         }
-        for (severity, ready) in by_severity {
-            self.announce(&ready, severity, low_priority);
+        for (severity, due_indices) in by_severity {
+            self.announce(&due_indices, severity, low_priority);
         }
     }
 
     /// Announces the candidates at `due_indices`, grouping those that share a cause.
-    fn announce(&mut self, ready: &[usize], severity: Option<Severity>, low_priority: bool) {
+    fn announce(&mut self, due_indices: &[usize], severity: Option<Severity>, low_priority: bool) {
         let mut pool = Vec::new();
-        for position in ready {
+        for position in due_indices {
             let candidate = &self.input.candidates[*position];
             let group = self.find_matching_group(candidate, low_priority);
             let group = group.filter(|group| candidate.group != Some(group.id));
             let is_resolved =
-                matches!(self.stages[*position], NotificationStep::Announce { resolved: true, .. });
+                matches!(self.steps[*position], NotificationStep::Announce { resolved: true, .. });
             // The candidate needs its own notification, so remove it from its current group. That
             // group was either low-priority or only listed the candidate as a dependant.
             if self.current_group(candidate).is_some() {
@@ -71,8 +71,8 @@ impl<'a> Planner<'a> {
             }
         }
 
-        let ready: BTreeSet<usize> = pool.iter().copied().collect();
-        if ready.is_empty() {
+        let due_indices: BTreeSet<usize> = pool.iter().copied().collect();
+        if due_indices.is_empty() {
             return;
         }
 
@@ -80,15 +80,15 @@ impl<'a> Planner<'a> {
             self.groupable_candidates(low_priority)
                 .filter(|index| self.input.candidates[*index].severity == severity),
         );
-        let mut grouped = BTreeSet::new();
+        let mut grouped_indices = BTreeSet::new();
         for cluster in find_clusters(self.input, &pool) {
-            if cluster.members.iter().any(|member| ready.contains(member)) {
-                grouped.extend(cluster.members.iter().copied());
+            if cluster.members.iter().any(|member| due_indices.contains(member)) {
+                grouped_indices.extend(cluster.members.iter().copied());
                 self.create_group(&cluster.cause, &cluster.members, low_priority);
             }
         }
 
-        for position in ready.difference(&grouped) {
+        for position in due_indices.difference(&grouped_indices) {
             self.announce_individually(*position, low_priority);
         }
     }
@@ -119,8 +119,8 @@ impl<'a> Planner<'a> {
             group.is_low_priority == low_priority
                 && group.severity.is_none_or(|severity| Some(severity) == candidate.severity)
                 && causes.contains(&group.cause)
-                && (group.unresolved > 0 || candidate.resolved)
-                && !self.is_led_by_parent(group)
+                && (group.unresolved_count > 0 || candidate.resolved)
+                && !self.is_dependency_group(group)
                 && (group.cause.kind == CauseKind::Upgrade
                     || started_together(start, (group.latest_started_at, group.interval)))
         });
@@ -130,11 +130,11 @@ impl<'a> Planner<'a> {
     /// Returns `true` if the group consists of one failing monitor and the monitors that depend on
     /// it. A dependent monitor that is still failing after its parent recovers is announced
     /// separately.
-    fn is_led_by_parent(&self, group: &Group) -> bool {
-        let mut lead =
+    fn is_dependency_group(&self, group: &Group) -> bool {
+        let mut primary_candidates =
             self.input.candidates.iter().filter(|candidate| candidate.incident_id == group.lead);
         group.cause.kind == CauseKind::Parent
-            && lead.next().is_none_or(|lead| lead.name == group.cause.value)
+            && primary_candidates.next().is_none_or(|lead| lead.name == group.cause.value)
     }
 
     /// Returns the indices of other failing incidents that could join a new group, because they
@@ -144,17 +144,17 @@ impl<'a> Planner<'a> {
         low_priority: bool,
     ) -> impl Iterator<Item = usize> + use<'_, 'a> {
         let candidates = self.input.candidates.iter().enumerate();
-        let groupable = candidates.filter(move |(position, candidate)| {
+        let groupable_entries = candidates.filter(move |(position, candidate)| {
             let is_notified =
                 candidate.paged && !candidate.resolved && candidate.pending.is_empty();
-            let opens_soon = self.stages[*position] == NotificationStep::OutagePending;
+            let opens_soon = self.steps[*position] == NotificationStep::OutagePending;
             let can_join = self.current_group(candidate).is_none_or(|group| group.is_low_priority);
             if low_priority {
-                self.stages[*position] == NotificationStep::WarningPending
+                self.steps[*position] == NotificationStep::WarningPending
             } else {
                 (is_notified || opens_soon) && can_join
             }
         });
-        groupable.map(|(position, _)| position)
+        groupable_entries.map(|(position, _)| position)
     }
 }

@@ -62,8 +62,8 @@ fn parse_entry(text: &str) -> Option<(Host, bool)> {
 /// Validates the `hosts` field and returns its entries in canonical form.
 pub fn normalise_hosts(entries: &[String]) -> Result<Vec<String>, Vec<FieldProblem>> {
     if !(1..=MAX_HOSTS).contains(&entries.len()) {
-        let rule = format!("must list 1 to {MAX_HOSTS} hosts that may receive the secret");
-        return Err(vec![FieldProblem::new("hosts", rule)]);
+        let message = format!("must list 1 to {MAX_HOSTS} hosts that may receive the secret");
+        return Err(vec![FieldProblem::new("hosts", message)]);
     }
 
     let mut hosts = Vec::new();
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entry_allows_only_matching_destinations() {
+    fn allowlist_entry_permits_only_matching_hosts() {
         for (entry, destination, expected) in [
             ("api.example.com", "https://API.example.com./x", true),
             ("api.example.com", "api.example.com:5432", true),
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_are_normalised_and_deduplicated() {
+    fn allowed_hosts_are_normalised_and_deduplicated() {
         let entries = [" HTTPS://Api.Example.com:443/ ", "https://api.example.com", "*.bücher.de"];
         let hosts = normalise_hosts(&entries.map(str::to_owned)).unwrap();
         assert_eq!(hosts, ["https://api.example.com", "*.xn--bcher-kva.de"]);

@@ -28,7 +28,7 @@ pub const MAX_SECRETS_PER_RESOURCE: usize = 64;
 /// Maximum total size of the values substituted into one monitor or channel, counting repeated
 /// references.
 pub const MAX_SUBSTITUTED_BYTES: usize = 512 * 1024;
-pub const NAME_RULE: &str = "must be 1 to 63 letters, digits, `_`, `-` and `.`";
+pub const INVALID_NAME_MESSAGE: &str = "must be 1 to 63 letters, digits, `_`, `-` and `.`";
 /// Substituted for real secret values while the rest of a specification is validated.
 pub(crate) const DUMMY_VALUE: &str = "value-of-a-secret";
 
@@ -55,8 +55,8 @@ impl NamedSecret {
     pub(crate) fn check_destination(&self, field: &str, destination: &str) -> Option<FieldProblem> {
         let name = &self.name;
         let hosts = self.hosts.join(", ");
-        let rule = format!("sends the secret {name} to another host than its own: {hosts}");
-        (!hosts::is_allowed(&self.hosts, destination)).then(|| FieldProblem::new(field, rule))
+        let message = format!("sends the secret {name} to another host than its own: {hosts}");
+        (!hosts::is_allowed(&self.hosts, destination)).then(|| FieldProblem::new(field, message))
     }
 }
 
@@ -138,9 +138,9 @@ impl SubstitutionSize {
     }
 
     pub(crate) fn check(self) -> Result<(), Vec<FieldProblem>> {
-        let rule =
+        let message =
             format!("names secrets too often: their values may add {MAX_SUBSTITUTED_BYTES} bytes");
-        self.overflow_field.map_or(Ok(()), |field| Err(vec![FieldProblem::new(field, rule)]))
+        self.overflow_field.map_or(Ok(()), |field| Err(vec![FieldProblem::new(field, message)]))
     }
 }
 
@@ -173,8 +173,8 @@ pub(crate) fn fields_with_references(json: &serde_json::Value) -> Vec<String> {
 
 /// Returns the error for a field that doesn't support secret references.
 pub(crate) fn unsupported_reference_error(field: &str) -> FieldProblem {
-    let rule = "cannot hold a named secret there; use credentials, a header, a body, or the path or query of a URL";
-    FieldProblem::new(field, rule)
+    let message = "cannot hold a named secret there; use credentials, a header, a body, or the path or query of a URL";
+    FieldProblem::new(field, message)
 }
 
 /// Returns the error for a field that became invalid after a secret was substituted into it.

@@ -27,11 +27,11 @@ pub fn monitor_references(spec: &MonitorSpec) -> BTreeSet<(String, String)> {
 /// that field.
 pub fn validate_monitor(
     spec: &MonitorSpec,
-    stored: Option<&MonitorSpec>,
+    stored_spec: Option<&MonitorSpec>,
     problems: Vec<FieldProblem>,
 ) -> Vec<FieldProblem> {
-    let substituted = with_dummy_values(spec);
-    let mut problems = substituted.check_with(problems);
+    let substituted_spec = with_dummy_values(spec);
+    let mut problems = substituted_spec.check_with(problems);
     if spec.tls.key.as_deref().is_some_and(is_reference) {
         problems.retain(|problem| problem.field != "tls.key");
     }
@@ -39,9 +39,9 @@ pub fn validate_monitor(
     let unsubstituted_fields = |spec: MonitorSpec| {
         fields_with_references(&json!(MonitorSpec { labels: Default::default(), ..spec }))
     };
-    let mut fields = unsubstituted_fields(substituted);
+    let mut fields = unsubstituted_fields(substituted_spec);
     if let Some(stored_fields) =
-        stored.filter(|_| !fields.is_empty()).map(with_dummy_values).map(unsubstituted_fields)
+        stored_spec.filter(|_| !fields.is_empty()).map(with_dummy_values).map(unsubstituted_fields)
     {
         fields.retain(|field| !stored_fields.contains(field));
     }
@@ -67,13 +67,13 @@ pub fn substitute_monitor_secrets(
     spec: &MonitorSpec,
     secrets: &NamedSecrets,
 ) -> Result<MonitorSpec, Vec<FieldProblem>> {
-    let mut substituted = spec.clone();
+    let mut substituted_spec = spec.clone();
     let mut problems = Vec::new();
     let mut size = SubstitutionSize::default();
-    visit_reference_sites(&mut substituted, |site| size.add(&site.field, site.text, secrets));
+    visit_reference_sites(&mut substituted_spec, |site| size.add(&site.field, site.text, secrets));
     size.check()?;
 
-    visit_reference_sites(&mut substituted, |mut site| {
+    visit_reference_sites(&mut substituted_spec, |mut site| {
         let used_names: BTreeSet<String> = referenced_names(site.text).collect();
         let used_secrets = used_names.iter().filter_map(|name| secrets.get(name));
         problems.extend(
@@ -85,18 +85,18 @@ pub fn substitute_monitor_secrets(
             secrets.get(&name).is_some_and(|secret| secret.value.len() < MIN_PATH_KEY_BYTES)
         };
         if referenced_names(site.url_without_query()).any(is_short) {
-            let rule = format!(
+            let message = format!(
                 "needs a secret of at least {MIN_PATH_KEY_BYTES} bytes in its path, because results show shorter ones"
             );
-            problems.push(FieldProblem::new(&site.field, rule));
+            problems.push(FieldProblem::new(&site.field, message));
         }
         site.substitute(|name| secrets.get(name).map(|secret| secret.value.clone()));
     });
 
     if problems.is_empty() {
-        problems.extend(substituted.check().iter().map(invalid_value_error));
+        problems.extend(substituted_spec.check().iter().map(invalid_value_error));
     }
-    if problems.is_empty() { Ok(substituted) } else { Err(problems) }
+    if problems.is_empty() { Ok(substituted_spec) } else { Err(problems) }
 }
 
 /// Returns an error if saving `spec` requires an admin, because a secret or a token obtained with
@@ -106,12 +106,12 @@ pub fn substitute_monitor_secrets(
 /// doesn't change.
 pub fn admin_required_error(
     spec: &MonitorSpec,
-    stored: Option<&MonitorSpec>,
+    stored_spec: Option<&MonitorSpec>,
     secrets: &NamedSecrets,
 ) -> Option<FieldProblem> {
     let used_names =
         |spec| monitor_references(spec).into_iter().map(|(_, name)| name).collect::<BTreeSet<_>>();
-    let is_approved = stored.is_some_and(|stored| {
+    let is_approved = stored_spec.is_some_and(|stored| {
         destination::first_changed_field(spec, stored).is_none()
             && host_headers(spec) == host_headers(stored)
             && used_names(spec).is_subset(&used_names(stored))
@@ -134,10 +134,10 @@ pub fn admin_required_error(
         leak_risks.into_iter().find_map(|(field, applies)| applies.then_some((&secret.name, field)))
     })?;
 
-    let rule = format!(
+    let message = format!(
         "needs an admin beside the secret {name}, because another host than its own could get the secret or a token"
     );
-    (!is_approved).then(|| FieldProblem::new(field, rule))
+    (!is_approved).then(|| FieldProblem::new(field, message))
 }
 
 /// Returns the monitor's `Host` header values, which select the recipient when one address serves

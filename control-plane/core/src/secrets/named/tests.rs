@@ -106,7 +106,7 @@ fn substituted_value_is_escaped_for_field_format() {
 }
 
 #[test]
-fn references_survive_redaction_and_enforce_allowed_hosts() {
+fn secret_references_are_not_redacted_and_enforce_allowed_hosts() {
     for (fields, pointer, _) in substitution_cases() {
         let spec = monitor_with(fields);
         assert_eq!(json!(redact(&spec)).pointer(pointer), json!(spec).pointer(pointer));
@@ -118,13 +118,13 @@ fn references_survive_redaction_and_enforce_allowed_hosts() {
 }
 
 #[test]
-fn literal_text_next_to_reference_is_redacted() {
+fn literal_text_next_to_secret_reference_is_redacted() {
     let spec = monitor_with(json!({ "http": { "auth": { "bearer": "hunter2:{{secret.KEY}}" } } }));
     assert_eq!(json!(redact(&spec))["http"]["auth"]["bearer"], MARKER);
 }
 
 #[test]
-fn reference_rejected_in_fields_visible_in_results() {
+fn secret_reference_is_rejected_where_results_would_expose_it() {
     for (fields, field) in [
         (json!({ "target": "https://{{secret.KEY}}.api.test/" }), "target"),
         (
@@ -164,8 +164,8 @@ fn options_that_could_leak_secret_require_admin() {
     let auth = json!({ "bearer": "{{secret.KEY}}" });
     let secrets = single_secret("a", &["api.test"]);
     let client = json!({ "oauth2": { "token_url": "https://api.test/token", "client_id": "a", "client_secret": "{{secret.KEY}}" } });
-    let plain = monitor_with(json!({ "http": { "auth": auth } }));
-    assert_eq!(admin_required_error(&plain, None, &secrets), None);
+    let safe_spec = monitor_with(json!({ "http": { "auth": auth } }));
+    assert_eq!(admin_required_error(&safe_spec, None, &secrets), None);
     for (fields, field) in [
         (json!({ "http": { "auth": auth, "proxy": "http://proxy.test:1" } }), "http.proxy"),
         (json!({ "http": { "auth": auth, "verify": false } }), "http.verify"),
@@ -187,7 +187,7 @@ fn options_that_could_leak_secret_require_admin() {
         ),
     ] {
         let spec = monitor_with(fields);
-        let error = admin_required_error(&spec, Some(&plain), &secrets);
+        let error = admin_required_error(&spec, Some(&safe_spec), &secrets);
         assert_eq!(error.map(|problem| problem.field).as_deref(), Some(field));
         let renamed = MonitorSpec { name: "b".into(), ..spec.clone() };
         assert_eq!(admin_required_error(&renamed, Some(&spec), &secrets), None, "{field}");
@@ -195,7 +195,7 @@ fn options_that_could_leak_secret_require_admin() {
 }
 
 #[test]
-fn normalise_value_strips_newline_and_rejects_invalid() {
+fn secret_value_is_trimmed_and_validated() {
     assert_eq!(normalise_value("\u{feff} a b \r\n").as_deref(), Ok(" a b "));
     for invalid in ["", "\n", "a{{b}}", MARKER, &"a".repeat(MAX_VALUE_BYTES + 1)] {
         assert!(normalise_value(invalid).is_err());

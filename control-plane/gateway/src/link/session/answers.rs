@@ -14,7 +14,7 @@ use prost::Message;
 
 impl Session<'_> {
     pub(super) async fn handle_trial_result(&mut self, response: TrialAnswer) {
-        let agent = &self.admitted.agent;
+        let agent = &self.admitted_agent.agent;
         let shared = &self.gateway.shared;
         let Ok(id) = TrialId::from_slice(&response.trial_id) else { return };
         let row = redact_encoded_row(&response.row);
@@ -34,11 +34,11 @@ impl Session<'_> {
         log_store_error(id, store_result.await);
 
         // The agent now has capacity for another test run.
-        shared.wake.trials.notify_one();
+        shared.wake_signals.test_runs.notify_one();
     }
 
     pub(super) async fn handle_trace_result(&mut self, response: TraceAnswer) {
-        let agent = &self.admitted.agent;
+        let agent = &self.admitted_agent.agent;
         let shared = &self.gateway.shared;
         let Ok(id) = TraceId::from_slice(&response.trace_id) else { return };
         let path = NetworkPath::from_wire(&response);
@@ -48,7 +48,7 @@ impl Session<'_> {
             tx.commit().await
         };
         log_store_error(id, store_result.await);
-        shared.wake.traces.notify_one();
+        shared.wake_signals.traceroutes.notify_one();
     }
 }
 

@@ -14,7 +14,7 @@ impl Session<'_> {
             let keys = &self.gateway.shared.keys;
             let settings = self.settings.borrow().clone();
             self.send
-                .write(addresses::signed_frame(&settings, keys, &self.admitted.agent.id))
+                .write(addresses::signed_frame(&settings, keys, &self.admitted_agent.agent.id))
                 .await?;
         }
         Ok(())
@@ -41,15 +41,15 @@ impl Session<'_> {
             .iter()
             .map(|id| Fingerprint::from_bytes(id).ok().map(|fingerprint| fingerprint.to_string()));
         let ids: Option<Fingerprints> = ids.collect();
-        let Some(trusted) = ids.filter(|_| (2..=2 * MAX_KEYS_PER_KIND).contains(&key_ids.len()))
+        let Some(trusted_keys) = ids.filter(|_| (2..=2 * MAX_KEYS_PER_KIND).contains(&key_ids.len()))
         else {
             let problem = FieldProblem::new("trusted_keys", "must be 2 to 8 fingerprints");
             return Err(CloseReason::Rejected(refusal::malformed(&problem)));
         };
 
-        if trusted != self.trusted_keys {
-            self.trusted_keys = trusted.clone();
-            self.update_report(|report| report.trusted_keys = Some(trusted));
+        if trusted_keys != self.trusted_keys {
+            self.trusted_keys = trusted_keys.clone();
+            self.update_report(|report| report.trusted_keys = Some(trusted_keys));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use super::{CloseReason, Session};
 use crate::link::frames::WriteError;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ConfirmationId;
-use hyperverge_control_store::assignments::{self, StoredSet};
+use hyperverge_control_store::assignments::{self, StoredAssignmentSet};
 use hyperverge_control_store::confirmations::OrderKind;
 use hyperverge_logging::debug;
 use hyperverge_protocol::frame::FrameError;
@@ -13,11 +13,11 @@ use prost::Message;
 
 impl Session<'_> {
     pub(super) async fn send_latest_set(&mut self) -> Result<(), CloseReason> {
-        let agent = &self.admitted.agent;
+        let agent = &self.admitted_agent.agent;
         let accepted_version = self.set_delivery.accepted_version;
         let keys = &self.gateway.shared.keys;
         let mut tx = self.gateway.shared.store.read().await?;
-        let set = assignments::load_set_if_newer(
+        let assignment_set = assignments::load_set_if_newer(
             &mut tx,
             keys,
             agent.organisation_id,
@@ -26,19 +26,19 @@ impl Session<'_> {
         )
         .await?;
         drop(tx);
-        let Some(set) = set else {
+        let Some(assignment_set) = assignment_set else {
             self.set_delivery.cancel_pending();
             return Ok(());
         };
 
-        let version = set.version;
-        let bytes = set.parts.iter().map(Vec::len).sum();
-        for body in frames_for_set(set)? {
+        let version = assignment_set.version;
+        let bytes = assignment_set.parts.iter().map(Vec::len).sum();
+        for body in build_assignment_frames(assignment_set)? {
             self.send.write(body).await?;
         }
 
         self.set_delivery.handle_sent(version, bytes, clock::monotonic());
-        self.gateway.shared.metrics.link_sets_sent_total.inc();
+        self.gateway.shared.metrics.assignment_updates_sent_total.inc();
         debug!(version, bytes, "set sent");
         Ok(())
     }
@@ -52,8 +52,8 @@ impl Session<'_> {
                 continue;
             }
 
-            let malformed = |_| WriteError::Frame(FrameError::Malformed);
-            let envelope = Envelope::decode(order.envelope.as_slice()).map_err(malformed)?;
+            let malformed_error = |_| WriteError::Frame(FrameError::Malformed);
+            let envelope = Envelope::decode(order.envelope.as_slice()).map_err(malformed_error)?;
             self.sent_orders.insert(order.id);
             match order.kind {
                 OrderKind::Trial => self.send.write(Body::Trial(envelope)).await?,
@@ -71,13 +71,13 @@ impl Session<'_> {
     }
 }
 
-fn frames_for_set(set: StoredSet) -> Result<Vec<Body>, WriteError> {
-    let malformed = |_| WriteError::Frame(FrameError::Malformed);
-    let envelope = Envelope::decode(set.envelope.as_slice()).map_err(malformed)?;
+fn build_assignment_frames(assignment_set: StoredAssignmentSet) -> Result<Vec<Body>, WriteError> {
+    let malformed_error = |_| WriteError::Frame(FrameError::Malformed);
+    let envelope = Envelope::decode(assignment_set.envelope.as_slice()).map_err(malformed_error)?;
     let mut bodies = vec![Body::SetManifest(SetManifest { envelope: Some(envelope) })];
-    for (index, payload) in (0u32..).zip(set.parts) {
+    for (index, payload) in (0u32..).zip(assignment_set.parts) {
         let payload = payload.into();
-        let version = u64::try_from(set.version).unwrap_or_default();
+        let version = u64::try_from(assignment_set.version).unwrap_or_default();
         bodies.push(Body::SetPart(SetPart { version, index, payload }));
     }
     Ok(bodies)

@@ -10,7 +10,7 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 const COUNT_CHECKS: &str = "SELECT COUNT(*) AS n FROM checks";
 
 #[tokio::test]
-async fn resent_batch_is_acknowledged_but_not_stored() {
+async fn resent_batch_is_acknowledged_without_storing_duplicates() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -18,11 +18,11 @@ async fn resent_batch_is_acknowledged_but_not_stored() {
         let rows = (0..3).map(|n| row(monitor, slot + n, Outcome::Ok)).collect();
         let batch = fleet.next_batch(0, rows);
         let envelope = fleet.sign(0, &batch);
-        let first = fleet.send(0, &envelope).await.unwrap();
-        assert_eq!((first.lane, first.number, first.stored), (Lane::Live, 1, 3));
-        assert_eq!(fleet.send(0, &envelope).await.unwrap(), first);
+        let first_outcome = fleet.send(0, &envelope).await.unwrap();
+        assert_eq!((first_outcome.lane, first_outcome.batch_number, first_outcome.stored_rows), (Lane::Live, 1, 3));
+        assert_eq!(fleet.send(0, &envelope).await.unwrap(), first_outcome);
         let (left, right) = tokio::join!(fleet.send(0, &envelope), fleet.send(0, &envelope));
-        assert_eq!((left.unwrap(), right.unwrap()), (first, first));
+        assert_eq!((left.unwrap(), right.unwrap()), (first_outcome, first_outcome));
         assert_eq!(fleet.count(COUNT_CHECKS).await, 3);
 
         // In a new batch, checks that were already reported count as duplicates, and checks from
@@ -36,21 +36,21 @@ async fn resent_batch_is_acknowledged_but_not_stored() {
 }
 
 #[tokio::test]
-async fn reused_number_with_different_content_quarantines_agent() {
+async fn reused_batch_number_with_different_content_quarantines_agent() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
-        let first = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
-        fleet.send(0, &fleet.sign(0, &first)).await.unwrap();
+        let first_batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
+        fleet.send(0, &fleet.sign(0, &first_batch)).await.unwrap();
 
-        let conflicting = ResultBatch { rows: vec![row(monitor, slot, Outcome::Fail)], ..first };
-        let result = fleet.send(0, &fleet.sign(0, &conflicting)).await;
+        let conflicting_batch = ResultBatch { rows: vec![row(monitor, slot, Outcome::Fail)], ..first_batch };
+        let result = fleet.send(0, &fleet.sign(0, &conflicting_batch)).await;
         assert_eq!(rejection_code(&result), RefusalCode::Quarantined);
         assert!(result.unwrap_err().0.fatal);
 
-        let next = fleet.next_batch(0, vec![row(monitor, slot + 1, Outcome::Ok)]);
-        let result = fleet.send(0, &fleet.sign(0, &next)).await;
+        let next_batch = fleet.next_batch(0, vec![row(monitor, slot + 1, Outcome::Ok)]);
+        let result = fleet.send(0, &fleet.sign(0, &next_batch)).await;
         assert_eq!(rejection_code(&result), RefusalCode::Quarantined);
         assert_eq!(fleet.count(COUNT_CHECKS).await, 1, "what was stored stays, nothing is added");
 
@@ -63,23 +63,23 @@ async fn reused_number_with_different_content_quarantines_agent() {
 }
 
 #[tokio::test]
-async fn skipped_number_is_rejected_with_expected_number() {
+async fn out_of_sequence_batch_is_rejected() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
         let batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
-        let skipped = ResultBatch { number: 5, ..batch.clone() };
-        let result = fleet.send(0, &fleet.sign(0, &skipped)).await;
+        let out_of_sequence_batch = ResultBatch { number: 5, ..batch.clone() };
+        let result = fleet.send(0, &fleet.sign(0, &out_of_sequence_batch)).await;
         assert_eq!(rejection_code(&result), RefusalCode::WrongNumber);
         let rejection = result.unwrap_err().0;
         assert_eq!((rejection.expected_number, rejection.number, rejection.fatal), (1, 5, false));
         assert_eq!(fleet.count(COUNT_CHECKS).await, 0);
 
-        let backlog = ResultBatch { lane: Lane::Backlog.into(), ..batch.clone() };
-        assert_eq!(fleet.send(0, &fleet.sign(0, &backlog)).await.unwrap().stored, 1);
-        let live = fleet.send(0, &fleet.sign(0, &batch)).await.unwrap();
-        assert_eq!((live.stored, live.duplicates), (0, 1), "each lane counts for itself");
+        let backlog_batch = ResultBatch { lane: Lane::Backlog.into(), ..batch.clone() };
+        assert_eq!(fleet.send(0, &fleet.sign(0, &backlog_batch)).await.unwrap().stored_rows, 1);
+        let live_outcome = fleet.send(0, &fleet.sign(0, &batch)).await.unwrap();
+        assert_eq!((live_outcome.stored_rows, live_outcome.duplicate_rows), (0, 1), "each lane counts for itself");
     })
     .await;
 }
@@ -91,14 +91,14 @@ async fn forged_or_malformed_batch_stores_nothing() {
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
         let batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
-        let valid = fleet.sign(0, &batch);
+        let valid_envelope = fleet.sign(0, &batch);
 
-        let mut tampered = valid.clone();
-        let mut payload = tampered.payload.to_vec();
+        let mut tampered_envelope = valid_envelope.clone();
+        let mut payload = tampered_envelope.payload.to_vec();
         *payload.last_mut().unwrap() ^= 1;
-        tampered.payload = payload.into();
-        assert_eq!(rejection_code(&fleet.send(0, &tampered).await), RefusalCode::BadSignature);
-        assert_eq!(rejection_code(&fleet.send(1, &valid).await), RefusalCode::BadSignature);
+        tampered_envelope.payload = payload.into();
+        assert_eq!(rejection_code(&fleet.send(0, &tampered_envelope).await), RefusalCode::BadSignature);
+        assert_eq!(rejection_code(&fleet.send(1, &valid_envelope).await), RefusalCode::BadSignature);
 
         let wrong_agent =
             ResultBatch { agent_id: agent_id_bytes(&fleet.agents[1].key), ..batch.clone() };
@@ -118,20 +118,20 @@ async fn forged_or_malformed_batch_stores_nothing() {
         );
 
         let too_many_rows = vec![row(monitor, slot, Outcome::Ok); MAX_BATCH_ROWS + 1];
-        let oversized = ResultBatch { rows: too_many_rows, ..batch.clone() };
+        let oversized_batch = ResultBatch { rows: too_many_rows, ..batch.clone() };
         assert_eq!(
-            rejection_code(&fleet.send(0, &fleet.sign(0, &oversized)).await),
+            rejection_code(&fleet.send(0, &fleet.sign(0, &oversized_batch)).await),
             RefusalCode::TooLarge
         );
 
         assert_eq!(fleet.count(COUNT_CHECKS).await, 0);
-        assert_eq!(fleet.send(0, &valid).await.unwrap().stored, 1, "the number is still free");
+        assert_eq!(fleet.send(0, &valid_envelope).await.unwrap().stored_rows, 1, "the number is still free");
     })
     .await;
 }
 
 #[tokio::test]
-async fn unassigned_rows_are_rejected_individually() {
+async fn unassigned_results_are_rejected_without_failing_batch() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -150,7 +150,7 @@ async fn unassigned_rows_are_rejected_individually() {
 }
 
 #[tokio::test]
-async fn superseded_session_does_not_consume_batch_number() {
+async fn batch_from_replaced_session_does_not_advance_sequence() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -164,7 +164,7 @@ async fn superseded_session_does_not_consume_batch_number() {
         fleet.agents[0].source.session_id = Some(AgentSessionId::from_uuid(fleet.organisation.as_uuid()));
         let new_batch =
             ResultBatch { rows: vec![row(monitor, slot + 1, Outcome::Ok)], ..old_batch };
-        assert_eq!(fleet.send(0, &fleet.sign(0, &new_batch)).await.unwrap().stored, 1);
+        assert_eq!(fleet.send(0, &fleet.sign(0, &new_batch)).await.unwrap().stored_rows, 1);
     })
     .await;
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use hyperverge_control_core::correlation::confirmation::{MAX_PER_AGENT, MAX_PER_HOST};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
-use hyperverge_control_core::incident::{ClosureReason, IncidentState};
+use hyperverge_control_core::incident::{IncidentCloseReason, IncidentState};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_gateway::ingest::ingest_task;
 use hyperverge_control_scheduler as tasks;
@@ -17,7 +17,7 @@ use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use tokio_util::sync::CancellationToken;
 
-const COUNT_ROUNDS: &str = "SELECT COUNT(*) AS n FROM bursts";
+const COUNT_CONFIRMATIONS: &str = "SELECT COUNT(*) AS n FROM bursts";
 const COUNT_REGION_STATES: &str = "SELECT COUNT(*) AS n FROM region_states";
 
 /// Creates a fleet whose agents support confirmation checks.
@@ -30,7 +30,7 @@ pub(crate) async fn fleet_with_confirmations(
     fleet
 }
 
-async fn load_rounds(fleet: &Fleet, monitor: MonitorId) -> Vec<ConfirmationRound> {
+async fn load_confirmations(fleet: &Fleet, monitor: MonitorId) -> Vec<ConfirmationRound> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
     confirmations::load_history(&mut tx, fleet.organisation, monitor, range, 50)
@@ -66,11 +66,11 @@ async fn trigger_confirmation(fleet: &mut Fleet, monitor: MonitorId) -> Confirma
         fleet.report(agent, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
     }
     fleet.report(0, vec![row(monitor, fleet.slot + 1, Outcome::Fail)]).await;
-    load_rounds(fleet, monitor).await.remove(0)
+    load_confirmations(fleet, monitor).await.remove(0)
 }
 
 #[tokio::test]
-async fn first_failure_requests_one_round_from_all_regions() {
+async fn first_failure_requests_confirmation_from_all_regions() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -85,12 +85,12 @@ async fn first_failure_requests_one_round_from_all_regions() {
 
         fleet.report(0, vec![row(monitor, fleet.slot + 2, Outcome::Fail)]).await;
         fleet.report(1, vec![row(monitor, fleet.slot + 2, Outcome::Fail)]).await;
-        assert_eq!(fleet.count(COUNT_ROUNDS).await, 1, "one burst of a monitor at a time");
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, 1, "one burst of a monitor at a time");
         let metrics = &fleet.shared.metrics;
         assert_eq!(metrics.confirmations_requested_total.get(), 1);
-        let skipped =
+        let skipped_count =
             metrics.confirmations_skipped_total.with_label_values(&["asked_already"]).get();
-        assert_eq!(skipped, 2, "the streak went on, and the other region's began");
+        assert_eq!(skipped_count, 2, "the streak went on, and the other region's began");
     })
     .await;
 }
@@ -106,25 +106,25 @@ async fn skipped_confirmation_is_requested_on_next_failure() {
         // are still pending.
         fleet.report(0, vec![row(monitor, fleet.slot + 2, Outcome::Ok)]).await;
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
-        assert_eq!(fleet.count(COUNT_ROUNDS).await, 1);
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, 1);
 
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 3600000, settled_at = 1").await;
         fleet.report(0, vec![row(monitor, fleet.slot + 4, Outcome::Fail)]).await;
-        assert_eq!(fleet.count(COUNT_ROUNDS).await, 2);
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, 2);
     })
     .await;
 }
 
 #[tokio::test]
-async fn confirmation_results_change_verdict_before_next_slot() {
+async fn confirmed_failure_marks_monitor_down_before_next_scheduled_check() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
-        let fail = |index, delay_ms| {
+        let failed_row = |index, delay_ms| {
             confirmation_row(&confirmation, monitor, index, delay_ms, Outcome::Fail)
         };
-        assert_eq!(fleet.report(0, vec![fail(1, 5)]).await, (1, 0, 0));
+        assert_eq!(fleet.report(0, vec![failed_row(1, 5)]).await, (1, 0, 0));
         let local_incident = fleet.incidents().await.remove(0);
         assert_eq!(
             (local_incident.scope, local_incident.paged),
@@ -132,26 +132,26 @@ async fn confirmation_results_change_verdict_before_next_slot() {
             "two in a row, in one region"
         );
 
-        fleet.report(1, vec![fail(1, 6)]).await;
+        fleet.report(1, vec![failed_row(1, 6)]).await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Up);
-        fleet.report(1, vec![fail(2, 1_007)]).await;
+        fleet.report(1, vec![failed_row(2, 1_007)]).await;
         let incidents = fleet.incidents().await;
         assert_eq!((incidents.len(), incidents[0].id), (1, local_incident.id));
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down, "two of three");
 
         // The confirmation completes when the last region reports, here with both results in one
         // batch.
-        fleet.report(0, vec![fail(2, 1_005)]).await;
-        assert!(load_rounds(&fleet, monitor).await[0].settled_at.is_none());
-        fleet.report(2, vec![fail(1, 7), fail(2, 1_008)]).await;
+        fleet.report(0, vec![failed_row(2, 1_005)]).await;
+        assert!(load_confirmations(&fleet, monitor).await[0].settled_at.is_none());
+        fleet.report(2, vec![failed_row(1, 7), failed_row(2, 1_008)]).await;
         assert_eq!(fleet.incidents().await[0].scope, Scope::Global);
-        let completed = load_rounds(&fleet, monitor).await.remove(0);
-        assert_eq!(completed.outcome.as_deref(), Some("answered"));
-        for order in &completed.orders {
+        let completed_confirmation = load_confirmations(&fleet, monitor).await.remove(0);
+        assert_eq!(completed_confirmation.outcome.as_deref(), Some("answered"));
+        for order in &completed_confirmation.orders {
             assert_eq!((order.failures, order.successes), (2, 0));
             assert!(order.answered_at.is_some());
         }
-        assert_eq!(fleet.count(COUNT_ROUNDS).await, 1, "no answer asks again");
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, 1, "no answer asks again");
     })
     .await;
 }
@@ -178,22 +178,22 @@ async fn transient_failure_stores_state_only_for_failing_region() {
         );
         assert_eq!(fleet.state(monitor).await.generation, generation);
         assert!(fleet.incidents().await.is_empty());
-        let completed = load_rounds(&fleet, monitor).await.remove(0);
-        assert_eq!(completed.outcome.as_deref(), Some("answered"));
-        assert!(completed.orders.iter().all(|order| (order.failures, order.successes) == (0, 1)));
+        let completed_confirmation = load_confirmations(&fleet, monitor).await.remove(0);
+        assert_eq!(completed_confirmation.outcome.as_deref(), Some("answered"));
+        assert!(completed_confirmation.orders.iter().all(|order| (order.failures, order.successes) == (0, 1)));
 
         // A scheduled check that ran before the confirmation checks only affects history, even if
         // its result arrives later.
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
         assert_eq!(
-            (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_ROUNDS).await),
+            (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_CONFIRMATIONS).await),
             (1, 1)
         );
         fleet
             .report(0, vec![confirmation_row(&confirmation, monitor, 2, 1_009, Outcome::Ok)])
             .await;
         assert_eq!(
-            (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_ROUNDS).await),
+            (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_CONFIRMATIONS).await),
             (0, 1)
         );
     })
@@ -201,37 +201,37 @@ async fn transient_failure_stores_state_only_for_failing_region() {
 }
 
 #[tokio::test]
-async fn unrequested_confirmations_are_rejected_and_duplicates_count_once() {
+async fn unrequested_and_duplicate_confirmation_results_are_ignored() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
-        let other = fleet.add_monitor("other").await;
+        let other_monitor = fleet.add_monitor("other").await;
         let mut confirmation = trigger_confirmation(&mut fleet, monitor).await;
-        let valid = confirmation_row(&confirmation, monitor, 1, 5, Outcome::Fail);
+        let valid_row = confirmation_row(&confirmation, monitor, 1, 5, Outcome::Fail);
         let too_early = confirmation_row(&confirmation, monitor, 1, -1, Outcome::Fail);
         let bad_index = confirmation_row(&confirmation, monitor, 3, 5, Outcome::Fail);
-        let wrong_monitor = confirmation_row(&confirmation, other, 1, 5, Outcome::Fail);
-        let round_id = std::mem::replace(&mut confirmation.id, ConfirmationId::from_u128(9));
-        let unknown_round = confirmation_row(&confirmation, monitor, 1, 5, Outcome::Fail);
-        let invalid_rows = vec![too_early, bad_index, wrong_monitor, unknown_round];
+        let wrong_monitor = confirmation_row(&confirmation, other_monitor, 1, 5, Outcome::Fail);
+        let confirmation_id = std::mem::replace(&mut confirmation.id, ConfirmationId::from_u128(9));
+        let unknown_confirmation = confirmation_row(&confirmation, monitor, 1, 5, Outcome::Fail);
+        let invalid_rows = vec![too_early, bad_index, wrong_monitor, unknown_confirmation];
         assert_eq!(fleet.report(0, invalid_rows).await, (0, 0, 4));
         assert!(fleet.incidents().await.is_empty());
 
-        assert_eq!(fleet.report(1, vec![valid.clone()]).await, (1, 0, 0));
-        assert_eq!(fleet.report(1, vec![valid.clone()]).await, (0, 1, 0));
+        assert_eq!(fleet.report(1, vec![valid_row.clone()]).await, (1, 0, 0));
+        assert_eq!(fleet.report(1, vec![valid_row.clone()]).await, (0, 1, 0));
 
         // Simulate a restarted agent repeating the same confirmation check at a later time.
-        let repeated = confirmation_row(
-            &ConfirmationRound { id: round_id, ..confirmation },
+        let repeated_row = confirmation_row(
+            &ConfirmationRound { id: confirmation_id, ..confirmation },
             monitor,
             1,
             1_500,
             Outcome::Fail,
         );
-        assert_eq!(fleet.report(1, vec![repeated]).await.0, 1, "history, and no second failure");
+        assert_eq!(fleet.report(1, vec![repeated_row]).await.0, 1, "history, and no second failure");
         assert!(fleet.incidents().await.is_empty());
         fleet.execute("DELETE FROM burst_orders").await;
-        assert_eq!(fleet.report(2, vec![valid]).await, (0, 0, 1), "it was not ordered that");
+        assert_eq!(fleet.report(2, vec![valid_row]).await, (0, 0, 1), "it was not ordered that");
     })
     .await;
 }
@@ -260,16 +260,16 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
         }
 
         fleet.report(1, rows_for(&same_host_monitors, slot + 1, Outcome::Fail)).await;
-        assert_eq!(fleet.count(COUNT_ROUNDS).await, i64::from(MAX_PER_HOST));
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST));
 
         // The per-agent cap applies across multiple batches.
         fleet.report(0, rows_for(&monitors[..60], slot + 1, Outcome::Fail)).await;
         fleet.report(0, rows_for(&monitors[60..], slot + 1, Outcome::Fail)).await;
-        assert_eq!(fleet.count(COUNT_ROUNDS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
-        let skipped = &fleet.shared.metrics.confirmations_skipped_total;
-        assert_eq!(skipped.with_label_values(&["host_cap"]).get(), 20 - u64::from(MAX_PER_HOST));
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
+        let skipped_counter = &fleet.shared.metrics.confirmations_skipped_total;
+        assert_eq!(skipped_counter.with_label_values(&["host_cap"]).get(), 20 - u64::from(MAX_PER_HOST));
         assert_eq!(
-            skipped.with_label_values(&["origin_cap"]).get(),
+            skipped_counter.with_label_values(&["origin_cap"]).get(),
             120 - u64::from(MAX_PER_AGENT)
         );
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM incidents WHERE paged").await, 0);
@@ -283,62 +283,62 @@ async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Fail)]).await;
-        assert_eq!(fleet.count(COUNT_ROUNDS).await, 0, "older agents know no bursts");
-        let skipped = &fleet.shared.metrics.confirmations_skipped_total;
-        assert_eq!(skipped.with_label_values(&["nobody_to_ask"]).get(), 1);
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, 0, "older agents know no bursts");
+        let skipped_counter = &fleet.shared.metrics.confirmations_skipped_total;
+        assert_eq!(skipped_counter.with_label_values(&["nobody_to_ask"]).get(), 1);
 
         fleet.execute(r#"UPDATE agents SET capabilities = '["burst:1"]'"#).await;
         fleet
             .execute("UPDATE agents SET lost_at = 1 WHERE id = (SELECT MIN(id) FROM agents)")
             .await;
-        let second = fleet.add_monitor("second").await;
-        fleet.report(0, vec![row(second, fleet.slot, Outcome::Fail)]).await;
-        assert_eq!(load_rounds(&fleet, second).await[0].orders.len(), 1, "one of them is lost");
+        let second_monitor = fleet.add_monitor("second").await;
+        fleet.report(0, vec![row(second_monitor, fleet.slot, Outcome::Fail)]).await;
+        assert_eq!(load_confirmations(&fleet, second_monitor).await[0].orders.len(), 1, "one of them is lost");
 
-        let third = fleet.add_monitor("third").await;
-        fleet.report(0, vec![row(third, fleet.slot, Outcome::Policy)]).await;
-        assert!(load_rounds(&fleet, third).await.is_empty(), "what says nothing is not confirmed");
+        let third_monitor = fleet.add_monitor("third").await;
+        fleet.report(0, vec![row(third_monitor, fleet.slot, Outcome::Policy)]).await;
+        assert!(load_confirmations(&fleet, third_monitor).await.is_empty(), "what says nothing is not confirmed");
     })
     .await;
 }
 
 #[tokio::test]
-async fn confirmation_ends_on_expiry_or_monitor_disable() {
+async fn confirmation_stops_when_expired_or_monitor_is_disabled() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 2).await;
         let shop = fleet.add_monitor("shop").await;
-        let other = fleet.add_monitor("other").await;
+        let other_monitor = fleet.add_monitor("other").await;
         trigger_confirmation(&mut fleet, shop).await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let spec = monitors::get(&mut tx, fleet.organisation, shop).await.unwrap().unwrap().spec;
-        let ending = ClosureReason::Disabled;
-        evaluation::reset_monitor(&mut tx, fleet.organisation, shop, &spec, ending, now)
+        let close_reason = IncidentCloseReason::Disabled;
+        evaluation::reset_monitor(&mut tx, fleet.organisation, shop, &spec, close_reason, now)
             .await
             .unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(load_rounds(&fleet, shop).await[0].outcome.as_deref(), Some("ended"));
+        assert_eq!(load_confirmations(&fleet, shop).await[0].outcome.as_deref(), Some("ended"));
 
-        trigger_confirmation(&mut fleet, other).await;
+        trigger_confirmation(&mut fleet, other_monitor).await;
         tasks::confirmations::run_once(&fleet.shared).await.unwrap();
-        assert!(load_rounds(&fleet, other).await[0].settled_at.is_none());
+        assert!(load_confirmations(&fleet, other_monitor).await[0].settled_at.is_none());
         fleet.execute("UPDATE bursts SET expires_at = asked_at").await;
         tasks::confirmations::run_once(&fleet.shared).await.unwrap();
-        assert_eq!(load_rounds(&fleet, other).await[0].outcome.as_deref(), Some("expired"));
+        assert_eq!(load_confirmations(&fleet, other_monitor).await[0].outcome.as_deref(), Some("expired"));
 
         // Once the last confirmation is old and a check has succeeded, a new failure triggers
         // another confirmation.
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 3600000").await;
         let slot = fleet.slot;
-        fleet.report(0, vec![row(other, slot + 2, Outcome::Ok)]).await;
-        fleet.report(0, vec![row(other, slot + 3, Outcome::Fail)]).await;
-        assert_eq!(load_rounds(&fleet, other).await.len(), 2);
+        fleet.report(0, vec![row(other_monitor, slot + 2, Outcome::Ok)]).await;
+        fleet.report(0, vec![row(other_monitor, slot + 3, Outcome::Fail)]).await;
+        assert_eq!(load_confirmations(&fleet, other_monitor).await.len(), 2);
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn concurrent_results_complete_confirmation_round() {
+async fn confirmation_completes_when_results_arrive_concurrently() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let stop = CancellationToken::new();
@@ -362,8 +362,8 @@ async fn concurrent_results_complete_confirmation_round() {
             }
 
             submissions.join_all().await;
-            let completed = load_rounds(&fleet, monitor).await.remove(0);
-            assert_eq!(completed.outcome.as_deref(), Some("answered"), "round {round}");
+            let completed_confirmation = load_confirmations(&fleet, monitor).await.remove(0);
+            assert_eq!(completed_confirmation.outcome.as_deref(), Some("answered"), "round {round}");
         }
         stop.cancel();
 
@@ -375,7 +375,7 @@ async fn concurrent_results_complete_confirmation_round() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn concurrent_replicas_share_confirmation_caps() {
+async fn confirmation_limits_apply_across_replicas() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 4).await;
         let stop = CancellationToken::new();
@@ -406,7 +406,7 @@ async fn concurrent_replicas_share_confirmation_caps() {
 
             submissions.join_all().await;
             let expected = (round + 1) * i64::from(MAX_PER_HOST);
-            assert_eq!(fleet.count(COUNT_ROUNDS).await, expected, "round {round}");
+            assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, expected, "round {round}");
         }
         stop.cancel();
     })

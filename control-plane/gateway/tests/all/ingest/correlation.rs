@@ -8,7 +8,7 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_gateway::ingest::ingest_task;
 use hyperverge_control_services::evaluation;
-use hyperverge_control_store::assignments::{self, StoredSet};
+use hyperverge_control_store::assignments::{self, StoredAssignmentSet};
 use hyperverge_control_store::intents;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, Outcome, ResultBatch};
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -28,7 +28,7 @@ async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, outcomes: &[Outc
 }
 
 #[tokio::test]
-async fn steady_success_stores_no_region_state() {
+async fn consistently_passing_checks_store_no_region_state() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -51,11 +51,11 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, &[Outcome::Ok; 2]).await;
         let first_slot = fleet.slot;
-        let fail = |n: i64| row(monitor, first_slot + n, Outcome::Fail);
+        let failed_row = |n: i64| row(monitor, first_slot + n, Outcome::Fail);
 
-        fleet.report(0, vec![fail(0)]).await;
+        fleet.report(0, vec![failed_row(0)]).await;
         assert!(fleet.incidents().await.is_empty(), "one failure is no streak");
-        fleet.report(0, vec![fail(1)]).await;
+        fleet.report(0, vec![failed_row(1)]).await;
         let local_incident = fleet.incidents().await.remove(0);
         assert_eq!(
             (local_incident.scope, local_incident.verdict, local_incident.paged),
@@ -67,24 +67,24 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
             "the streak's first observation"
         );
 
-        fleet.report(1, vec![fail(0), fail(1)]).await;
-        fleet.report(2, vec![fail(0), fail(1)]).await;
+        fleet.report(1, vec![failed_row(0), failed_row(1)]).await;
+        fleet.report(2, vec![failed_row(0), failed_row(1)]).await;
         fleet.slot += 2;
-        let escalated = fleet.incidents().await;
-        assert_eq!(escalated.len(), 1);
-        assert_eq!((escalated[0].id, escalated[0].scope), (local_incident.id, Scope::Global));
+        let escalated_incidents = fleet.incidents().await;
+        assert_eq!(escalated_incidents.len(), 1);
+        assert_eq!((escalated_incidents[0].id, escalated_incidents[0].scope), (local_incident.id, Scope::Global));
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
-        assert_eq!(escalated[0].summary, "shop is down in 3 of 3 regions: connection refused");
+        assert_eq!(escalated_incidents[0].summary, "shop is down in 3 of 3 regions: connection refused");
 
         let mut tx = fleet.shared.store.read().await.unwrap();
-        let pending = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
+        let pending_notifications = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
         drop(tx);
-        let requested: Vec<_> =
-            pending.iter().map(|entry| (entry.intent.kind, entry.intent.quiet)).collect();
+        let notification_kinds: Vec<_> =
+            pending_notifications.iter().map(|entry| (entry.intent.kind, entry.intent.quiet)).collect();
         let low_priority = (NoticeKind::Opened, true);
         let high_priority = (NoticeKind::Opened, false);
         assert_eq!(
-            requested,
+            notification_kinds,
             [low_priority, high_priority],
             "first for routes that name it, then for people"
         );
@@ -96,8 +96,8 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
             "one success is no streak"
         );
         report_from_all(&mut fleet, monitor, &[Outcome::Ok]).await;
-        let resolved = fleet.incidents().await;
-        assert_eq!((resolved.len(), resolved[0].state), (1, IncidentState::Resolved));
+        let resolved_incidents = fleet.incidents().await;
+        assert_eq!((resolved_incidents.len(), resolved_incidents[0].state), (1, IncidentState::Resolved));
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Up);
         report_from_all(&mut fleet, monitor, &[Outcome::Ok]).await;
         assert_eq!(fleet.count(COUNT_REGION_STATES).await, 0, "steady again, so nothing is stored");
@@ -159,7 +159,7 @@ async fn out_of_order_and_duplicate_results_leave_state_unchanged() {
 }
 
 #[tokio::test]
-async fn policy_denials_and_missed_slots_are_not_target_failures() {
+async fn blocked_and_missed_checks_do_not_count_as_failures() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -170,7 +170,7 @@ async fn policy_denials_and_missed_slots_are_not_target_failures() {
         report_from_all(&mut fleet, monitor, &[Outcome::Ok, Outcome::Ok]).await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Up);
 
-        let missed = MissedSlots {
+        let missed_range = MissedSlots {
             monitor_id: row(monitor, 0, Outcome::Ok).monitor_id,
             revision: 1,
             first_slot: fleet.slot,
@@ -178,7 +178,7 @@ async fn policy_denials_and_missed_slots_are_not_target_failures() {
             reason: MissedReason::Overload.into(),
         };
         let batch = fleet.next_batch(0, Vec::new());
-        let batch = ResultBatch { missed: vec![missed], ..batch };
+        let batch = ResultBatch { missed: vec![missed_range], ..batch };
         fleet.send(0, &fleet.sign(0, &batch)).await.unwrap();
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM missed_slots").await, 1);
         assert_eq!(
@@ -219,7 +219,7 @@ async fn concurrent_replicas_open_one_incident_per_monitor() {
             let source = fleet.agents[agent].source.clone();
             submissions.spawn(async move {
                 for envelope in envelopes {
-                    assert_eq!(replica.submit(&source, &envelope).await.unwrap().stored, 4);
+                    assert_eq!(replica.submit(&source, &envelope).await.unwrap().stored_rows, 4);
                 }
             });
         }
@@ -243,12 +243,12 @@ async fn concurrent_replicas_open_one_incident_per_monitor() {
 }
 
 #[tokio::test]
-async fn watermark_from_outdated_set_does_not_imply_success() {
+async fn agent_with_outdated_assignments_cannot_mark_monitor_up() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let agent_id = fleet.agents[0].source.agent_id.clone();
-        let set = StoredSet {
+        let assignment_set = StoredAssignmentSet {
             version: 2_000,
             content_hash: vec![1],
             envelope: vec![1],
@@ -256,19 +256,19 @@ async fn watermark_from_outdated_set_does_not_imply_success() {
             issued_at: Timestamp::from_millis(1),
         };
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        assignments::replace_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &set)
+        assignments::replace_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &assignment_set)
             .await
             .unwrap();
 
         // Issuing a new version with identical content doesn't count as a change to the agent's
         // assignments.
-        let renewed = StoredSet { version: 9_000, ..set };
+        let renewed_set = StoredAssignmentSet { version: 9_000, ..assignment_set };
         assignments::replace_set(
             &mut tx,
             &fleet.shared.keys,
             fleet.organisation,
             &agent_id,
-            &renewed,
+            &renewed_set,
         )
         .await
         .unwrap();

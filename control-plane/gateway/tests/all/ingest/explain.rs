@@ -28,14 +28,14 @@ async fn get_json(app: &TestApp, token: &str, path: &str) -> Value {
 }
 
 /// Makes each agent in turn report `outcome` for its next `check_count` checks.
-async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, slots: i64, outcome: Outcome) {
-    let from = fleet.slot;
+async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, check_count: i64, outcome: Outcome) {
+    let start_slot = fleet.slot;
     for agent in 0..fleet.agents.len() {
-        let rows = (from..from + slots).map(|slot| row(monitor, slot, outcome)).collect();
+        let rows = (start_slot..start_slot + check_count).map(|slot| row(monitor, slot, outcome)).collect();
         fleet.report(agent, rows).await;
         wait_for_clock_tick(fleet).await;
     }
-    fleet.slot += slots;
+    fleet.slot += check_count;
 }
 
 #[tokio::test]
@@ -82,24 +82,24 @@ async fn incident_explanation_lists_reproducible_decisions() {
 }
 
 #[tokio::test]
-async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
+async fn explain_endpoint_describes_current_and_past_monitor_state() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 3, Outcome::Ok).await;
         let (app, token) = app_with_viewer(&fleet).await;
         let path = format!("monitors/{monitor}/explain");
-        let healthy = get_json(&app, &token, &path).await;
-        assert_eq!(healthy["source"], "rebuilt");
-        assert_eq!(healthy["summary"], "No notification: shop was up in 3 of 3 regions.");
-        assert_eq!(healthy["checks"].as_array().unwrap().len(), 9);
+        let healthy_explanation = get_json(&app, &token, &path).await;
+        assert_eq!(healthy_explanation["source"], "rebuilt");
+        assert_eq!(healthy_explanation["summary"], "No notification: shop was up in 3 of 3 regions.");
+        assert_eq!(healthy_explanation["checks"].as_array().unwrap().len(), 9);
 
         let slot = fleet.slot;
         fleet.report(0, vec![row(monitor, slot, Outcome::Fail)]).await;
         let first_summary =
             get_json(&app, &token, &path).await["summary"].as_str().unwrap().to_owned();
-        let streak = "region region-0 had 1 of the 2 failures that make it down";
-        assert!(first_summary.contains(streak), "{first_summary}");
+        let expected_phrase = "region region-0 had 1 of the 2 failures that make it down";
+        assert!(first_summary.contains(expected_phrase), "{first_summary}");
         wait_for_clock_tick(&fleet).await;
 
         fleet.report(0, vec![row(monitor, slot + 1, Outcome::Fail)]).await;
@@ -116,15 +116,15 @@ async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
         wait_for_clock_tick(&fleet).await;
         let rows = (slot..slot + 2).map(|slot| row(monitor, slot, Outcome::Fail)).collect();
         fleet.report(1, rows).await;
-        let down = get_json(&app, &token, &path).await;
-        let summary = down["summary"].as_str().unwrap();
+        let down_explanation = get_json(&app, &token, &path).await;
+        let summary = down_explanation["summary"].as_str().unwrap();
         assert!(summary.starts_with("No notification yet: shop was down"), "{summary}");
 
         // Later results don't affect the explanation for an earlier time.
-        let at = healthy["at"].as_str().unwrap();
-        let before = get_json(&app, &token, &format!("{path}?at={at}")).await;
-        assert_eq!(before["summary"], healthy["summary"]);
-        assert_eq!(before["vote"], healthy["vote"]);
+        let healthy_at = healthy_explanation["at"].as_str().unwrap();
+        let past_explanation = get_json(&app, &token, &format!("{path}?at={healthy_at}")).await;
+        assert_eq!(past_explanation["summary"], healthy_explanation["summary"]);
+        assert_eq!(past_explanation["vote"], healthy_explanation["vote"]);
         app.get(&format!("/api/v1/{path}?at=2099-01-01T00:00:00Z"), &token)
             .await
             .assert_status(422)
@@ -136,10 +136,10 @@ async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
 /// Replaying results up to the time of a stored incident event must reproduce that event's quorum
 /// evaluation.
 #[tokio::test]
-async fn rebuilt_evaluation_matches_stored_decision() {
+async fn replaying_results_reproduces_stored_evaluations() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let mut compared = 0;
+        let mut compared_count = 0;
         for seed in 10..12 {
             let monitor = fleet.add_monitor(&format!("shop-{seed}")).await;
             run_random_scenario(&mut fleet, monitor, seed).await;
@@ -154,29 +154,29 @@ async fn rebuilt_evaluation_matches_stored_decision() {
                     .unwrap();
                 for event in events {
                     let input = stored_planner_input(&event.evidence).unwrap();
-                    let depth = LoadOptions {
+                    let load_options = LoadOptions {
                         max_results: 10_000,
                         max_missed_ranges: 1_000,
                         include_messages: true,
                     };
                     let (_, monitor_history, _) =
-                        history::load_as_of(&mut tx, organisation_id, monitor, event.at, depth)
+                        history::load_as_of(&mut tx, organisation_id, monitor, event.at, load_options)
                             .await
                             .unwrap();
                     let mut replay = Replay::new(&monitor_history, ReplayPolicy::Historical);
                     replay.run_until(event.at);
                     assert_eq!(replay.evaluation().unwrap(), input.evaluation, "{}", event.summary);
-                    compared += 1;
+                    compared_count += 1;
                 }
             }
         }
-        assert!(compared > 8, "only {compared} decisions");
+        assert!(compared_count > 8, "only {compared_count} decisions");
     })
     .await;
 }
 
 #[tokio::test]
-async fn explanations_include_confirmation_rounds() {
+async fn explanations_include_confirmation_checks() {
     on_both_databases(async |store| {
         let mut fleet = confirmations::fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -198,13 +198,13 @@ async fn explanations_include_confirmation_rounds() {
                 (&"region-0".into(), &2.into())
             );
             assert_eq!(confirmation["orders"].as_array().unwrap().len(), 3);
-            let skipped = explanation["not_asked"].as_array().unwrap();
-            assert_eq!(skipped.len(), 1, "{skipped:?}");
+            let skipped_confirmations = explanation["not_asked"].as_array().unwrap();
+            assert_eq!(skipped_confirmations.len(), 1, "{skipped_confirmations:?}");
             assert_eq!(
-                (&skipped[0]["region"], &skipped[0]["reason"]),
+                (&skipped_confirmations[0]["region"], &skipped_confirmations[0]["reason"]),
                 (&"region-1".into(), &"active".into())
             );
-            assert_eq!(skipped[0]["why"], "the last confirmation checks were still running");
+            assert_eq!(skipped_confirmations[0]["why"], "the last confirmation checks were still running");
         };
 
         assert_confirmation(&get_json(&app, &token, &format!("monitors/{monitor}/explain")).await);
@@ -214,9 +214,9 @@ async fn explanations_include_confirmation_rounds() {
 
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 700000").await;
         fleet.execute("UPDATE bursts_kept_back SET kept_at = kept_at - 700000").await;
-        let later = get_json(&app, &token, &format!("monitors/{monitor}/explain")).await;
+        let later_explanation = get_json(&app, &token, &format!("monitors/{monitor}/explain")).await;
         assert_eq!(
-            (&later["bursts"], &later["not_asked"]),
+            (&later_explanation["bursts"], &later_explanation["not_asked"]),
             (&serde_json::json!([]), &serde_json::json!([]))
         );
     })
@@ -224,7 +224,7 @@ async fn explanations_include_confirmation_rounds() {
 }
 
 #[tokio::test]
-async fn explanation_is_not_rebuilt_after_results_expire() {
+async fn explanation_omits_details_after_results_expire() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -246,7 +246,7 @@ async fn explanation_is_not_rebuilt_after_results_expire() {
 }
 
 #[tokio::test]
-async fn long_timeline_omits_middle_decisions() {
+async fn long_incident_explanation_omits_middle_events() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -272,8 +272,8 @@ async fn long_timeline_omits_middle_decisions() {
         let numbers: Vec<_> =
             decisions.iter().map(|decision| decision["number"].as_i64().unwrap()).collect();
         assert_eq!((numbers[0], numbers[1], numbers.last()), (1, 52, Some(&250)));
-        let omitted = explanation["left_out"][0].as_str().unwrap();
-        assert!(omitted.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"), "{omitted}");
+        let omission_note = explanation["left_out"][0].as_str().unwrap();
+        assert!(omission_note.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"), "{omission_note}");
     })
     .await;
 }

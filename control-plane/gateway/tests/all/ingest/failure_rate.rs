@@ -15,13 +15,13 @@ async fn report(
     fleet: &mut Fleet,
     monitor: MonitorId,
     seconds: Range<i64>,
-    fails: fn(i64) -> bool,
+    should_fail: fn(i64) -> bool,
 ) {
-    for first in seconds.step_by(5) {
+    for batch_start in seconds.step_by(5) {
         for agent in 0..3 {
-            let outcome = |index| if fails(index) { Outcome::Fail } else { Outcome::Ok };
+            let outcome = |index| if should_fail(index) { Outcome::Fail } else { Outcome::Ok };
             let check = |second| row(monitor, fleet.slot + second, outcome(second + agent));
-            fleet.report(agent as usize, (first..first + 5).map(check).collect()).await;
+            fleet.report(agent as usize, (batch_start..batch_start + 5).map(check).collect()).await;
         }
     }
 }
@@ -34,14 +34,14 @@ async fn intermittent_failures_open_one_warning_until_recovery() {
         report(&mut fleet, monitor, 0..10, |_| false).await;
         report(&mut fleet, monitor, 10..70, |index| index % 3 == 0).await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Degraded);
-        let [open] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert!(open.summary.contains(" % of checks fail since "), "{open:?}");
-        assert!(open.summary.ends_with("(connection refused), in 3 of 3 regions"), "{open:?}");
+        let [open_incident] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert!(open_incident.summary.contains(" % of checks fail since "), "{open_incident:?}");
+        assert!(open_incident.summary.ends_with("(connection refused), in 3 of 3 regions"), "{open_incident:?}");
 
         report(&mut fleet, monitor, 70..100, |_| false).await;
-        let [resolved] = &fleet.incidents().await[..] else { panic!("one incident") };
+        let [resolved_incident] = &fleet.incidents().await[..] else { panic!("one incident") };
         assert_eq!(
-            resolved.recovered_at,
+            resolved_incident.recovered_at,
             Some(Timestamp::from_millis((fleet.slot + 70) * 1_000 + 1))
         );
         recalculate_history(&fleet).await;

@@ -192,7 +192,7 @@ impl Fleet {
     pub(crate) async fn report(&mut self, agent: usize, rows: Vec<ResultRow>) -> (u32, u32, u32) {
         let batch = self.next_batch(agent, rows);
         let outcome = self.send(agent, &self.sign(agent, &batch)).await.unwrap();
-        (outcome.stored, outcome.duplicates, outcome.rejected)
+        (outcome.stored_rows, outcome.duplicate_rows, outcome.rejected_rows)
     }
 
     pub(crate) async fn count(&self, sql: &'static str) -> i64 {

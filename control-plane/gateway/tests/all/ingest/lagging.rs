@@ -12,11 +12,11 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use std::time::Duration;
 
 #[tokio::test]
-async fn unknown_monitor_becomes_up_once_backlog_drains_or_stalls() {
+async fn monitor_stays_unknown_while_agent_uploads_backlog() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let stalled = fleet.add_monitor("stalled").await;
-        let drained = fleet.add_monitor("ended").await;
+        let stalled_monitor = fleet.add_monitor("stalled").await;
+        let drained_monitor = fleet.add_monitor("ended").await;
         let verdict_after = async |fleet: &mut Fleet, lane: Lane, number, monitor, slot| {
             let batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
             let batch = ResultBatch { lane: lane.into(), number, ..batch };
@@ -26,22 +26,22 @@ async fn unknown_monitor_becomes_up_once_backlog_drains_or_stalls() {
 
         let old_slot = fleet.slot;
         assert_eq!(
-            verdict_after(&mut fleet, Lane::Backlog, 1, drained, old_slot).await,
+            verdict_after(&mut fleet, Lane::Backlog, 1, drained_monitor, old_slot).await,
             Verdict::Unknown
         );
         assert_eq!(
-            verdict_after(&mut fleet, Lane::Live, 1, stalled, old_slot).await,
+            verdict_after(&mut fleet, Lane::Live, 1, stalled_monitor, old_slot).await,
             Verdict::Unknown
         );
 
         fleet.execute("UPDATE agent_batches SET received_at = received_at - 31000").await;
         assert_eq!(
-            verdict_after(&mut fleet, Lane::Live, 2, stalled, old_slot + 1).await,
+            verdict_after(&mut fleet, Lane::Live, 2, stalled_monitor, old_slot + 1).await,
             Verdict::Up
         );
         let recent_slot = clock::wall().as_secs() - 1;
         assert_eq!(
-            verdict_after(&mut fleet, Lane::Backlog, 2, drained, recent_slot).await,
+            verdict_after(&mut fleet, Lane::Backlog, 2, drained_monitor, recent_slot).await,
             Verdict::Up
         );
     })
@@ -88,11 +88,11 @@ async fn correlator_keeps_lease_while_paused() {
             let now = tx.now().await.unwrap();
             let sql = "UPDATE agents SET last_heartbeat_at = $1, complete_through = $2";
             tx.execute(sql, params![now, now - TimeDelta::from_millis(lag_ms)]).await.unwrap();
-            let expired =
+            let expired_lease =
                 leases::acquire(&mut tx, organisation, "correlator", holder, TimeDelta::ZERO).await;
-            let expired = expired.unwrap().unwrap();
+            let expired_lease = expired_lease.unwrap().unwrap();
             let pause =
-                pause::reserve_pause(&mut tx, &expired, Duration::from_secs(6)).await.unwrap();
+                pause::extend_lease_for_pause(&mut tx, &expired_lease, Duration::from_secs(6)).await.unwrap();
             assert_eq!(pause, Duration::from_secs(seconds));
 
             let sql = "SELECT fence FROM leases WHERE holder = $1 AND held_until > $2";
@@ -106,7 +106,7 @@ async fn correlator_keeps_lease_while_paused() {
 }
 
 #[tokio::test]
-async fn history_task_skips_monitor_being_invalidated_again() {
+async fn history_recalculation_skips_concurrently_invalidated_monitor() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store.clone(), 1).await;
         let monitor = fleet.add_monitor("shop").await;

@@ -4,7 +4,7 @@ use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{BootId, MonitorId, ProcessId};
-use hyperverge_control_core::incident::ClosureReason;
+use hyperverge_control_core::incident::IncidentCloseReason;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
@@ -63,8 +63,8 @@ pub(super) async fn time_by_verdict(fleet: &Fleet, monitor: MonitorId) -> TimeSp
 
 async fn pending_notifications(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
     let mut tx = fleet.shared.store.read().await.unwrap();
-    let pending = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
-    let high_priority = pending.into_iter().filter(|entry| !entry.intent.quiet);
+    let pending_rows = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
+    let high_priority = pending_rows.into_iter().filter(|entry| !entry.intent.quiet);
     let mut notifications: Vec<_> = high_priority
         .map(|entry| (entry.intent.kind, entry.suppression_reason.is_some()))
         .collect();
@@ -73,7 +73,7 @@ async fn pending_notifications(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
 }
 
 #[tokio::test]
-async fn backlogged_outage_adds_downtime_and_one_incident() {
+async fn outage_reported_late_adds_downtime_and_one_incident() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -103,13 +103,13 @@ async fn backlogged_outage_adds_downtime_and_one_incident() {
         let mut tx = fleet.shared.store.read().await.unwrap();
         let at = Timestamp::from_secs(fleet.slot + 30);
         let correction = record::correction_at(&mut tx, fleet.organisation, monitor, at).await.unwrap();
-        assert_eq!(correction.unwrap().0.after, Some(Verdict::Down));
+        assert_eq!(correction.unwrap().0.new_verdict, Some(Verdict::Down));
     })
     .await;
 }
 
 #[tokio::test]
-async fn resolution_waits_for_backlog_and_uses_actual_time() {
+async fn recovery_notification_waits_for_delayed_results() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -132,7 +132,7 @@ async fn resolution_waits_for_backlog_and_uses_actual_time() {
 }
 
 #[tokio::test]
-async fn resolution_is_suppressed_until_history_covers_recovery() {
+async fn recovery_notification_waits_until_recovery_time_is_known() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -173,7 +173,7 @@ async fn disabled_monitor_resolution_waits_for_late_results() {
             fleet.organisation,
             monitor,
             &spec,
-            ClosureReason::Disabled,
+            IncidentCloseReason::Disabled,
             now,
         )
         .await
@@ -194,18 +194,18 @@ async fn late_results_correct_incident_of_deleted_monitor() {
         let organisation = fleet.organisation;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
-        let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
+        let stored_monitor = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
         evaluation::reset_monitor(
             &mut tx,
             organisation,
             monitor,
-            &stored.spec,
-            ClosureReason::Deleted,
+            &stored_monitor.spec,
+            IncidentCloseReason::Deleted,
             now,
         )
         .await
         .unwrap();
-        monitors::delete(&mut tx, organisation, &stored, now).await.unwrap();
+        monitors::delete(&mut tx, organisation, &stored_monitor, now).await.unwrap();
         tx.commit().await.unwrap();
 
         report_from_all(&mut fleet, monitor, 10..99, &outage).await;
@@ -218,26 +218,26 @@ async fn late_results_correct_incident_of_deleted_monitor() {
 }
 
 #[tokio::test]
-async fn backlogged_recovery_splits_open_incident() {
+async fn recovery_reported_late_splits_incident_in_two() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
-        let first = 5..40;
-        let second = 70..200;
-        report_from_all(&mut fleet, monitor, 0..10, &first).await;
+        let first_outage = 5..40;
+        let second_outage = 70..200;
+        report_from_all(&mut fleet, monitor, 0..10, &first_outage).await;
         fleet.execute("UPDATE page_intents SET settled_at = 1").await;
         fleet.execute("UPDATE incidents SET paged = TRUE").await;
-        report_from_all(&mut fleet, monitor, 90..99, &second).await;
-        report_from_all(&mut fleet, monitor, 10..60, &first).await;
-        report_from_all(&mut fleet, monitor, 60..90, &second).await;
+        report_from_all(&mut fleet, monitor, 90..99, &second_outage).await;
+        report_from_all(&mut fleet, monitor, 10..60, &first_outage).await;
+        report_from_all(&mut fleet, monitor, 60..90, &second_outage).await;
         recalculate_history(&fleet).await;
 
-        let [open, resolved] = &fleet.incidents().await[..] else { panic!("two incidents") };
-        assert_eq!(resolved.recovered_at, Some(resolved.started_at + TimeDelta::from_secs(35)));
-        assert!(resolved.summary.contains(". It failed again at "), "{resolved:?}");
+        let [open_incident, resolved_incident] = &fleet.incidents().await[..] else { panic!("two incidents") };
+        assert_eq!(resolved_incident.recovered_at, Some(resolved_incident.started_at + TimeDelta::from_secs(35)));
+        assert!(resolved_incident.summary.contains(". It failed again at "), "{resolved_incident:?}");
         assert_eq!(
-            (open.started_at, open.resolved_at),
-            (resolved.started_at + TimeDelta::from_secs(65), None)
+            (open_incident.started_at, open_incident.resolved_at),
+            (resolved_incident.started_at + TimeDelta::from_secs(65), None)
         );
         let expected = [(NoticeKind::Opened, false), (NoticeKind::Resolved, false)];
         assert_eq!(pending_notifications(&fleet).await, expected);
@@ -246,7 +246,7 @@ async fn backlogged_recovery_splits_open_incident() {
 }
 
 #[tokio::test]
-async fn waiting_for_backlog_preserves_group_wait() {
+async fn late_results_do_not_shorten_alert_grouping_delay() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -256,10 +256,10 @@ async fn waiting_for_backlog_preserves_group_wait() {
         report_from_all(&mut fleet, monitor, 90..99, &outage).await;
         report_from_all(&mut fleet, monitor, 10..90, &outage).await;
         recalculate_history(&fleet).await;
-        const COUNT_DELAYED_INTENTS: &str =
+        const COUNT_DELAYED_NOTIFICATIONS: &str =
             "SELECT COUNT(*) AS n FROM page_intents WHERE kind = 'opened'
             AND NOT quiet AND hold_reason IS NULL AND due_at = created_at + 300000";
-        assert_eq!(fleet.count(COUNT_DELAYED_INTENTS).await, 1);
+        assert_eq!(fleet.count(COUNT_DELAYED_NOTIFICATIONS).await, 1);
     })
     .await;
 }
@@ -331,7 +331,7 @@ async fn new_failures_do_not_wait_for_backlog() {
 }
 
 #[tokio::test]
-async fn successes_dropped_from_full_spool_count_as_uptime() {
+async fn successes_dropped_from_full_agent_buffer_count_as_uptime() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -411,17 +411,17 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
             let mut batches: Vec<(usize, i64)> =
                 (0..15).map(|n| (n % 3, n as i64 / 3 * 19)).collect();
             batches.shuffle(&mut rng);
-            for (agent, from) in batches {
-                report(&mut fleet, agent, monitor, from..from + 19, &outages[agent]).await;
+            for (agent, start_second) in batches {
+                report(&mut fleet, agent, monitor, start_second..start_second + 19, &outages[agent]).await;
                 if rng.random_bool(0.2) {
                     compact_checks(&fleet).await;
                 }
             }
 
             recalculate_history(&fleet).await;
-            let before = time_by_verdict(&fleet, monitor).await;
+            let original_totals = time_by_verdict(&fleet, monitor).await;
             assert_eq!(
-                (before.down.as_millis(), before.up.as_millis()),
+                (original_totals.down.as_millis(), original_totals.up.as_millis()),
                 (downtime, 90_000 - downtime),
                 "seed {seed}"
             );
@@ -430,14 +430,14 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
             fleet.execute("UPDATE verdicts SET verdict = 'degraded'").await;
             fleet.execute("UPDATE outdated_records SET from_at = from_at - 120000").await;
             recalculate_history(&fleet).await;
-            assert_eq!(time_by_verdict(&fleet, monitor).await, before, "seed {seed}");
+            assert_eq!(time_by_verdict(&fleet, monitor).await, original_totals, "seed {seed}");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn next_session_timestamps_outage_recorded_after_reboot() {
+async fn outage_recorded_after_reboot_is_timestamped_on_reconnect() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
@@ -453,7 +453,7 @@ async fn next_session_timestamps_outage_recorded_after_reboot() {
         let mut batch =
             fleet.next_batch(0, (10..90).map(|slot| row(monitor, slot, outcome(slot))).collect());
         (batch.undated, batch.complete_through_ms) = (true, None);
-        assert_eq!(fleet.send(0, &fleet.sign(0, &batch)).await.unwrap().stored, 80);
+        assert_eq!(fleet.send(0, &fleet.sign(0, &batch)).await.unwrap().stored_rows, 80);
         report_from_all(&mut fleet, monitor, 90..99, &outage).await;
 
         recalculate_history(&fleet).await;

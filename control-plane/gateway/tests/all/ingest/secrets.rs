@@ -5,7 +5,7 @@ use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
-async fn truncated_value_is_stored_only_from_redacting_agents() {
+async fn truncated_secrets_from_older_agents_are_redacted() {
     const COUNT_CHECKS_WITH_VALUE: &str =
         "SELECT COUNT(*) AS n FROM checks WHERE message LIKE '%7f3a%'";
     const COUNT_STATES_WITH_VALUE: &str =
@@ -53,9 +53,9 @@ async fn target_cookies_and_tokens_are_redacted() {
             .await;
 
         let mut tx = fleet.shared.store.read().await.unwrap();
-        let stored = tx.fetch_all("SELECT message, sample FROM checks", Vec::new()).await.unwrap();
-        assert!(stored[0].get::<String>("message").unwrap().ends_with(r#""sid=***; Path=/""#));
-        assert_eq!(stored[0].get::<Vec<u8>>("sample").unwrap(), br#"{"access_token":"***"}"#);
+        let stored_rows = tx.fetch_all("SELECT message, sample FROM checks", Vec::new()).await.unwrap();
+        assert!(stored_rows[0].get::<String>("message").unwrap().ends_with(r#""sid=***; Path=/""#));
+        assert_eq!(stored_rows[0].get::<Vec<u8>>("sample").unwrap(), br#"{"access_token":"***"}"#);
     })
     .await;
 }

@@ -13,13 +13,13 @@ const COUNT_INCIDENT_LINKS: &str = "SELECT COUNT(*) AS n FROM incident_traces";
 const COUNT_COMPLETED: &str = "SELECT COUNT(*) AS n FROM traces WHERE answer IS NOT NULL";
 
 #[tokio::test]
-async fn traces_are_shared_per_address_and_skip_old_agents() {
+async fn traceroutes_are_shared_per_address_and_skip_unsupported_agents() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         fleet.execute("UPDATE agents SET last_heartbeat_at = 1").await;
-        let upgrade = r#"UPDATE agents SET capabilities = '["trace:1"]'
+        let upgrade_sql = r#"UPDATE agents SET capabilities = '["trace:1"]'
             WHERE region_id IN (SELECT id FROM regions WHERE name <> 'region-2')"#;
-        fleet.execute(upgrade).await;
+        fleet.execute(upgrade_sql).await;
 
         let monitors = [fleet.add_monitor("a").await, fleet.add_monitor("b").await];
         let slot = fleet.slot;

@@ -25,7 +25,7 @@ async fn database_error_rejects_batch_as_busy_and_retry_succeeds() {
 
         rename_table(&fleet, "ALTER TABLE missed_slots RENAME TO agent_batches").await;
         rename_table(&fleet, "ALTER TABLE gone RENAME TO missed_slots").await;
-        assert_eq!(fleet.send(0, &envelope).await.unwrap().stored, 1);
+        assert_eq!(fleet.send(0, &envelope).await.unwrap().stored_rows, 1);
     })
     .await;
 }

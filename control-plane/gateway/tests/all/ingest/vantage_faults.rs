@@ -42,8 +42,8 @@ impl FaultyRegionFixture {
             if number == MONITORS_PER_AGENT {
                 // Assign the remaining monitors to the region's second agent.
                 fleet.enrol_in_same_region(0, 7).await;
-                let last = fleet.agents.len() - 1;
-                fleet.agents.swap(0, last);
+                let last_index = fleet.agents.len() - 1;
+                fleet.agents.swap(0, last_index);
             }
 
             let agent_count = if number < MONITORS_PER_AGENT { 3 } else { 4 };
@@ -65,8 +65,8 @@ impl FaultyRegionFixture {
         let mut tx = self.fleet.shared.store.begin().await.unwrap();
         for monitor in &self.monitors {
             let organisation = self.fleet.organisation;
-            let stored = monitors::get(&mut tx, organisation, *monitor).await.unwrap().unwrap();
-            let mut spec: MonitorSpec = stored.spec;
+            let stored_monitor = monitors::get(&mut tx, organisation, *monitor).await.unwrap().unwrap();
+            let mut spec: MonitorSpec = stored_monitor.spec;
             spec.policy.quorum = Quorum::Any;
             let spec_json = serde_json::to_string(&spec).unwrap();
             for sql in [
@@ -81,10 +81,10 @@ impl FaultyRegionFixture {
 
     /// Reports `check_count` checks from every agent. The faulty agents report failures for
     /// `failing_monitors`.
-    async fn report(&mut self, slots: i64, failing: &[MonitorId]) {
-        let from = self.fleet.slot;
+    async fn report(&mut self, check_count: i64, failing_monitors: &[MonitorId]) {
+        let start_slot = self.fleet.slot;
         for agent in 0..self.fleet.agents.len() {
-            let assigned: Vec<MonitorId> = match agent {
+            let assigned_monitors: Vec<MonitorId> = match agent {
                 0 => self.monitors[MONITORS_PER_AGENT..].to_vec(),
                 3 => self.monitors[..MONITORS_PER_AGENT].to_vec(),
                 _ => self.monitors.clone(),
@@ -92,17 +92,17 @@ impl FaultyRegionFixture {
             let is_faulty = agent == 0 || agent == 3;
 
             let mut rows = Vec::new();
-            for monitor in assigned {
-                let fails = is_faulty && failing.contains(&monitor);
-                let outcome = if fails { Outcome::Fail } else { Outcome::Ok };
-                rows.extend((from..from + slots).map(|slot| row(monitor, slot, outcome)));
+            for monitor in assigned_monitors {
+                let should_fail = is_faulty && failing_monitors.contains(&monitor);
+                let outcome = if should_fail { Outcome::Fail } else { Outcome::Ok };
+                rows.extend((start_slot..start_slot + check_count).map(|slot| row(monitor, slot, outcome)));
             }
 
             let count = rows.len() as u32;
             assert_eq!(self.fleet.report(agent, rows).await, (count, 0, 0));
             self.take_snapshot().await;
         }
-        self.fleet.slot += slots;
+        self.fleet.slot += check_count;
     }
 
     async fn correlate(&mut self) {
@@ -131,14 +131,14 @@ impl FaultyRegionFixture {
 
     /// Backdates the time at which agents were flagged as unreliable, so that the flag can be
     /// cleared.
-    async fn expire_distrust(&self) {
+    async fn backdate_unreliable_flags(&self) {
         let sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         self.fleet.execute(sql).await;
     }
 }
 
 #[tokio::test]
-async fn replay_accounts_for_distrusted_agents() {
+async fn replay_ignores_failures_from_unreliable_agents() {
     on_both_databases(async |store| {
         let mut fixture = FaultyRegionFixture::new(Fleet::new(store, 3).await).await;
         fixture.report(3, &[]).await;
@@ -155,7 +155,7 @@ async fn replay_accounts_for_distrusted_agents() {
 
         fixture.report(1, &all_monitors).await;
         let still_failing = [all_monitors[0], all_monitors[MONITORS_PER_AGENT]];
-        fixture.expire_distrust().await;
+        fixture.backdate_unreliable_flags().await;
         fixture.report(1, &still_failing).await;
         fixture.correlate().await;
         fixture.report(1, &still_failing).await;
@@ -167,21 +167,21 @@ async fn replay_accounts_for_distrusted_agents() {
             fixture.snapshots.iter().any(|(_, _, evaluation)| has_unknown_region(evaluation)),
             "nobody lost a vote"
         );
-        let (_, _, last) = fixture.snapshots.last().unwrap();
-        assert_eq!(last.down, 0, "the votes are given back");
+        let (_, _, last_evaluation) = fixture.snapshots.last().unwrap();
+        assert_eq!(last_evaluation.down, 0, "the votes are given back");
 
         let organisation_id = fixture.fleet.organisation;
         let mut tx = fixture.fleet.shared.store.read().await.unwrap();
-        for (at, monitor, expected) in &fixture.snapshots {
-            let depth = LoadOptions {
+        for (snapshot_time, monitor, expected) in &fixture.snapshots {
+            let load_options = LoadOptions {
                 max_results: 10_000,
                 max_missed_ranges: 1_000,
                 include_messages: true,
             };
             let (_, monitor_history, _) =
-                history::load_as_of(&mut tx, organisation_id, *monitor, *at, depth).await.unwrap();
+                history::load_as_of(&mut tx, organisation_id, *monitor, *snapshot_time, load_options).await.unwrap();
             let mut replay = Replay::new(&monitor_history, ReplayPolicy::Historical);
-            replay.run_until(*at);
+            replay.run_until(*snapshot_time);
             assert_eq!(replay.evaluation().as_ref(), Some(expected));
         }
         drop(tx);
@@ -208,12 +208,12 @@ impl FaultyRegionFixture {
     async fn backtest_request(&self, monitor: MonitorId) -> BacktestParams {
         let mut tx = self.fleet.shared.store.read().await.unwrap();
         let organisation = self.fleet.organisation;
-        let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
+        let stored_monitor = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
         let now = tx.now().await.unwrap();
-        let proposed = stored.spec.clone();
-        let current = stored.spec;
+        let proposed_spec = stored_monitor.spec.clone();
+        let current_spec = stored_monitor.spec;
         let from = now - TimeDelta::from_mins(10);
         let until = now + TimeDelta::from_mins(1);
-        BacktestParams { proposed, current, from, until, group_wait: TimeDelta::from_secs(10) }
+        BacktestParams { proposed: proposed_spec, current: current_spec, from, until, group_wait: TimeDelta::from_secs(10) }
     }
 }

@@ -10,11 +10,11 @@ use hyperverge_control_store::states;
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both_databases;
 
-async fn no_vote_reasons(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteExclusion>> {
+async fn quorum_exclusions(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteExclusion>> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
     let regions = states::load_overview(&mut tx, fleet.organisation, monitor, now).await.unwrap();
-    regions.unwrap().items.iter().map(|item| item.no_vote_reason).collect()
+    regions.unwrap().items.iter().map(|item| item.quorum_exclusion).collect()
 }
 
 async fn report_policy_denials(
@@ -27,20 +27,20 @@ async fn report_policy_denials(
 }
 
 #[tokio::test]
-async fn region_that_never_ran_check_has_no_vote() {
+async fn region_that_never_ran_check_is_excluded_from_quorum() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, 0, monitor, 0..30, &(20..65)).await;
         assert_eq!(
-            no_vote_reasons(&fleet, monitor).await,
+            quorum_exclusions(&fleet, monitor).await,
             [None, None],
             "its first check is awaited"
         );
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
         report_policy_denials(&mut fleet, monitor, 0..99).await;
-        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, Some(VoteExclusion::NeverAble)]);
+        assert_eq!(quorum_exclusions(&fleet, monitor).await, [None, Some(VoteExclusion::NeverAble)]);
         assert_eq!(
             fleet.incidents().await[0].summary,
             "shop is down in 1 of 1 regions: connection refused"
@@ -53,14 +53,14 @@ async fn region_that_never_ran_check_has_no_vote() {
 }
 
 #[tokio::test]
-async fn previously_capable_region_keeps_vote_until_revoked() {
+async fn previously_working_region_counts_towards_quorum_until_revoked() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, 1, monitor, 0..5, &(0..0)).await;
         report_policy_denials(&mut fleet, monitor, 5..30).await;
         report(&mut fleet, 0, monitor, 0..30, &(20..99)).await;
-        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, None]);
+        assert_eq!(quorum_exclusions(&fleet, monitor).await, [None, None]);
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
         let mut tx = fleet.shared.store.begin().await.unwrap();
@@ -70,11 +70,11 @@ async fn previously_capable_region_keeps_vote_until_revoked() {
             .unwrap();
         tx.commit().await.unwrap();
         report(&mut fleet, 0, monitor, 30..31, &(20..99)).await;
-        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, Some(VoteExclusion::Revoked)]);
+        assert_eq!(quorum_exclusions(&fleet, monitor).await, [None, Some(VoteExclusion::Revoked)]);
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
 
         fleet.enrol_in_same_region(1, 9).await;
-        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, None]);
+        assert_eq!(quorum_exclusions(&fleet, monitor).await, [None, None]);
     })
     .await;
 }

@@ -25,13 +25,13 @@ async fn oversized_frame_is_rejected_before_reading_body() {
 async fn undecodable_frames_get_specific_errors() {
     let gateway = TestGateway::start().await;
     let agent = gateway.enrolled_agent("eu-west").await;
-    let empty = 0u32.to_be_bytes().to_vec();
+    let empty_frame = 0u32.to_be_bytes().to_vec();
     let unknown_field = [0, 0, 0, 3, 0xfa, 0x01, 0x00].to_vec();
-    let corrupt = [0, 0, 0, 2, 0xff, 0xff].to_vec();
+    let corrupt_frame = [0, 0, 0, 2, 0xff, 0xff].to_vec();
     for (bytes, message) in [
-        (empty, "frame is empty"),
+        (empty_frame, "frame is empty"),
         (unknown_field, "frame body is missing or of an unknown kind"),
-        (corrupt, "frame is not a message of this protocol"),
+        (corrupt_frame, "frame is not a message of this protocol"),
     ] {
         let mut link = agent.start_session().await.0;
         link.send_bytes(&bytes).await;
@@ -48,9 +48,9 @@ async fn session_requires_exactly_one_valid_hello() {
     let rejection = without_hello.expect_rejection(RefusalCode::Malformed).await;
     assert_eq!(rejection.message, "frame must be enroll or hello at first");
 
-    let (mut established, _) = agent.start_session().await;
-    established.send(agent_frame::Body::Hello(agent.hello())).await;
-    let rejection = established.expect_rejection(RefusalCode::Malformed).await;
+    let (mut established_link, _) = agent.start_session().await;
+    established_link.send(agent_frame::Body::Hello(agent.hello())).await;
+    let rejection = established_link.expect_rejection(RefusalCode::Malformed).await;
     assert_eq!(rejection.message, "frame must not begin a session twice");
 
     let mut invalid_hello = agent.hello();
@@ -68,19 +68,19 @@ async fn random_bytes_close_only_offending_connection() {
     let (mut other_session, _) = gateway.enrolled_agent("us-east").await.start_session().await;
     let mut rng = StdRng::seed_from_u64(1);
 
-    for round in 0..60 {
+    for iteration in 0..60 {
         let mut noise: Vec<u8> = (0..rng.random_range(1..600)).map(|_| rng.random()).collect();
-        if round % 2 == 0 {
+        if iteration % 2 == 0 {
             // Prepend a valid length, so that the random bytes reach the decoder.
             let length = u32::try_from(noise.len()).unwrap().to_be_bytes();
             noise.splice(0..0, length);
         }
 
-        let mut link = match round % 3 {
+        let mut link = match iteration % 3 {
             0 => agent.start_session().await.0,
             _ => agent.connect().await,
         };
-        if link.try_send_bytes(&noise).await && round % 5 == 0 {
+        if link.try_send_bytes(&noise).await && iteration % 5 == 0 {
             drop(link);
             continue;
         }

@@ -54,7 +54,7 @@ fn next_numbers(welcome: &Welcome) -> [u64; 2] {
 /// Covers gaps on both sides of 10,000 batches: released agents fill gaps up to that size with
 /// empty batches, and give up on larger gaps.
 #[tokio::test]
-async fn lane_resumes_at_agent_position_for_any_gap() {
+async fn batch_numbering_resumes_from_agent_after_database_restore() {
     on_both_databases(async |store| {
         let gateway = start_with_ingest(&store).await;
         for (region, live, backlog) in [("near", 4, 9_990), ("far", 10_002, 90_000)] {
@@ -78,7 +78,7 @@ async fn lane_resumes_at_agent_position_for_any_gap() {
 }
 
 #[tokio::test]
-async fn hello_never_rewinds_lane() {
+async fn reconnecting_never_lowers_expected_batch_number() {
     on_both_databases(async |store| {
         let gateway = start_with_ingest(&store).await;
         let agent = gateway.enrolled_agent("eu-west").await;
@@ -110,12 +110,12 @@ async fn implausibly_high_batch_number_is_rejected() {
 /// Upload progress reported for assignments that this database never issued says nothing about its
 /// monitors.
 #[tokio::test]
-async fn unknown_set_version_triggers_new_set() {
+async fn unknown_assignment_version_causes_assignments_to_be_reissued() {
     on_both_databases(async |store| {
         let gateway = start_with_ingest(&store).await;
         let agent = gateway.enrolled_agent("eu-west").await;
         let mut tx = store.begin().await.unwrap();
-        let set = assignments::StoredSet {
+        let assignment_set = assignments::StoredAssignmentSet {
             version: 70,
             content_hash: vec![1],
             envelope: vec![],
@@ -124,7 +124,7 @@ async fn unknown_set_version_triggers_new_set() {
         };
         let organisation = gateway.organisation;
         let id = agent.id();
-        assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &set)
+        assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &assignment_set)
             .await
             .unwrap();
         tx.commit().await.unwrap();
@@ -157,9 +157,9 @@ async fn unknown_set_version_triggers_new_set() {
         let version_query = "SELECT version AS n FROM assignment_sets";
         assert_eq!(gateway.query_i64(version_query).await, Some(70));
         let mut tx = store.begin().await.unwrap();
-        let renewed =
-            assignments::StoredSet { version: 200, issued_at: Timestamp::from_millis(200), ..set };
-        assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &renewed)
+        let renewed_set =
+            assignments::StoredAssignmentSet { version: 200, issued_at: Timestamp::from_millis(200), ..assignment_set };
+        assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &renewed_set)
             .await
             .unwrap();
         let lanes = lock_lanes(&mut tx, vec![id.clone()]).await.unwrap();

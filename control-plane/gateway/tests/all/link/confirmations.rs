@@ -37,17 +37,17 @@ async fn request_confirmation(gateway: &TestGateway, agents: &[&FakeAgent]) -> C
     id
 }
 
-fn verify_order(gateway: &TestGateway, agent: &FakeAgent, body: Option<Body>) -> ConfirmationId {
-    let Some(Body::Burst(signed)) = body else { panic!("an order: {body:?}") };
+fn verify_confirmation_request(gateway: &TestGateway, agent: &FakeAgent, body: Option<Body>) -> ConfirmationId {
+    let Some(Body::Burst(signed_envelope)) = body else { panic!("an order: {body:?}") };
     let key = &gateway.shared.keys.enrolment_keys().assignment;
-    let payload = envelope::open(Purpose::BurstOrder, &signed, key).unwrap();
+    let payload = envelope::open(Purpose::BurstOrder, &signed_envelope, key).unwrap();
     let order = BurstOrder::decode(payload.clone()).unwrap();
     assert_eq!(hex::encode(&order.agent_id), agent.id());
     ConfirmationId::from_slice(&order.burst_id).unwrap()
 }
 
 #[tokio::test]
-async fn each_session_receives_own_orders_once() {
+async fn each_agent_receives_its_confirmation_requests_once() {
     let gateway = TestGateway::start().await;
     let replica = gateway.start_replica().await;
     let local_agent = gateway.enrolled_agent("eu-west").await;
@@ -55,17 +55,17 @@ async fn each_session_receives_own_orders_once() {
     let (mut local_link, _) = local_agent.start_session().await;
     let (mut remote_link, _) = remote_agent.start_session().await;
 
-    let first = request_confirmation(&gateway, &[&local_agent, &remote_agent]).await;
-    assert_eq!(verify_order(&gateway, &local_agent, local_link.receive().await), first);
+    let first_id = request_confirmation(&gateway, &[&local_agent, &remote_agent]).await;
+    assert_eq!(verify_confirmation_request(&gateway, &local_agent, local_link.receive().await), first_id);
     assert_eq!(
-        verify_order(&gateway, &remote_agent, remote_link.receive().await),
-        first,
+        verify_confirmation_request(&gateway, &remote_agent, remote_link.receive().await),
+        first_id,
         "signed by the other replica"
     );
 
     // The next frame must be the second request, not a repeat of the first.
-    let second = request_confirmation(&gateway, &[&local_agent]).await;
-    assert_eq!(verify_order(&gateway, &local_agent, local_link.receive().await), second);
+    let second_id = request_confirmation(&gateway, &[&local_agent]).await;
+    assert_eq!(verify_confirmation_request(&gateway, &local_agent, local_link.receive().await), second_id);
 
     let count_sent = "SELECT COUNT(*) AS n FROM burst_orders WHERE sent_at IS NOT NULL";
     eventually("that is noted", async || gateway.query_i64(count_sent).await == Some(3)).await;
@@ -74,14 +74,14 @@ async fn each_session_receives_own_orders_once() {
 }
 
 #[tokio::test]
-async fn new_session_receives_only_open_orders() {
+async fn reconnecting_agent_receives_only_unfinished_requests() {
     let gateway = TestGateway::start().await;
     let agent = gateway.enrolled_agent("eu-west").await;
-    let completed = request_confirmation(&gateway, &[&agent]).await;
-    let pending = request_confirmation(&gateway, &[&agent]).await;
+    let completed_id = request_confirmation(&gateway, &[&agent]).await;
+    let pending_id = request_confirmation(&gateway, &[&agent]).await;
     let (mut link, _) = agent.start_session().await;
-    for id in [completed, pending] {
-        assert_eq!(verify_order(&gateway, &agent, link.receive().await), id);
+    for id in [completed_id, pending_id] {
+        assert_eq!(verify_confirmation_request(&gateway, &agent, link.receive().await), id);
     }
 
     gateway
@@ -92,8 +92,8 @@ async fn new_session_receives_only_open_orders() {
     drop(link);
     let (mut link, _) = agent.start_session().await;
     assert_eq!(
-        verify_order(&gateway, &agent, link.receive().await),
-        pending,
+        verify_confirmation_request(&gateway, &agent, link.receive().await),
+        pending_id,
         "it may not have arrived"
     );
 }

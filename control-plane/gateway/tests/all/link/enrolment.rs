@@ -22,18 +22,18 @@ fn rejection_code(body: &Body) -> Option<RefusalCode> {
 }
 
 #[tokio::test]
-async fn token_enrols_single_key_idempotently() {
+async fn enrolment_token_can_be_reused_only_by_same_agent() {
     let gateway = TestGateway::start().await;
     let agent = FakeAgent::new(gateway.address, gateway.public_key());
     let secret = gateway.create_token("eu-west", TimeDelta::from_hours(1)).await;
-    let first = try_enroll(&agent, secret.clone()).await;
-    let Body::Enrolled(enrolled) = &first else { panic!("{first:?}") };
+    let first_response = try_enroll(&agent, secret.clone()).await;
+    let Body::Enrolled(enrolled) = &first_response else { panic!("{first_response:?}") };
     assert_eq!(enrolled.region, "eu-west");
     assert_eq!(enrolled.agent_id, identity::fingerprint(&agent.key).as_bytes().as_slice());
-    assert_eq!(try_enroll(&agent, secret.clone()).await, first);
+    assert_eq!(try_enroll(&agent, secret.clone()).await, first_response);
 
-    let other = FakeAgent::new(gateway.address, gateway.public_key());
-    let response = try_enroll(&other, secret).await;
+    let other_agent = FakeAgent::new(gateway.address, gateway.public_key());
+    let response = try_enroll(&other_agent, secret).await;
     assert_eq!(rejection_code(&response), Some(RefusalCode::TokenUsed));
     assert_eq!(gateway.query_i64("SELECT COUNT(*) AS n FROM agents").await, Some(1));
     assert_eq!(gateway.query_i64("SELECT COUNT(*) AS n FROM agent_lanes").await, Some(2));
@@ -44,8 +44,8 @@ async fn token_enrols_single_key_idempotently() {
 async fn expired_unknown_and_malformed_tokens_have_distinct_codes() {
     let gateway = TestGateway::start().await;
     let agent = FakeAgent::new(gateway.address, gateway.public_key());
-    let expired = gateway.create_token("eu-west", TimeDelta::from_millis(-1)).await;
-    assert_eq!(rejection_code(&try_enroll(&agent, expired).await), Some(RefusalCode::TokenExpired));
+    let expired_token = gateway.create_token("eu-west", TimeDelta::from_millis(-1)).await;
+    assert_eq!(rejection_code(&try_enroll(&agent, expired_token).await), Some(RefusalCode::TokenExpired));
     assert_eq!(
         rejection_code(&try_enroll(&agent, vec![9; 32]).await),
         Some(RefusalCode::TokenUnknown)

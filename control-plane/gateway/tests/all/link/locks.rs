@@ -18,9 +18,9 @@ async fn session_survives_long_lock_on_agent_row() {
         let mut tx = store.begin().await.unwrap();
         lock_lanes(&mut tx, vec![agent.id()]).await.unwrap();
 
-        let started = clock::monotonic();
+        let started_at = clock::monotonic();
         let mut interval = tokio::time::interval(GATEWAY_POLL_INTERVAL);
-        while started.elapsed() < DATABASE_UNREACHABLE_TIMEOUT + 2 * GATEWAY_POLL_INTERVAL {
+        while started_at.elapsed() < DATABASE_UNREACHABLE_TIMEOUT + 2 * GATEWAY_POLL_INTERVAL {
             interval.tick().await;
             link.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
             let reply = link.receive().await;

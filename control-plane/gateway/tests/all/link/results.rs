@@ -13,10 +13,10 @@ use tokio::sync::{Semaphore, mpsc};
 
 /// Returns a mock ingest that verifies signatures, then waits for a permit from `gate` before
 /// acknowledging each batch.
-fn gated_ingest(gate: Arc<Semaphore>, submitted: mpsc::UnboundedSender<u64>) -> SubmitFn {
+fn gated_ingest(gate: Arc<Semaphore>, submitted_tx: mpsc::UnboundedSender<u64>) -> SubmitFn {
     Arc::new(move |source, envelope| {
         let gate = gate.clone();
-        let submitted = submitted.clone();
+        let submitted_tx = submitted_tx.clone();
         Box::pin(async move {
             let payload = envelope::open(Purpose::ResultBatch, &envelope, &source.public_key);
             let Ok(payload) = payload else {
@@ -28,7 +28,7 @@ fn gated_ingest(gate: Arc<Semaphore>, submitted: mpsc::UnboundedSender<u64>) -> 
             };
 
             let batch = ResultBatch::decode(payload.clone()).unwrap();
-            submitted.send(batch.number).unwrap();
+            submitted_tx.send(batch.number).unwrap();
             gate.acquire().await.unwrap().forget();
             Body::Acknowledged(BatchAcknowledged {
                 lane: batch.lane,
@@ -41,7 +41,7 @@ fn gated_ingest(gate: Arc<Semaphore>, submitted: mpsc::UnboundedSender<u64>) -> 
 
 #[tokio::test]
 async fn acks_are_ordered_and_do_not_block_heartbeats() {
-    let (sender, mut submitted) = mpsc::unbounded_channel();
+    let (sender, mut submitted_rx) = mpsc::unbounded_channel();
     let gate = Arc::new(Semaphore::new(0));
     let gateway = TestGateway::with_submit(gated_ingest(gate.clone(), sender)).await;
     let agent = gateway.enrolled_agent("eu-west").await;
@@ -50,7 +50,7 @@ async fn acks_are_ordered_and_do_not_block_heartbeats() {
     for number in 1..=12 {
         let batch = agent.signed_batch(Lane::Live, number);
         link.send(agent_frame::Body::ResultBatch(batch)).await;
-        assert_eq!(with_timeout("the batch", submitted.recv()).await, Some(number));
+        assert_eq!(with_timeout("the batch", submitted_rx.recv()).await, Some(number));
     }
 
     link.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
@@ -65,7 +65,7 @@ async fn acks_are_ordered_and_do_not_block_heartbeats() {
 
 #[tokio::test]
 async fn backpressure_slows_agent_without_losing_batches() {
-    let (sender, mut submitted) = mpsc::unbounded_channel();
+    let (sender, mut submitted_rx) = mpsc::unbounded_channel();
     let gate = Arc::new(Semaphore::new(0));
     let gateway = TestGateway::with_submit(gated_ingest(gate.clone(), sender)).await;
     let agent = gateway.enrolled_agent("eu-west").await;
@@ -74,10 +74,10 @@ async fn backpressure_slows_agent_without_losing_batches() {
     for number in 1..=40 {
         link.send(agent_frame::Body::ResultBatch(agent.signed_batch(Lane::Live, number))).await;
     }
-    assert_eq!(with_timeout("the first batch", submitted.recv()).await, Some(1));
+    assert_eq!(with_timeout("the first batch", submitted_rx.recv()).await, Some(1));
     gate.add_permits(1);
     assert!(matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == 1));
-    assert!(submitted.len() < 39, "everything was taken although nothing was committed");
+    assert!(submitted_rx.len() < 39, "everything was taken although nothing was committed");
 
     gate.add_permits(39);
     for number in 2..=40 {
@@ -94,27 +94,27 @@ async fn rejected_batch_does_not_close_session() {
     let agent = gateway.enrolled_agent("eu-west").await;
     let (mut link, _) = agent.start_session().await;
 
-    let valid = agent.signed_batch(Lane::Live, 1);
-    let mut payload = valid.payload.to_vec();
+    let valid_envelope = agent.signed_batch(Lane::Live, 1);
+    let mut payload = valid_envelope.payload.to_vec();
     payload[0] ^= 1;
-    let tampered = Envelope { payload: payload.into(), ..valid.clone() };
-    link.send(agent_frame::Body::ResultBatch(tampered)).await;
+    let tampered_envelope = Envelope { payload: payload.into(), ..valid_envelope.clone() };
+    link.send(agent_frame::Body::ResultBatch(tampered_envelope)).await;
     let Some(Body::Refusal(rejection)) = link.receive().await else { panic!() };
     assert_eq!(rejection.code(), RefusalCode::BadSignature);
 
-    link.send(agent_frame::Body::ResultBatch(valid)).await;
+    link.send(agent_frame::Body::ResultBatch(valid_envelope)).await;
     assert!(matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == 1));
 }
 
 #[tokio::test]
 async fn shutdown_acknowledges_in_flight_batches() {
-    let (sender, mut submitted) = mpsc::unbounded_channel();
+    let (sender, mut submitted_rx) = mpsc::unbounded_channel();
     let gate = Arc::new(Semaphore::new(0));
     let gateway = TestGateway::with_submit(gated_ingest(gate.clone(), sender)).await;
     let agent = gateway.enrolled_agent("eu-west").await;
     let (mut link, _) = agent.start_session().await;
     link.send(agent_frame::Body::ResultBatch(agent.signed_batch(Lane::Live, 1))).await;
-    assert_eq!(with_timeout("the batch", submitted.recv()).await, Some(1));
+    assert_eq!(with_timeout("the batch", submitted_rx.recv()).await, Some(1));
 
     gateway.stop.cancel();
     tokio::task::yield_now().await;

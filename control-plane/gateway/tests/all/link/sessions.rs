@@ -13,9 +13,9 @@ async fn welcome_contains_time_region_and_next_batch_numbers() {
     let gateway = TestGateway::start().await;
     let agent = gateway.enrolled_agent("eu-west").await;
     gateway.execute("UPDATE agent_lanes SET next_number = 42 WHERE lane = 2").await;
-    let before = gateway.shared.store.now().await.unwrap();
+    let time_before = gateway.shared.store.now().await.unwrap();
     let (_link, welcome) = agent.start_session().await;
-    let after = gateway.shared.store.now().await.unwrap();
+    let time_after = gateway.shared.store.now().await.unwrap();
 
     let numbers: Vec<_> =
         welcome.lanes.iter().map(|state| (state.lane(), state.next_number)).collect();
@@ -23,7 +23,7 @@ async fn welcome_contains_time_region_and_next_batch_numbers() {
     assert_eq!(welcome.boot_time_ms, 77);
     assert_eq!(welcome.region, "eu-west");
     assert!(
-        (before - TimeDelta::from_millis(50)..=after + TimeDelta::from_millis(50))
+        (time_before - TimeDelta::from_millis(50)..=time_after + TimeDelta::from_millis(50))
             .contains(&Timestamp::from_millis(welcome.control_time_ms)),
         "{welcome:?}"
     );
@@ -90,14 +90,14 @@ async fn revocation_promptly_closes_sessions_on_all_replicas() {
     let local_agent = gateway.enrolled_agent("eu-west").await;
     let remote_agent =
         FakeAgent { address: replica.address, ..gateway.enrolled_agent("us-east").await };
-    let (mut first, _) = local_agent.start_session().await;
-    let (mut second, _) = remote_agent.start_session().await;
+    let (mut local_link, _) = local_agent.start_session().await;
+    let (mut remote_link, _) = remote_agent.start_session().await;
 
-    let started = clock::monotonic();
+    let started_at = clock::monotonic();
     gateway.execute("UPDATE agents SET state = 'revoked'").await;
-    first.expect_rejection(RefusalCode::Revoked).await;
-    second.expect_rejection(RefusalCode::Revoked).await;
-    assert!(started.elapsed().as_secs() < 5);
+    local_link.expect_rejection(RefusalCode::Revoked).await;
+    remote_link.expect_rejection(RefusalCode::Revoked).await;
+    assert!(started_at.elapsed().as_secs() < 5);
     assert_eq!(gateway.shared.metrics.link_agents_connected.get(), 0);
 }
 
@@ -106,28 +106,28 @@ async fn new_session_supersedes_old_session_on_any_replica() {
     let gateway = TestGateway::start().await;
     let replica = gateway.start_replica().await;
     let agent = gateway.enrolled_agent("eu-west").await;
-    let (mut oldest, _) = agent.start_session().await;
-    let (mut older, _) = agent.start_session().await;
-    let rejection = oldest.expect_rejection(RefusalCode::Unspecified).await;
+    let (mut first_link, _) = agent.start_session().await;
+    let (mut second_link, _) = agent.start_session().await;
+    let rejection = first_link.expect_rejection(RefusalCode::Unspecified).await;
     assert_eq!(rejection.message, "this key has a newer session");
 
     let remote_agent = FakeAgent { address: replica.address, ..agent };
     let (_latest, _) = remote_agent.start_session().await;
-    older.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
-    assert!(matches!(older.receive().await, Some(Body::Heartbeat(_))));
-    older.expect_rejection(RefusalCode::Unspecified).await;
+    second_link.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
+    assert!(matches!(second_link.receive().await, Some(Body::Heartbeat(_))));
+    second_link.expect_rejection(RefusalCode::Unspecified).await;
 }
 
 #[tokio::test]
-async fn processes_sharing_key_are_quarantined_on_connect() {
+async fn agent_is_quarantined_when_two_processes_share_its_key() {
     let gateway = TestGateway::start().await;
     let replica = gateway.start_replica().await;
-    let first = gateway.enrolled_agent("eu-west").await;
-    let second = FakeAgent { address: replica.address, process_id: [3; 16], ..first.clone() };
-    for agent in [&first, &second, &first, &second, &first] {
+    let first_process = gateway.enrolled_agent("eu-west").await;
+    let second_process = FakeAgent { address: replica.address, process_id: [3; 16], ..first_process.clone() };
+    for agent in [&first_process, &second_process, &first_process, &second_process, &first_process] {
         agent.start_session().await;
     }
-    for agent in [&second, &first] {
+    for agent in [&second_process, &first_process] {
         let mut link = agent.connect().await;
         link.send(agent_frame::Body::Hello(agent.hello())).await;
         let rejection = link.expect_rejection(RefusalCode::Quarantined).await;
@@ -145,8 +145,8 @@ async fn goodbye_closes_one_session_and_shutdown_closes_all() {
     leaving_link.send(agent_frame::Body::Goodbye(Goodbye { reason: "update".into() })).await;
     assert_eq!(leaving_link.receive().await, None);
     assert_eq!(leaving_link.closed().await, (0, "goodbye".into()));
-    let connected = &gateway.shared.metrics.link_agents_connected;
-    eventually("one left", async || connected.get() == 1).await;
+    let connected_gauge = &gateway.shared.metrics.link_agents_connected;
+    eventually("one left", async || connected_gauge.get() == 1).await;
 
     gateway.stop.cancel();
     assert_eq!(remaining_link.receive().await, None);
@@ -164,8 +164,8 @@ async fn gateway_writes_heartbeats_without_connected_agents() {
 
     gateway.execute("UPDATE presence SET since = 7").await;
     let min_heartbeat_query = "SELECT MIN(heard_at) AS n FROM presence";
-    let first = gateway.query_i64(min_heartbeat_query).await;
-    eventually("and go on", async || gateway.query_i64(min_heartbeat_query).await > first).await;
+    let first_heartbeat = gateway.query_i64(min_heartbeat_query).await;
+    eventually("and go on", async || gateway.query_i64(min_heartbeat_query).await > first_heartbeat).await;
     let count_original_runs = "SELECT COUNT(*) AS n FROM presence WHERE since = 7";
     assert_eq!(gateway.query_i64(count_original_runs).await, Some(2), "without a pause");
 

@@ -2,18 +2,18 @@
 
 use crate::link::site::{TestGateway, eventually};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::assignments::{self, StoredSet};
+use hyperverge_control_store::assignments::{self, StoredAssignmentSet};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{
     AssignmentSet, Hello, RefusalCode, SetAccepted, agent_frame, control_frame::Body,
 };
 use prost::Message;
 
-async fn store_set(gateway: &TestGateway, agent_id: &str, version: i64, parts: &[&[u8]]) {
-    let set = AssignmentSet { version: version as u64, ..AssignmentSet::default() };
+async fn store_assignments(gateway: &TestGateway, agent_id: &str, version: i64, parts: &[&[u8]]) {
+    let assignment_set = AssignmentSet { version: version as u64, ..AssignmentSet::default() };
     let key = &gateway.shared.keys.assignment_key(&gateway.shared.keys.all_fingerprints()).unwrap();
-    let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
-    let stored = StoredSet {
+    let envelope = envelope::seal(Purpose::AssignmentSet, assignment_set.encode_to_vec().into(), key);
+    let stored_set = StoredAssignmentSet {
         version,
         content_hash: vec![1],
         envelope: envelope.encode_to_vec(),
@@ -28,7 +28,7 @@ async fn store_set(gateway: &TestGateway, agent_id: &str, version: i64, parts: &
             &gateway.shared.keys,
             gateway.organisation,
             agent_id,
-            &stored
+            &stored_set
         )
         .await
         .unwrap()
@@ -37,20 +37,20 @@ async fn store_set(gateway: &TestGateway, agent_id: &str, version: i64, parts: &
 }
 
 #[tokio::test]
-async fn new_set_is_delivered_and_acceptance_recorded() {
+async fn new_assignments_are_delivered_and_acknowledged() {
     let gateway = TestGateway::start().await;
     let agent = gateway.enrolled_agent("eu-west").await;
     let (mut link, _) = agent.start_session().await;
 
     for version in [5, 9] {
-        store_set(&gateway, &agent.id(), version, &[b"first", b"second"]).await;
-        gateway.shared.wake.gateway.notify_one();
+        store_assignments(&gateway, &agent.id(), version, &[b"first", b"second"]).await;
+        gateway.shared.wake_signals.gateway.notify_one();
         let Some(Body::SetManifest(manifest)) = link.receive().await else { panic!() };
         let key = &gateway.shared.keys.enrolment_keys().assignment;
         let envelope = manifest.envelope.unwrap();
         let payload = envelope::open(Purpose::AssignmentSet, &envelope, key).unwrap();
-        let set = AssignmentSet::decode(payload.clone()).unwrap();
-        assert_eq!(set.version, version as u64);
+        let assignment_set = AssignmentSet::decode(payload.clone()).unwrap();
+        assert_eq!(assignment_set.version, version as u64);
         for (index, bytes) in [b"first".as_slice(), b"second"].into_iter().enumerate() {
             let Some(Body::SetPart(part)) = link.receive().await else { panic!() };
             assert_eq!((part.version, part.index), (version as u64, index as u32));
@@ -67,10 +67,10 @@ async fn new_set_is_delivered_and_acceptance_recorded() {
 }
 
 #[tokio::test]
-async fn current_set_is_not_resent() {
+async fn up_to_date_assignments_are_not_resent() {
     let gateway = TestGateway::start().await;
     let agent = gateway.enrolled_agent("eu-west").await;
-    store_set(&gateway, &agent.id(), 7, &[b"part"]).await;
+    store_assignments(&gateway, &agent.id(), 7, &[b"part"]).await;
     let mut link = agent.connect().await;
     let hello = Hello { set_version: 7, ..agent.hello() };
     link.send(agent_frame::Body::Hello(hello)).await;
@@ -81,7 +81,7 @@ async fn current_set_is_not_resent() {
     })
     .await;
 
-    store_set(&gateway, &agent.id(), 8, &[b"newer"]).await;
+    store_assignments(&gateway, &agent.id(), 8, &[b"newer"]).await;
     assert!(matches!(link.receive().await, Some(Body::SetManifest(_))));
     assert!(matches!(link.receive().await, Some(Body::SetPart(part)) if part.version == 8));
 }
@@ -92,24 +92,24 @@ async fn revocation_closes_session_blocked_on_write() {
     let agent = gateway.enrolled_agent("eu-west").await;
     let (link, _) = agent.start_session().await;
     let part = vec![7; 500 * 1024];
-    store_set(&gateway, &agent.id(), 5, &[part.as_slice(); 16]).await;
+    store_assignments(&gateway, &agent.id(), 5, &[part.as_slice(); 16]).await;
     let metrics = &gateway.shared.metrics;
-    gateway.shared.wake.gateway.notify_one();
+    gateway.shared.wake_signals.gateway.notify_one();
 
     // The assignments exceed the flow control window, so the gateway blocks partway through sending
     // them.
     eventually("bytes are on the way", async || link.connection.stats().udp_rx.bytes > 128 * 1024)
         .await;
-    assert_eq!(metrics.link_sets_sent_total.get(), 0);
+    assert_eq!(metrics.assignment_updates_sent_total.get(), 0);
 
-    let started = hyperverge_control_base::clock::monotonic();
+    let started_at = hyperverge_control_base::clock::monotonic();
     gateway.execute("UPDATE agents SET state = 'revoked'").await;
     assert_eq!(link.closed().await.1, "this agent is revoked");
-    assert!(started.elapsed().as_secs() < 5);
+    assert!(started_at.elapsed().as_secs() < 5);
 }
 
 #[tokio::test]
-async fn accepting_unsent_set_is_rejected() {
+async fn acknowledging_unsent_assignment_version_is_rejected() {
     let gateway = TestGateway::start().await;
     let agent = gateway.enrolled_agent("eu-west").await;
     let (mut link, _) = agent.start_session().await;

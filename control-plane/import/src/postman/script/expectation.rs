@@ -133,7 +133,7 @@ impl ScriptAnalyzer<'_, '_> {
         &mut self,
         parts: &[ChainSegment<'_>],
     ) -> Option<Vec<ResponseTest>> {
-        let (mut subject, mut remaining) = match parts {
+        let (mut subject, mut remaining_segments) = match parts {
             [Name("pm"), Name("response"), rest @ ..] => (None, rest),
             [Name("pm"), Name("expect"), Call(arguments), rest @ ..] => match arguments.first()? {
                 Expression::Chain(parts) if matches!(parts[..], [Name("pm"), Name("response")]) => {
@@ -146,10 +146,10 @@ impl ScriptAnalyzer<'_, '_> {
 
         let mut tests = Vec::new();
         let mut is_negated = false;
-        while let Some(part) = remaining.split_off_first() {
+        while let Some(part) = remaining_segments.split_off_first() {
             let Name(word) = part else { return None };
-            let call = match remaining.first() {
-                Some(Call(arguments)) => remaining.split_off_first().map(|_| &arguments[..]),
+            let call = match remaining_segments.first() {
+                Some(Call(arguments)) => remaining_segments.split_off_first().map(|_| &arguments[..]),
                 _ => None,
             };
             let arguments =

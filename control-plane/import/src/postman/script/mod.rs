@@ -43,14 +43,14 @@ impl ScriptEffects {
 
     fn add_test(&mut self, test: ResponseTest) -> Option<()> {
         match test {
-            ResponseTest::Status(mut allowed) => {
-                allowed.retain(|status| {
+            ResponseTest::Status(mut allowed_statuses) => {
+                allowed_statuses.retain(|status| {
                     self.statuses.as_ref().is_none_or(|existing| existing.contains(status))
                 });
-                if allowed.is_empty() {
+                if allowed_statuses.is_empty() {
                     return None;
                 }
-                self.statuses = Some(allowed);
+                self.statuses = Some(allowed_statuses);
             }
             ResponseTest::Schema(_) if self.schema.is_some() => return None,
             ResponseTest::Schema(schema) => self.schema = Some(schema),
@@ -165,11 +165,11 @@ impl ScriptAnalyzer<'_, '_> {
             }
         }
 
-        let Some(first) = tokens.first() else { return };
+        let Some(first_token) = tokens.first() else { return };
         // Cut the excerpt at the first string literal, which could be a secret. Test names are safe
         // to include.
-        let is_named_test = first.token == Token::Ident("tests");
-        let snippet = first
+        let is_named_test = first_token.token == Token::Ident("tests");
+        let snippet = first_token
             .rest
             .split(if is_named_test { &['=', '\n'][..] } else { &['"', '\'', '`', '\n'] })
             .next()
@@ -177,7 +177,7 @@ impl ScriptAnalyzer<'_, '_> {
         let script_kind = if self.script.is_test { "test" } else { "pre-request" };
         let description = format!(
             "line {} of its {script_kind} script: `{}`",
-            first.line,
+            first_token.line,
             excerpt(snippet.trim(), MAX_EXCERPT_CHARS)
         );
         self.omissions.push((self.script.owner.clone(), description));

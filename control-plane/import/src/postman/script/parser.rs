@@ -51,7 +51,7 @@ impl<'a> Parser<'a> {
             return Some(StatementKind::Conditional(block));
         }
 
-        let _is_declared = self.consume("var") || self.consume("let") || self.consume("const");
+        let _is_declaration = self.consume("var") || self.consume("let") || self.consume("const");
         match self.parse_expression()? {
             Expression::Chain(left) if self.consume("=") => {
                 Some(StatementKind::Assignment(left, self.parse_expression()?))
@@ -134,8 +134,8 @@ impl<'a> Parser<'a> {
         })
     }
 
-    fn parse_chain(&mut self, first: &'a str) -> Option<Vec<ChainSegment<'a>>> {
-        let mut parts = vec![ChainSegment::Name(first)];
+    fn parse_chain(&mut self, first_identifier: &'a str) -> Option<Vec<ChainSegment<'a>>> {
+        let mut parts = vec![ChainSegment::Name(first_identifier)];
         loop {
             parts.push(if self.consume(".") || self.consume("?.") {
                 let Token::Ident(name) = self.next_token()? else { return None };

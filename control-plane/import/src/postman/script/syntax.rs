@@ -43,7 +43,7 @@ pub(super) fn parse_statements<'a>(
     mut tokens: &'a [SpannedToken<'a>],
     depth: usize,
 ) -> Vec<Statement<'a>> {
-    let mut parsed = Vec::new();
+    let mut statements = Vec::new();
     while !tokens.is_empty() {
         let (statement_tokens, rest) = tokens.split_at(statement_length(tokens));
         let statement_tokens = statement_tokens
@@ -57,11 +57,11 @@ pub(super) fn parse_statements<'a>(
             .filter(|_| parser.tokens.is_empty())
             .unwrap_or(StatementKind::Unsupported);
         if !statement_tokens.is_empty() {
-            parsed.push(Statement { tokens: statement_tokens, kind });
+            statements.push(Statement { tokens: statement_tokens, kind });
         }
         tokens = rest;
     }
-    parsed
+    statements
 }
 
 /// Returns the number of tokens in the first statement.

@@ -79,25 +79,25 @@ impl ScriptAnalyzer<'_, '_> {
         &mut self,
         parts: &'p [ChainSegment<'s>],
     ) -> Option<(Term, &'p [ChainSegment<'s>])> {
-        let dynamic = |source: &str| Term::Dynamic(source.to_owned());
+        let dynamic_term = |source: &str| Term::Dynamic(source.to_owned());
         Some(match parts {
             [Name("pm"), Name("response"), rest @ ..] => match rest {
-                [Name("json"), Call(_), rest @ ..] => (dynamic(JSON_EXPR), rest),
-                [Name("text"), Call(_), rest @ ..] => (dynamic(BODY_EXPR), rest),
-                [Name("code"), rest @ ..] => (dynamic(STATUS_EXPR), rest),
-                [Name("responseTime"), rest @ ..] => (dynamic(RESPONSE_TIME_EXPR), rest),
-                [Name("responseSize"), rest @ ..] => (dynamic("response.size"), rest),
+                [Name("json"), Call(_), rest @ ..] => (dynamic_term(JSON_EXPR), rest),
+                [Name("text"), Call(_), rest @ ..] => (dynamic_term(BODY_EXPR), rest),
+                [Name("code"), rest @ ..] => (dynamic_term(STATUS_EXPR), rest),
+                [Name("responseTime"), rest @ ..] => (dynamic_term(RESPONSE_TIME_EXPR), rest),
+                [Name("responseSize"), rest @ ..] => (dynamic_term("response.size"), rest),
                 [Name("headers"), Name("get"), Call(name), rest @ ..] => {
-                    (dynamic(&header_access(&self.translate_term(name.first()?)?)?), rest)
+                    (dynamic_term(&header_access(&self.translate_term(name.first()?)?)?), rest)
                 }
                 _ => return None,
             },
             [Name("postman"), Name("getResponseHeader"), Call(name), rest @ ..] => {
-                (dynamic(&header_access(&self.translate_term(name.first()?)?)?), rest)
+                (dynamic_term(&header_access(&self.translate_term(name.first()?)?)?), rest)
             }
             [Name("JSON"), Name("parse"), Call(text), rest @ ..] => {
                 (self.translate_term(text.first()?)?.to_cel() == BODY_EXPR)
-                    .then(|| (dynamic(JSON_EXPR), rest))?
+                    .then(|| (dynamic_term(JSON_EXPR), rest))?
             }
             [Name("pm"), Name(_), Name("get"), Call(name), rest @ ..]
             | [
@@ -112,9 +112,9 @@ impl ScriptAnalyzer<'_, '_> {
             [Name(name), rest @ ..] if self.locals.contains_key(*name) => {
                 (self.locals.get(*name)?.clone(), rest)
             }
-            [Name("responseCode"), Name("code"), rest @ ..] => (dynamic(STATUS_EXPR), rest),
-            [Name("responseBody"), rest @ ..] => (dynamic(BODY_EXPR), rest),
-            [Name("responseTime"), rest @ ..] => (dynamic(RESPONSE_TIME_EXPR), rest),
+            [Name("responseCode"), Name("code"), rest @ ..] => (dynamic_term(STATUS_EXPR), rest),
+            [Name("responseBody"), rest @ ..] => (dynamic_term(BODY_EXPR), rest),
+            [Name("responseTime"), rest @ ..] => (dynamic_term(RESPONSE_TIME_EXPR), rest),
             _ => return None,
         })
     }

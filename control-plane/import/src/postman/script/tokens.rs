@@ -29,21 +29,21 @@ pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
     let mut tokens = Vec::<SpannedToken<'_>>::new();
     let mut rest = source;
     let mut line = 1;
-    while let Some(first) = rest.chars().next() {
-        let len_while =
+    while let Some(first_char) = rest.chars().next() {
+        let matching_prefix_len =
             |predicate: fn(char) -> bool| rest.find(|c| !predicate(c)).unwrap_or(rest.len());
         let after_value =
             !matches!(tokens.last().map(|last| &last.token), Some(Token::Punct("(" | "," | "=")));
 
-        let (token, length) = match first {
-            _ if first.is_whitespace() => (None, first.len_utf8()),
-            _ if rest.starts_with("//") => (None, len_while(|c| c != '\n')),
+        let (token, length) = match first_char {
+            _ if first_char.is_whitespace() => (None, first_char.len_utf8()),
+            _ if rest.starts_with("//") => (None, matching_prefix_len(|c| c != '\n')),
             _ if rest.starts_with("/*") => {
                 (None, rest.find("*/").map_or(rest.len(), |index| index + 2))
             }
             '"' | '\'' | '`' => {
-                let end = find_closing_quote(rest, first);
-                (Some(parse_string(&rest[1..end], first)), rest.ceil_char_boundary(end + 1))
+                let end = find_closing_quote(rest, first_char);
+                (Some(parse_string(&rest[1..end], first_char)), rest.ceil_char_boundary(end + 1))
             }
             '/' if !after_value => {
                 let end = find_closing_quote(rest, '/');
@@ -56,7 +56,7 @@ pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
                 )
             }
             '0'..='9' => {
-                let length = len_while(|c| c.is_ascii_alphanumeric() || c == '.');
+                let length = matching_prefix_len(|c| c.is_ascii_alphanumeric() || c == '.');
                 (
                     Some(
                         serde_json::from_str(&rest[..length])
@@ -65,8 +65,8 @@ pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
                     length,
                 )
             }
-            _ if first.is_alphabetic() || "_$".contains(first) => {
-                let length = len_while(|c| c.is_alphanumeric() || "_$".contains(c));
+            _ if first_char.is_alphabetic() || "_$".contains(first_char) => {
+                let length = matching_prefix_len(|c| c.is_alphanumeric() || "_$".contains(c));
                 let word = &rest[..length];
                 (Some(Token::Ident(word)), length)
             }
@@ -74,7 +74,7 @@ pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
                 let length = OPERATORS
                     .iter()
                     .find(|operator| rest.starts_with(*operator))
-                    .map_or(first.len_utf8(), |operator| operator.len());
+                    .map_or(first_char.len_utf8(), |operator| operator.len());
                 (Some(Token::Punct(&rest[..length])), length)
             }
         };

@@ -18,7 +18,7 @@ const CHECKPOINTS: usize = 3;
 const CHANGES_PER_CHECKPOINT: usize = 12;
 
 #[tokio::test]
-async fn receivers_converge_on_desired_alerts_without_redundant_messages() {
+async fn random_changes_produce_expected_alerts_without_duplicates() {
     let case_count = std::env::var("PROPTEST_CASES")
         .map_or(DEFAULT_CASES, |cases| cases.parse::<u64>().unwrap().min(200));
     for seed in 0..case_count {
@@ -29,7 +29,7 @@ async fn receivers_converge_on_desired_alerts_without_redundant_messages() {
                 for _ in 0..CHANGES_PER_CHECKPOINT {
                     world.apply_random_change(&mut rng).await;
                 }
-                world.settle_and_verify().await;
+                world.flush_and_verify().await;
             }
             world.recover_and_verify().await;
         })

@@ -44,26 +44,26 @@ impl Alerts {
 }
 
 /// Returns `true` if the notification's monitor names and counts match `down_monitors`.
-pub(super) fn is_accurate(notice: &Notice, down: &BTreeSet<String>) -> bool {
+pub(super) fn is_accurate(notice: &Notice, down_monitors: &BTreeSet<String>) -> bool {
     let is_resolution = notice.kind == NoticeKind::Resolved;
     let Some(group) = &notice.group else {
         return if is_resolution {
             notice.resolved_at.is_some()
         } else {
-            down.contains(&notice.subject.name)
+            down_monitors.contains(&notice.subject.name)
         };
     };
 
-    let failing: Vec<_> =
+    let failing_members: Vec<_> =
         group.details.iter().filter(|member| member.resolved_at.is_none()).collect();
     let is_count_valid = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
         // Monitors whose alerts are suppressed by a failing dependency are listed, but not counted.
-        Some(count) if !is_resolution => (1..=failing.len()).contains(&count),
+        Some(count) if !is_resolution => (1..=failing_members.len()).contains(&count),
         _ => true,
     };
     is_count_valid
-        && failing.iter().all(|member| down.contains(&member.name))
-        && (is_resolution || down.contains(&notice.subject.name))
-        && failing.is_empty() == is_resolution
-        && (group.count, group.failing_count) == (group.details.len(), Some(failing.len()))
+        && failing_members.iter().all(|member| down_monitors.contains(&member.name))
+        && (is_resolution || down_monitors.contains(&notice.subject.name))
+        && failing_members.is_empty() == is_resolution
+        && (group.count, group.failing_count) == (group.details.len(), Some(failing_members.len()))
 }

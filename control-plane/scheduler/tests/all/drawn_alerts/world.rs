@@ -39,9 +39,9 @@ pub(super) struct World {
     route: Option<(RouteId, &'static str)>,
     failing_channels: BTreeSet<&'static str>,
     /// Alert state according to all enqueued notifications, whether or not they were delivered.
-    enqueued: Alerts,
+    enqueued_alerts: Alerts,
     /// Alert state according to the notifications that receivers accepted.
-    delivered: Alerts,
+    delivered_alerts: Alerts,
     seen_deliveries: BTreeSet<DeliveryId>,
     log: Vec<String>,
 }
@@ -63,14 +63,14 @@ impl World {
             monitors.push(Monitor { id, name, ..Monitor::default() });
         }
 
-        let (failing_channels, enqueued, delivered, seen_deliveries) = Default::default();
+        let (failing_channels, enqueued_alerts, delivered_alerts, seen_deliveries) = Default::default();
         Self {
             api,
             monitors,
             route: None,
             failing_channels,
-            enqueued,
-            delivered,
+            enqueued_alerts,
+            delivered_alerts,
             seen_deliveries,
             log: vec![format!("seed {seed}")],
         }
@@ -109,13 +109,13 @@ impl World {
             "parent" => monitor.has_parent = index != PARENT && !monitor.has_parent,
             "silence" => toggle_silence(api, monitor).await,
             "acknowledge" => {
-                let mut open = api
+                let mut open_incidents = api
                     .env
                     .incidents()
                     .await
                     .into_iter()
                     .filter(|incident| incident.state == IncidentState::Open);
-                if let Some(incident) = open.find(|incident| incident.subject_name == monitor.name)
+                if let Some(incident) = open_incidents.find(|incident| incident.subject_name == monitor.name)
                 {
                     api.acknowledge(incident.id).await;
                 }
@@ -158,13 +158,13 @@ impl World {
     }
 
     fn channels_for(&self, monitor: &Monitor) -> BTreeSet<&'static str> {
-        let routed = self.route.filter(|_| !monitor.is_warning).map(|(_, channel)| channel);
-        let explicit: BTreeSet<_> = monitor.notify.into_iter().chain(routed).collect();
-        if explicit.is_empty() { ["hook"].into() } else { explicit }
+        let routed_channel = self.route.filter(|_| !monitor.is_warning).map(|(_, channel)| channel);
+        let explicit_channels: BTreeSet<_> = monitor.notify.into_iter().chain(routed_channel).collect();
+        if explicit_channels.is_empty() { ["hook"].into() } else { explicit_channels }
     }
 
-    async fn advance_time(&mut self, ms: TimeDelta) {
-        self.log.push(format!("{ms} ms"));
+    async fn advance_time(&mut self, duration: TimeDelta) {
+        self.log.push(format!("{duration} ms"));
         for index in 0..HOSTS.len() {
             let current_channels = self.channels_for(&self.monitors[index]);
             let monitor = &mut self.monitors[index];
@@ -172,15 +172,15 @@ impl World {
             monitor.routed_channels.retain(|_| monitor.is_down);
         }
 
-        for wait in [TimeDelta::ZERO, ms] {
+        for wait in [TimeDelta::ZERO, duration] {
             self.api.env.advance_time(wait).await;
-            let down: Vec<MonitorId> = self
+            let down_monitor_ids: Vec<MonitorId> = self
                 .monitors
                 .iter()
                 .filter(|monitor| monitor.is_down)
                 .map(|monitor| monitor.id)
                 .collect();
-            self.api.env.set_failing_regions(&down, &[0, 1]).await;
+            self.api.env.set_failing_regions(&down_monitor_ids, &[0, 1]).await;
             hyperverge_control_scheduler::channels::run_once(
                 &self.api.env.base.shared,
                 ProcessId::nil(),
@@ -198,7 +198,7 @@ impl World {
         const UPDATE_STATE: &str =
             "UPDATE deliveries SET state = $2, settled_at = $3 WHERE id = $1";
 
-        let down: BTreeSet<String> = self
+        let down_monitors: BTreeSet<String> = self
             .monitors
             .iter()
             .filter(|monitor| monitor.is_down)
@@ -218,9 +218,9 @@ impl World {
                 notice.group.as_ref().map(|group| &group.members)
             ));
             if self.seen_deliveries.insert(id) {
-                assert!(is_accurate(&notice, &down), "untrue: {notice:#?} after {:#?}", self.log);
+                assert!(is_accurate(&notice, &down_monitors), "untrue: {notice:#?} after {:#?}", self.log);
                 assert!(
-                    self.enqueued.apply(&channel, &notice),
+                    self.enqueued_alerts.apply(&channel, &notice),
                     "no difference: {notice:#?} after {:#?}",
                     self.log
                 );
@@ -237,7 +237,7 @@ impl World {
                 .await
                 .unwrap();
             } else {
-                self.delivered.apply(&channel, &notice);
+                self.delivered_alerts.apply(&channel, &notice);
             }
             tx.execute(
                 UPDATE_STATE,
@@ -251,7 +251,7 @@ impl World {
 
     /// Restores all channels, lets pending notifications finish, and checks the alerts against the
     /// model.
-    pub(super) async fn settle_and_verify(&mut self) {
+    pub(super) async fn flush_and_verify(&mut self) {
         for channel in self.failing_channels.clone() {
             self.restore_channel(channel).await;
         }
@@ -275,7 +275,7 @@ impl World {
             let is_open = states[&monitor.name] == IncidentState::Open;
             let has_alert = |channel: &str| {
                 let mut alerts =
-                    self.delivered.0.iter().filter(|((recipient, _), _)| recipient == channel);
+                    self.delivered_alerts.0.iter().filter(|((recipient, _), _)| recipient == channel);
                 alerts.any(|(_, alert)| {
                     alert.monitor_names.contains(&monitor.name)
                         && (alert.is_critical || monitor.is_warning)
@@ -290,12 +290,12 @@ impl World {
             assert!(
                 is_alerted || is_suppressed,
                 "{monitor:?} is not held: {:#?} after {:#?}",
-                self.delivered,
+                self.delivered_alerts,
                 self.log
             );
         }
 
-        for ((channel, _), alert) in &self.delivered.0 {
+        for ((channel, _), alert) in &self.delivered_alerts.0 {
             let justifies_alert = |monitor: &Monitor| {
                 alert.monitor_names.contains(&monitor.name)
                     && monitor.routed_channels.contains(&**channel)
@@ -317,24 +317,24 @@ impl World {
                 &[],
             )
             .await;
-        self.settle_and_verify().await;
+        self.flush_and_verify().await;
         assert!(
-            self.delivered.0.is_empty() && self.enqueued.0.is_empty(),
+            self.delivered_alerts.0.is_empty() && self.enqueued_alerts.0.is_empty(),
             "{:#?} after {:#?}",
-            self.enqueued,
+            self.enqueued_alerts,
             self.log
         );
     }
 }
 
 async fn toggle_silence(api: &ApiFixture, monitor: &mut Monitor) {
-    let Some(mut stored) = monitor.silence.take() else {
+    let Some(mut silence) = monitor.silence.take() else {
         monitor.silence = Some(add_silence(&api.env, &monitor.name).await);
         return;
     };
     let mut tx = api.env.begin().await;
-    stored.suppression.ends_at = tx.now().await.unwrap();
-    SILENCES.update(&mut tx, api.env.organisation(), &stored).await.unwrap();
+    silence.suppression.ends_at = tx.now().await.unwrap();
+    SILENCES.update(&mut tx, api.env.organisation(), &silence).await.unwrap();
     tx.commit().await.unwrap();
 }
 

@@ -23,7 +23,7 @@ async fn assert_never_shown_healthy(subject: Subject) {
 
             views::publish(&env, subject.monitor_name()).await;
             loss.apply(&mut env, subject, monitor).await;
-            let healthy_views = views::showing_healthy(&mut env, subject, loss, monitor).await;
+            let healthy_views = views::find_healthy_views(&mut env, subject, loss, monitor).await;
             assert_eq!(healthy_views, NO_VIEWS, "{subject:?} after {loss:?}");
 
             let resolution = env.get(&format!("incidents/{}", incident.id)).await["end"].take();
@@ -43,7 +43,7 @@ async fn outage_does_not_recover_without_data() {
 }
 
 #[tokio::test]
-async fn failure_rate_does_not_recover_without_data() {
+async fn intermittent_failure_does_not_recover_without_data() {
     assert_never_shown_healthy(Subject::FailureRate).await;
 }
 
@@ -53,7 +53,7 @@ async fn heartbeat_monitor_does_not_recover_without_data() {
 }
 
 #[tokio::test]
-async fn objective_does_not_recover_without_data() {
+async fn slo_alert_does_not_recover_without_data() {
     assert_never_shown_healthy(Subject::Objective).await;
 }
 
@@ -82,7 +82,7 @@ async fn monitor_is_shown_healthy_only_while_results_arrive() {
                 loss.apply(&mut env, Subject::Outage, monitor).await;
             }
             let healthy_views =
-                views::showing_healthy(&mut env, Subject::Outage, loss, monitor).await;
+                views::find_healthy_views(&mut env, Subject::Outage, loss, monitor).await;
             assert_eq!(healthy_views.len(), expected_count, "{healthy_views:?}");
         })
         .await;

@@ -69,7 +69,7 @@ async fn fail_every_third_check(env: &LatencyFixture, now: Timestamp) {
     let (.., spec) = states::load_specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
     let regions = [0, 1, 2].map(|index| env.regions.region_agent(index).0);
     let rule = FailureRateRule::new(&spec, &regions.map(Some)).unwrap();
-    let mut recent = RecentChecks::default();
+    let mut recent_checks = RecentChecks::default();
 
     for slot in 0..60 {
         for (region, index) in regions.into_iter().zip(slot..) {
@@ -84,14 +84,14 @@ async fn fail_every_third_check(env: &LatencyFixture, now: Timestamp) {
                 message: None,
                 failure: None,
             };
-            recent.record(region, &check, &rule);
+            recent_checks.record(region, &check, &rule);
         }
     }
 
     states::save_evaluation_hints(
         &mut tx,
         organisation,
-        &[states::EvaluationHints::with_recent(monitor, recent)],
+        &[states::EvaluationHints::with_recent_checks(monitor, recent_checks)],
     )
     .await
     .unwrap();
@@ -102,16 +102,16 @@ async fn fail_every_third_check(env: &LatencyFixture, now: Timestamp) {
 async fn miss_heartbeat(env: &LatencyFixture) -> MonitorId {
     let job =
         json!({ "name": "backup", "kind": "heartbeat", "target": "a backup", "interval": "10m" });
-    let created: Value =
+    let created_monitor: Value =
         serde_json::from_str(&env.request("POST monitors", job, 201).await).unwrap();
-    let id = created["id"].as_str().unwrap().parse().unwrap();
+    let id = created_monitor["id"].as_str().unwrap().parse().unwrap();
     let organisation = env.regions.organisation();
 
     let mut tx = env.regions.begin().await;
     let now = tx.now().await.unwrap();
     tx.execute("UPDATE heartbeats SET ended_at = $1", params![now - HOUR / 2]).await.unwrap();
-    let locked = states::lock(&mut tx, organisation, vec![id]).await.unwrap();
-    evaluate_jobs(&mut tx, organisation, locked, TimeDelta::ZERO, now).await.unwrap();
+    let locked_states = states::lock(&mut tx, organisation, vec![id]).await.unwrap();
+    evaluate_jobs(&mut tx, organisation, locked_states, TimeDelta::ZERO, now).await.unwrap();
     tx.commit().await.unwrap();
     id
 }

@@ -11,15 +11,15 @@ use serde_json::{Value, json};
 /// Publishes a status page that shows the monitor both alone and combined with the healthy `login`
 /// monitor, and creates an SLO for it.
 pub(super) async fn publish(env: &LatencyFixture, monitor: &str) {
-    let parts = json!([{ "name": "Alone", "monitors": [monitor] }, { "name": "Shared", "monitors": [monitor, "login"] }]);
-    let page = json!({ "name": "store", "title": "Store", "published": true, "groups": [{ "name": "All", "parts": parts }] });
+    let components = json!([{ "name": "Alone", "monitors": [monitor] }, { "name": "Shared", "monitors": [monitor, "login"] }]);
+    let page = json!({ "name": "store", "title": "Store", "published": true, "groups": [{ "name": "All", "parts": components }] });
     env.request("POST status-pages", page, 201).await;
     let objective = json!({ "name": "alone", "monitors": [monitor], "target": 2, "alerts": false });
     env.request("POST objectives", objective, 201).await;
 }
 
 /// Returns the views that show the failure under test as healthy from the current time onwards.
-pub(super) async fn showing_healthy(
+pub(super) async fn find_healthy_views(
     env: &mut LatencyFixture,
     subject: Subject,
     loss: DataLoss,
@@ -28,14 +28,14 @@ pub(super) async fn showing_healthy(
     let from = timestamp_json(env.now().await);
     env.evaluate_objectives().await;
 
-    let mut healthy = Vec::new();
+    let mut healthy_views = Vec::new();
     let incidents = env.get("incidents").await["items"].take();
-    let recovered = incidents
+    let recovered_incidents = incidents
         .as_array()
         .unwrap()
         .iter()
         .filter(|incident| incident["end"]["kind"] == "recovered");
-    healthy.extend(recovered.map(|incident| format!("incident: {}", incident["summary"])));
+    healthy_views.extend(recovered_incidents.map(|incident| format!("incident: {}", incident["summary"])));
 
     let resolutions = env
         .regions
@@ -44,19 +44,19 @@ pub(super) async fn showing_healthy(
         .into_iter()
         .filter(|(_, notice)| notice.kind == NoticeKind::Resolved);
     let recoveries =
-        resolutions.filter(|(_, notice)| notice.ending().is_none_or(|end| end.is_recovery()));
-    healthy.extend(recoveries.map(|(_, notice)| format!("notification: {}", notice.summary)));
+        resolutions.filter(|(_, notice)| notice.resolution().is_none_or(|end| end.is_recovery()));
+    healthy_views.extend(recoveries.map(|(_, notice)| format!("notification: {}", notice.summary)));
 
     if matches!(subject, Subject::Outage | Subject::FailureRate | Subject::Job) {
         let views = uptime_views(env, subject, loss, monitor, from.as_str().unwrap()).await;
-        healthy.extend(
+        healthy_views.extend(
             views
                 .into_iter()
                 .filter(|(_, is_healthy)| *is_healthy)
                 .map(|(view, _)| view.to_owned()),
         );
     }
-    healthy
+    healthy_views
 }
 
 async fn uptime_views(
@@ -66,7 +66,7 @@ async fn uptime_views(
     from: &str,
 ) -> [(&'static str, bool); 5] {
     let page = env.app.get("/status/store.json", "").await.assert_status(200).json();
-    let is_up = |part: usize| page["groups"][0]["parts"][part]["state"] == "up";
+    let is_up = |component_index: usize| page["groups"][0]["parts"][component_index]["state"] == "up";
     if loss == DataLoss::Pause {
         assert_ne!(page["headline"], "Everything is up", "its own part has no data");
     }

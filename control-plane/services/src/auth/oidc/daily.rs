@@ -27,9 +27,9 @@ pub async fn run_once(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<
     {
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let due = identities::claim_due(&mut tx, &issuer, now, now + SSO_RETRY_DELAY).await?;
+        let due_identity = identities::claim_due(&mut tx, &issuer, now, now + SSO_RETRY_DELAY).await?;
         tx.commit().await?;
-        let Some(identity) = due else { break };
+        let Some(identity) = due_identity else { break };
 
         if cached_provider.is_none() {
             cached_provider = Provider::discover(shared).await.ok();
@@ -79,10 +79,10 @@ async fn revalidate_user(provider: &Provider, mut identity: Identity) -> Result<
     // The old refresh token may now be invalid, so store its replacement before anything else can
     // fail.
     if let Some(new_token) = response.refresh_token() {
-        let Some((mut tx, _, stored)) = lock_if_unchanged(shared, &identity).await? else {
+        let Some((mut tx, _, stored_identity)) = lock_if_unchanged(shared, &identity).await? else {
             return Ok(());
         };
-        identity = stored;
+        identity = stored_identity;
         set_refresh_token(shared, &provider.settings, &mut identity, new_token.secret());
         identities::upsert(&mut tx, &identity).await?;
         tx.commit().await?;
@@ -96,8 +96,8 @@ async fn revalidate_user(provider: &Provider, mut identity: Identity) -> Result<
     let Some((mut tx, user, identity)) = lock_if_unchanged(shared, &identity).await? else {
         return Ok(());
     };
-    let current = Membership { role: user.role, source: identity.role_source };
-    match provider.settings.policy().evaluate(&claims, Some(current)) {
+    let current_membership = Membership { role: user.role, source: identity.role_source };
+    match provider.settings.policy().evaluate(&claims, Some(current_membership)) {
         AccessDecision::Deny(reason) => return log_failure(reason.to_string()),
         decision => apply_decision(&mut tx, &user, identity, decision).await?,
     }
@@ -119,15 +119,15 @@ fn decrypt_refresh_token(provider: &Provider, identity: &Identity) -> Option<Str
 /// an admin has changed them in the meantime.
 async fn lock_if_unchanged(
     shared: &Shared,
-    original: &Identity,
+    original_identity: &Identity,
 ) -> Result<Option<(Tx, User, Identity)>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    organisations::lock(&mut tx, original.organisation_id).await?;
-    let user = users::get(&mut tx, original.organisation_id, original.user_id).await?;
-    let stored = identities::find_by_subject(&mut tx, &original.issuer, &original.subject).await?;
-    let stored = stored.filter(|stored| {
-        stored.sealed_refresh == original.sealed_refresh
-            && stored.confirmed_at == original.confirmed_at
+    organisations::lock(&mut tx, original_identity.organisation_id).await?;
+    let user = users::get(&mut tx, original_identity.organisation_id, original_identity.user_id).await?;
+    let stored_identity = identities::find_by_subject(&mut tx, &original_identity.issuer, &original_identity.subject).await?;
+    let stored = stored_identity.filter(|stored| {
+        stored.sealed_refresh == original_identity.sealed_refresh
+            && stored.confirmed_at == original_identity.confirmed_at
     });
     Ok(user.zip(stored).map(|(user, identity)| (tx, user, identity)))
 }

@@ -55,7 +55,7 @@ pub async fn link_subject(
         return invalid_subject("must be 1 to 255 characters of one line");
     }
     match identities::find_by_subject(tx, issuer, subject).await? {
-        Some(linked) if linked.user_id == user.id => return Ok(Ok(None)),
+        Some(linked_identity) if linked_identity.user_id == user.id => return Ok(Ok(None)),
         Some(_) => {
             return invalid_subject("is linked to another person; remove or unlink them first");
         }
@@ -64,8 +64,8 @@ pub async fn link_subject(
 
     let user_key = (user.organisation, user.id);
     let mut identity = Identity::new(user_key, issuer, subject);
-    if let Some(previous) = identities::find_by_user(tx, issuer, user_key).await? {
-        identity.role_source = previous.role_source;
+    if let Some(previous_identity) = identities::find_by_user(tx, issuer, user_key).await? {
+        identity.role_source = previous_identity.role_source;
         access::end_sessions(tx, user, None).await?;
     }
     Ok(Ok(Some(link_identity(tx, author, user, &identity).await?)))

@@ -28,10 +28,12 @@ pub struct AuthFlowState {
     state: String,
     nonce: String,
     verifier: String,
-    began_at: Timestamp,
+    #[serde(rename = "began_at")]
+started_at: Timestamp,
     /// The organisation, user and session IDs when linking an account, or `None` for a normal
     /// sign-in.
-    pub linking: Option<(OrganisationId, UserId, SessionId)>,
+    #[serde(rename = "linking")]
+pub account_to_link: Option<(OrganisationId, UserId, SessionId)>,
 }
 
 type Client = CoreClient<
@@ -112,8 +114,8 @@ impl Provider {
             state: state.secret().clone(),
             nonce: nonce.secret().clone(),
             verifier: verifier.secret().clone(),
-            began_at: clock::wall(),
-            linking: None,
+            started_at: clock::wall(),
+            account_to_link: None,
         };
         (url.to_string(), flow_state)
     }
@@ -154,7 +156,7 @@ impl AuthFlowState {
     /// Returns `true` if a callback's `state` parameter matches this flow and the flow hasn't
     /// expired.
     pub fn accepts_callback(&self, state: &str) -> bool {
-        let age = clock::wall().saturating_since(self.began_at);
+        let age = clock::wall().saturating_since(self.started_at);
         state == self.state && age.as_millis().unsigned_abs() < SSO_FLOW_TIMEOUT.as_secs() * 1_000
     }
 }

@@ -53,23 +53,23 @@ pub async fn sign_in(
         }
         let account = accounts::get(tx, (request.organisation, identity.user_id)).await?;
         let Some(account) = account else { return Ok(Err(DenialReason::OtherOrganisation)) };
-        let current = Membership { role: account.user.role, source: identity.role_source };
+        let current_membership = Membership { role: account.user.role, source: identity.role_source };
         sync_email(tx, request, &account).await?;
         return complete_sign_in(
             tx,
             request,
             &account.user,
             identity,
-            policy.evaluate(claims, Some(current)),
+            policy.evaluate(claims, Some(current_membership)),
         )
         .await;
     }
 
     if let Some(user) = &request.linking_user {
-        let current = Membership { role: user.role, source: RoleSource::Admin };
-        return match policy.evaluate(claims, Some(current)) {
+        let current_membership = Membership { role: user.role, source: RoleSource::Admin };
+        return match policy.evaluate(claims, Some(current_membership)) {
             AccessDecision::Revoke(reason) => Ok(Err(reason)),
-            decision => link_and_complete(tx, request, user, decision, emails).await,
+            decision => link_and_sign_in(tx, request, user, decision, emails).await,
         };
     }
 
@@ -84,14 +84,14 @@ pub async fn sign_in(
         return Ok(Err(DenialReason::NotLinked));
     }
 
-    let local = LocalAccount {
+    let local_account = LocalAccount {
         role: user.role,
         has_second_factor: account.has_second_factor,
         had_password: account.had_password,
         link_until: account.link_until,
     };
-    let decision = policy.link_by_email(claims, local, tx.now().await?);
-    link_and_complete(tx, request, user, decision, emails).await
+    let decision = policy.link_by_email(claims, local_account, tx.now().await?);
+    link_and_sign_in(tx, request, user, decision, emails).await
 }
 
 async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> SignInResult {
@@ -100,9 +100,9 @@ async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> 
     let invitations = links::list_invitations(tx, organisation, now).await?;
     let invitation =
         invitations.iter().find(|link| link.email == email && request.is_email_verified());
-    let invited_as =
+    let invited_membership =
         invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
-    let membership = match request.settings.policy().evaluate(&request.assertion.claims, invited_as)
+    let membership = match request.settings.policy().evaluate(&request.assertion.claims, invited_membership)
     {
         AccessDecision::Allow(membership) => membership,
         AccessDecision::Revoke(reason) | AccessDecision::Deny(reason) => return Ok(Err(reason)),
@@ -129,7 +129,7 @@ async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> 
     .await
 }
 
-async fn link_and_complete(
+async fn link_and_sign_in(
     tx: &mut Tx,
     request: &SsoSignIn<'_>,
     user: &User,

@@ -147,12 +147,12 @@ impl Provider {
         subject: &str,
     ) -> Result<Claims, OidcError> {
         let any_nonce = |_: Option<&Nonce>| Ok(());
-        let verified =
+        let verified_token =
             response.id_token().map(|token| self.verify_id_token(token, any_nonce)).transpose()?;
-        if verified.as_ref().is_some_and(|(token_subject, _)| token_subject != subject) {
+        if verified_token.as_ref().is_some_and(|(token_subject, _)| token_subject != subject) {
             return Err(OidcError::IdTokenSubjectMismatch);
         }
-        Ok(self.collect_claims(response, subject, verified.map(|(_, claims)| claims)).await)
+        Ok(self.collect_claims(response, subject, verified_token.map(|(_, claims)| claims)).await)
     }
 }
 
@@ -171,7 +171,7 @@ pub(super) fn is_long_lived(refresh_token: &str) -> bool {
 /// Decodes a JWT's claims without verifying its signature. Returns `Value::Null` if `token` isn't a
 /// JWT.
 fn unverified_claims(token: &str) -> Value {
-    let part = token.split('.').nth(1).unwrap_or_default();
-    let bytes = URL_SAFE_NO_PAD.decode(part).unwrap_or_default();
+    let payload = token.split('.').nth(1).unwrap_or_default();
+    let bytes = URL_SAFE_NO_PAD.decode(payload).unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()
 }

@@ -36,7 +36,7 @@ pub struct AttemptOrigin {
     pub account: String,
     pub network: Network,
     /// Whether the account has signed in from this network before.
-    pub is_known: bool,
+    pub is_known_network: bool,
 }
 
 /// The rate limiter for sign-in attempts.
@@ -49,7 +49,7 @@ type Delays = HashMap<(String, Network), Backoff>;
 struct ThrottleState {
     /// Backoff state for addresses that an account has signed in from before. Kept separate from
     /// `delays`, so that a flood of attempts from new addresses can't evict these entries.
-    known_delays: Delays,
+    known_network_delays: Delays,
     delays: Delays,
     networks: TokenBuckets<Network>,
     accounts: TokenBuckets<String>,
@@ -60,7 +60,7 @@ struct ThrottleState {
 impl Default for ThrottleState {
     fn default() -> Self {
         Self {
-            known_delays: Delays::new(),
+            known_network_delays: Delays::new(),
             delays: Delays::new(),
             networks: TokenBuckets::new(limits::MAX_THROTTLE_ENTRIES),
             accounts: TokenBuckets::new(limits::MAX_THROTTLE_ENTRIES),
@@ -78,7 +78,7 @@ impl Throttle {
             return Err(wait);
         }
 
-        if !origin.is_known {
+        if !origin.is_known_network {
             let now = now.saturating_duration_since(state.epoch);
             state.networks.try_acquire(origin.network, NETWORK_RATE, now)?;
             state.accounts.try_acquire(origin.account.clone(), ACCOUNT_RATE, now)?;
@@ -131,13 +131,13 @@ impl AttemptOrigin {
 
 impl ThrottleState {
     fn delays_for(&mut self, origin: &AttemptOrigin) -> &mut Delays {
-        if origin.is_known { &mut self.known_delays } else { &mut self.delays }
+        if origin.is_known_network { &mut self.known_network_delays } else { &mut self.delays }
     }
 
     fn retry_after(&mut self, origin: &AttemptOrigin, now: Instant) -> Duration {
         let delay = self.delays_for(origin).get(&origin.key()).map(|delay| delay.remaining(now));
         let delay = delay.unwrap_or_default();
-        if origin.is_known || !delay.is_zero() {
+        if origin.is_known_network || !delay.is_zero() {
             return delay;
         }
 
@@ -147,7 +147,7 @@ impl ThrottleState {
     }
 
     fn refund(&mut self, origin: &AttemptOrigin) {
-        if origin.is_known {
+        if origin.is_known_network {
             return;
         }
         self.networks.refund(&origin.network, NETWORK_RATE);
@@ -160,10 +160,10 @@ fn evict_if_full(map: &mut Delays) {
     if map.len() < limits::MAX_THROTTLE_ENTRIES {
         return;
     }
-    let mut by_age: Vec<_> =
+    let mut keys_by_age: Vec<_> =
         map.iter().map(|(key, delay)| (delay.last_failure(), key.clone())).collect();
-    by_age.sort_by_key(|(last_failure, _)| *last_failure);
-    for (_, key) in by_age.into_iter().take(limits::MAX_THROTTLE_ENTRIES / 4) {
+    keys_by_age.sort_by_key(|(last_failure, _)| *last_failure);
+    for (_, key) in keys_by_age.into_iter().take(limits::MAX_THROTTLE_ENTRIES / 4) {
         map.remove(&key);
     }
 }

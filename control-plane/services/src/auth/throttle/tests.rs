@@ -12,11 +12,11 @@ fn secs(n: u64) -> Duration {
 
 fn unknown_origin(account: &str, ip: Ipv4Addr) -> AttemptOrigin {
     let network = Network::from(IpAddr::V4(ip));
-    AttemptOrigin { account: account.into(), network, is_known: false }
+    AttemptOrigin { account: account.into(), network, is_known_network: false }
 }
 
 fn known_origin(account: &str, ip: Ipv4Addr) -> AttemptOrigin {
-    AttemptOrigin { is_known: true, ..unknown_origin(account, ip) }
+    AttemptOrigin { is_known_network: true, ..unknown_origin(account, ip) }
 }
 
 #[test]
@@ -47,30 +47,30 @@ fn backoff_starts_when_verification_finishes() {
 }
 
 #[test]
-fn account_limit_does_not_block_known_address() {
+fn account_rate_limit_exempts_previously_used_ip() {
     let throttle = Throttle::default();
     let now = clock::monotonic();
     let origin = |n: u32| unknown_origin("ann", Ipv4Addr::from_bits((203 << 24) + n));
-    let allowed = (0..100).filter(|n| throttle.try_attempt(&origin(*n), now).is_ok()).count();
-    assert_eq!(allowed, 30, "one account from everywhere, a minute");
+    let allowed_count = (0..100).filter(|n| throttle.try_attempt(&origin(*n), now).is_ok()).count();
+    assert_eq!(allowed_count, 30, "one account from everywhere, a minute");
     assert!(throttle.try_attempt(&unknown_origin("ann", USER_IP), now).is_err());
     assert_eq!(throttle.try_attempt(&known_origin("ann", USER_IP), now), Ok(()));
 }
 
 #[test]
-fn network_limit_does_not_block_known_account() {
+fn ip_rate_limit_exempts_returning_user() {
     let throttle = Throttle::default();
     let now = clock::monotonic();
     let origin = |n: u32| unknown_origin(&format!("user{n}"), USER_IP);
-    let allowed = (0..20).filter(|n| throttle.try_attempt(&origin(*n), now).is_ok()).count();
-    assert_eq!(allowed, 10, "one network over all accounts, a minute");
+    let allowed_count = (0..20).filter(|n| throttle.try_attempt(&origin(*n), now).is_ok()).count();
+    assert_eq!(allowed_count, 10, "one network over all accounts, a minute");
     assert!(throttle.try_attempt(&unknown_origin("ann", USER_IP), now).is_err());
     assert_eq!(throttle.try_attempt(&known_origin("ann", USER_IP), now), Ok(()));
     assert!(throttle.try_attempt(&unknown_origin("ann", USER_IP), now + secs(6)).is_ok());
 }
 
 #[test]
-fn known_address_attempts_do_not_consume_shared_limits() {
+fn returning_user_attempts_do_not_consume_ip_rate_limit() {
     let throttle = Throttle::default();
     let now = clock::monotonic();
     for n in 0..20 {
@@ -81,7 +81,7 @@ fn known_address_attempts_do_not_consume_shared_limits() {
 }
 
 #[test]
-fn successful_attempts_do_not_consume_shared_limits() {
+fn successful_sign_ins_do_not_count_towards_rate_limits() {
     let throttle = Throttle::default();
     let origin = unknown_origin("ann", USER_IP);
     let now = clock::monotonic();
@@ -106,7 +106,7 @@ fn attacker_backoff_does_not_lock_out_owner() {
 }
 
 #[test]
-fn memory_is_bounded() {
+fn rate_limiter_memory_is_bounded() {
     let throttle = Throttle::default();
     let now = clock::monotonic();
     for n in 0..u32::try_from(limits::MAX_THROTTLE_ENTRIES).expect("small") + 500 {
@@ -117,8 +117,8 @@ fn memory_is_bounded() {
         assert!(throttle.try_attempt(&known_origin(&account, ip), now).is_ok());
     }
     let state = throttle.lock();
-    let ThrottleState { known_delays, delays, networks, accounts, .. } = &*state;
-    for size in [known_delays.len(), delays.len(), networks.client_count(), accounts.client_count()]
+    let ThrottleState { known_network_delays, delays, networks, accounts, .. } = &*state;
+    for size in [known_network_delays.len(), delays.len(), networks.client_count(), accounts.client_count()]
     {
         assert!(size <= limits::MAX_THROTTLE_ENTRIES);
     }

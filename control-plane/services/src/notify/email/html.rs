@@ -1,6 +1,6 @@
 //! Renders notification, subscriber and account emails as HTML.
 
-use crate::theme::mail::{HtmlEmail, Tone, buttons, details_table, list};
+use crate::theme::mail::{HtmlEmail, Tone, buttons, details_table, render_list};
 use hyperverge_control_core::notification::{
     OutgoingMessage, Urgency, display_urgency, message_links,
 };
@@ -26,11 +26,11 @@ pub(super) fn render_html(outgoing: &OutgoingMessage, footer: &str) -> String {
         // Put the buttons near the top, so that on-call responders don't have to scroll.
         @if subscription.is_none() { (buttons(&message_links(outgoing))) }
         (details_table(message.facts.iter().map(|fact| (fact.label, fact.text.as_str()))))
-        (list("Affected", &message.members))
-        (list("Seen from each region", &message.regions))
+        (render_list("Affected", &message.members))
+        (render_list("Seen from each region", &message.regions))
         @if subscription.is_some() { (buttons(&message_links(outgoing))) }
     };
-    HtmlEmail { tone: tone(outgoing), label, title, body, footer }.html()
+    HtmlEmail { tone: tone(outgoing), label, title, body, footer }.render()
 }
 
 fn tone(outgoing: &OutgoingMessage) -> Tone<'_> {

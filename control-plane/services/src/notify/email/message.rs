@@ -145,14 +145,14 @@ mod tests {
     }
 
     #[test]
-    fn sets_threading_and_auto_submitted_headers() {
+    fn email_has_threading_and_auto_submitted_headers() {
         let email = format_email("[DOWN] x: down");
         let id = DeliveryId::from_u128(7);
-        let opening = DeliveryId::from_u128(3);
+        let first_message_id = DeliveryId::from_u128(3);
         for line in [
             format!("Message-ID: <{id}@example.org>"),
-            format!("In-Reply-To: <{opening}@example.org>"),
-            format!("References: <{opening}@example.org>"),
+            format!("In-Reply-To: <{first_message_id}@example.org>"),
+            format!("References: <{first_message_id}@example.org>"),
             "Auto-Submitted: auto-generated".to_owned(),
             "Subject: [DOWN] x: down".to_owned(),
         ] {

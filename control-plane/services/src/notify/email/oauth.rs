@@ -19,7 +19,7 @@ const MAX_CACHE_TTL: Duration = Duration::from_secs(1_800);
 #[derive(Debug)]
 pub(super) struct OauthTokenCache {
     settings: OauthSettings,
-    cached: Mutex<Option<(Secret, Instant)>>,
+    cached_token: Mutex<Option<(Secret, Instant)>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -35,12 +35,12 @@ impl OauthTokenCache {
     /// Creates an empty cache, or returns `None` if XOAUTH2 isn't configured.
     pub(super) fn new(settings: &OauthSettings) -> Option<Self> {
         (!settings.token_url.is_empty())
-            .then(|| Self { settings: settings.clone(), cached: Mutex::default() })
+            .then(|| Self { settings: settings.clone(), cached_token: Mutex::default() })
     }
 
     /// Returns a valid access token, fetching a new token if necessary.
     pub(super) async fn get_or_refresh(&self, connector: &Connector) -> Result<String, String> {
-        let mut cached = self.cached.lock().await;
+        let mut cached = self.cached_token.lock().await;
         if let Some((token, _)) =
             cached.as_ref().filter(|(_, expires_at)| *expires_at > clock::monotonic())
         {
@@ -55,7 +55,7 @@ impl OauthTokenCache {
     }
 
     pub(super) async fn invalidate(&self) {
-        *self.cached.lock().await = None;
+        *self.cached_token.lock().await = None;
     }
 
     async fn fetch_token(&self, connector: &Connector) -> Result<(String, Duration), String> {
@@ -96,7 +96,7 @@ impl OauthTokenCache {
             ("refresh_token", refresh_token.expose()),
             ("scope", scope),
         ];
-        let non_empty = fields.into_iter().filter(|(_, value)| !value.is_empty());
-        url::form_urlencoded::Serializer::new(String::new()).extend_pairs(non_empty).finish()
+        let non_empty_fields = fields.into_iter().filter(|(_, value)| !value.is_empty());
+        url::form_urlencoded::Serializer::new(String::new()).extend_pairs(non_empty_fields).finish()
     }
 }

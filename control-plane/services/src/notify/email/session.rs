@@ -127,9 +127,9 @@ async fn start_transaction(
         || (server.tls == SmtpTlsMode::Opportunistic && connection.can_starttls());
     if use_starttls {
         let tls = tls_parameters(server.host(), connector.roots()).map_err(step_error("TLS"))?;
-        let upgraded =
+        let starttls_result =
             run_step("STARTTLS", COMMAND_TIMEOUT, connection.starttls(tls, &client_id)).await;
-        upgraded.map_err(|error| match &error {
+        starttls_result.map_err(|error| match &error {
             SessionError::Smtp { source, .. } if is_untrusted(source) => {
                 ConnectError::Untrusted(server.host().to_owned()).into()
             }
@@ -254,10 +254,10 @@ impl AsyncRead for ReadLimitedStream {
             return Poll::Ready(Err(io::Error::other("the server's answer is too long")));
         }
 
-        let before = buffer.filled().len();
+        let initial_len = buffer.filled().len();
         ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
-        let read = buffer.filled().len() - before;
-        self.remaining = self.remaining.saturating_sub(read);
+        let bytes_read = buffer.filled().len() - initial_len;
+        self.remaining = self.remaining.saturating_sub(bytes_read);
         Poll::Ready(Ok(()))
     }
 }

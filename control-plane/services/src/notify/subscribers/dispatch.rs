@@ -33,13 +33,13 @@ enum DispatchError {
 
 /// Delivers updates to subscribers until `stop` is cancelled.
 pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let queues =
-        Queue::ALL.into_iter().zip(&shared.wake.subscriber_queues).map(|(queue, wakeup)| {
+    let dispatchers =
+        Queue::ALL.into_iter().zip(&shared.wake_signals.subscriber_queues).map(|(queue, wakeup)| {
             let attempts = JoinSet::new();
-            let running = Vec::new();
-            Dispatcher { shared: &shared, queue, senders: None, attempts, running }.run(wakeup)
+            let running_attempts = Vec::new();
+            Dispatcher { shared: &shared, queue, senders: None, attempts, running_attempts }.run(wakeup)
         });
-    stop.run_until_cancelled(futures_util::future::join_all(queues)).await;
+    stop.run_until_cancelled(futures_util::future::join_all(dispatchers)).await;
 }
 
 /// Runs the delivery attempts for one queue.
@@ -49,15 +49,15 @@ struct Dispatcher<'a> {
     /// Cached senders, with the settings that they were built from.
     senders: Option<(Arc<Settings>, Arc<Senders>)>,
     attempts: JoinSet<()>,
-    running: Vec<(AbortHandle, PageKey)>,
+    running_attempts: Vec<(AbortHandle, PageKey)>,
 }
 
 impl Dispatcher<'_> {
     async fn run(mut self, wakeup: &Notify) {
         loop {
             while self.attempts.try_join_next().is_some() {}
-            self.running.retain(|(attempt, _)| !attempt.is_finished());
-            if let Err(error) = self.start_due().await {
+            self.running_attempts.retain(|(attempt, _)| !attempt.is_finished());
+            if let Err(error) = self.start_due_deliveries().await {
                 let error = error_chain(&error);
                 warn!(error, "subscribers of status pages are not notified yet");
             }
@@ -69,7 +69,7 @@ impl Dispatcher<'_> {
         }
     }
 
-    async fn start_due(&mut self) -> Result<(), DispatchError> {
+    async fn start_due_deliveries(&mut self) -> Result<(), DispatchError> {
         let mut tx = self.shared.store.read().await?;
         let now = tx.now().await?;
         let pages = status_subscribers::list_due_pages(&mut tx, self.queue, now).await?;
@@ -78,7 +78,7 @@ impl Dispatcher<'_> {
         for page in pages {
             let capacity = self
                 .concurrency_limits()
-                .available_slots(page, self.running.iter().map(|(_, page)| *page));
+                .available_slots(page, self.running_attempts.iter().map(|(_, page)| *page));
             if capacity > 0 {
                 self.dispatch_page(page, capacity).await?;
             }
@@ -92,13 +92,13 @@ impl Dispatcher<'_> {
         let senders = self.senders()?;
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let lease = (now, now + TimeDelta::from_std(SUBSCRIBER_SEND_TIMEOUT * 2));
+        let lease_period = (now, now + TimeDelta::from_std(SUBSCRIBER_SEND_TIMEOUT * 2));
         let queue_key = (self.queue, page);
         let limit = i64::try_from(capacity).unwrap_or(i64::MAX);
         let budget = shared
             .settings()
             .mail
-            .bulk_budget()
+            .bulk_rate_limits()
             .filter(|_| self.queue.kind == SubscriberKind::Email);
         let limit = limit.min(bulk_mails::remaining_budget(&mut tx, budget, now).await?);
         if limit == 0 {
@@ -106,25 +106,25 @@ impl Dispatcher<'_> {
         }
 
         let mut messages = Vec::new();
-        for queued in
-            status_subscribers::claim(&mut tx, &shared.keys, queue_key, lease, limit).await?
+        for queued_update in
+            status_subscribers::claim(&mut tx, &shared.keys, queue_key, lease_period, limit).await?
         {
-            match compose_message(shared, &mut tx, &queued).await? {
-                Some(message) => messages.push((queued, message)),
+            match compose_message(shared, &mut tx, &queued_update).await? {
+                Some(message) => messages.push((queued_update, message)),
                 None => {
-                    status_subscribers::finish_attempt(&mut tx, &queued, None).await?;
+                    status_subscribers::finish_attempt(&mut tx, &queued_update, None).await?;
                     // Wake the dispatcher explicitly, because there is no attempt whose completion
                     // would trigger the next claim.
-                    shared.wake.notify_subscriber_queues();
+                    shared.wake_signals.notify_subscriber_queues();
                 }
             }
         }
         bulk_mails::consume_budget(&mut tx, budget, messages.len(), now).await?;
         tx.commit().await?;
 
-        for (queued, message) in messages {
-            let attempt = deliver(Arc::clone(shared), Arc::clone(&senders), queued, message);
-            self.running.push((self.attempts.spawn(attempt), page));
+        for (queued_update, message) in messages {
+            let attempt = deliver(Arc::clone(shared), Arc::clone(&senders), queued_update, message);
+            self.running_attempts.push((self.attempts.spawn(attempt), page));
         }
         Ok(())
     }

@@ -36,11 +36,11 @@ impl SubscriberMessage {
         shared: &Shared,
         page: &StatusPage,
         post: &Post, post_json: Value,
-        queued: &QueuedUpdate,
+        queued_update: &QueuedUpdate,
     ) -> Self {
         let page = &shared.settings().server.effective_page(page);
         let public_url = &shared.settings().server.public_url;
-        let subscriber = &queued.subscriber;
+        let subscriber = &queued_update.subscriber;
         let ticket = UnsubscribeTicket {
             organisation: subscriber.organisation_id,
             subscriber: subscriber.id,
@@ -48,17 +48,17 @@ impl SubscriberMessage {
         let url = page.url(public_url);
         let unsubscribe_url = format!("{url}/unsubscribe/{}", ticket.encrypt(&shared.keys));
 
-        let mut email = build_post_email(page, post, queued.posted_at, public_url);
+        let mut email = build_post_email(page, post, queued_update.posted_at, public_url);
         email.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
         let id_hash = Sha256::digest(
             [
                 subscriber.id.as_bytes(),
-                queued.post_id.as_bytes(),
-                &queued.posted_at.as_millis().to_be_bytes()[..],
+                queued_update.post_id.as_bytes(),
+                &queued_update.posted_at.as_millis().to_be_bytes()[..],
             ]
             .concat(),
         );
-        let update = find_update(post, queued.posted_at);
+        let update = find_update(post, queued_update.posted_at);
 
         Self {
             id: DeliveryId::from_slice(&id_hash[..16]).unwrap_or_default(),
@@ -89,17 +89,17 @@ impl SubscriberMessage {
         shared: &Shared,
         page: &StatusPage,
         kind: SubscriberKind,
-        pending: &PendingSubscription,
+        pending_subscription: &PendingSubscription,
     ) -> Self {
         let server = &shared.settings().server;
         let url = server.effective_page(page).url(&server.public_url);
-        let confirm_url = format!("{url}/confirm/{}", pending.encrypt(&shared.keys));
+        let confirm_url = format!("{url}/confirm/{}", pending_subscription.encrypt(&shared.keys));
         let title = &page.title;
 
         Self {
             id: hyperverge_control_base::clock::new_id(),
             kind,
-            address: pending.address.clone(),
+            address: pending_subscription.address.clone(),
             email: Message {
                 headline: format!("Do you want updates from {title}?"),
                 lead: format!("Do you want a mail when {title} has an incident or plans work?"),
@@ -118,7 +118,7 @@ impl SubscriberMessage {
                 "confirm_url": confirm_url,
             }),
             subscription: Subscription {
-                footer: format!("Somebody entered {} on the status page of {title}.", pending.address),
+                footer: format!("Somebody entered {} on the status page of {title}.", pending_subscription.address),
                 unsubscribe_url: None, markdown: None, colour: page.appearance.colour.clone(),
             },
         }

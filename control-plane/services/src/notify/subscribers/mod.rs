@@ -54,7 +54,7 @@ pub async fn send_confirmation_request(
 /// Counts one email against the rate limit for bulk email. Returns `false` if the limit has been
 /// reached.
 async fn try_spend_email_budget(shared: &Shared) -> Result<bool, StoreError> {
-    let budget = shared.settings().mail.bulk_budget();
+    let budget = shared.settings().mail.bulk_rate_limits();
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
     let has_budget = bulk_mails::remaining_budget(&mut tx, budget, now).await? > 0;
@@ -74,12 +74,12 @@ fn visitor_senders(shared: &Shared) -> Result<Senders, NotifyError> {
 async fn deliver(
     shared: Arc<Shared>,
     senders: Arc<Senders>,
-    queued: QueuedUpdate,
+    queued_update: QueuedUpdate,
     message: SubscriberMessage,
 ) {
     let result = tokio::time::timeout(SUBSCRIBER_SEND_TIMEOUT, message.send(&senders)).await;
     let timed_out = |_| AttemptResult::Unknown { error: "no answer in time".to_owned() };
-    if let Err(error) = record_result(&shared, &queued, result.unwrap_or_else(timed_out)).await {
+    if let Err(error) = record_result(&shared, &queued_update, result.unwrap_or_else(timed_out)).await {
         warn!(error = error_chain(&error), "a subscriber may be notified twice");
     }
 }
@@ -89,38 +89,38 @@ async fn deliver(
 async fn compose_message(
     shared: &Shared,
     tx: &mut Tx,
-    queued: &QueuedUpdate,
+    queued_update: &QueuedUpdate,
 ) -> Result<Option<SubscriberMessage>, StoreError> {
-    let organisation = queued.subscriber.organisation_id;
-    let post = STATUS_POSTS.get(tx, organisation, queued.post_id).await?;
-    let page = STATUS_PAGES.get(tx, organisation, queued.subscriber.page_id).await?;
-    let published = post.zip(page).filter(|(_, page)| page.page.published);
-    let Some((post, page)) = published else { return Ok(None) };
+    let organisation = queued_update.subscriber.organisation_id;
+    let post = STATUS_POSTS.get(tx, organisation, queued_update.post_id).await?;
+    let page = STATUS_PAGES.get(tx, organisation, queued_update.subscriber.page_id).await?;
+    let post_and_page = post.zip(page).filter(|(_, page)| page.page.published);
+    let Some((post, page)) = post_and_page else { return Ok(None) };
     let post_json = post_for_programs(&post.post, tx.now().await?);
-    Ok(Some(SubscriberMessage::for_update(shared, &page.page, &post.post, post_json, queued)))
+    Ok(Some(SubscriberMessage::for_update(shared, &page.page, &post.post, post_json, queued_update)))
 }
 
 async fn record_result(
     shared: &Shared,
-    queued: &QueuedUpdate,
+    queued_update: &QueuedUpdate,
     result: AttemptResult,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let subscriber = &queued.subscriber;
+    let subscriber = &queued_update.subscriber;
     let is_gone = matches!(result, AttemptResult::Gone { .. });
     let reason = result.error().unwrap_or_default().to_owned();
     let is_failing = result != AttemptResult::Accepted;
-    let changed_queue = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
+    let queue_changed = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
 
-    match plan_after_attempt(queued.attempts, false, result, now, &mut clock::rng()).next {
-        NextStep::Delivered => status_subscribers::finish_attempt(&mut tx, queued, None).await?,
+    match plan_after_attempt(queued_update.attempts, false, result, now, &mut clock::rng()).next_step {
+        NextStep::Delivered => status_subscribers::finish_attempt(&mut tx, queued_update, None).await?,
         NextStep::RetryAt(retry_at) => {
-            status_subscribers::finish_attempt(&mut tx, queued, Some(retry_at)).await?
+            status_subscribers::finish_attempt(&mut tx, queued_update, Some(retry_at)).await?
         }
         NextStep::DeadLetter => {
             warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
-            status_subscribers::finish_attempt(&mut tx, queued, None).await?;
+            status_subscribers::finish_attempt(&mut tx, queued_update, None).await?;
         }
     }
 
@@ -128,8 +128,8 @@ async fn record_result(
         status_subscribers::remove(&mut tx, subscriber.organisation_id, subscriber.id).await?;
     }
     tx.commit().await?;
-    if changed_queue {
-        shared.wake.notify_subscriber_queues();
+    if queue_changed {
+        shared.wake_signals.notify_subscriber_queues();
     }
     Ok(())
 }

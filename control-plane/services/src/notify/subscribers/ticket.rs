@@ -65,21 +65,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ticket_decrypts_only_with_matching_type_and_key() {
+    fn subscription_token_decrypts_only_with_matching_type_and_key() {
         let keys = Keys::generate(&mut hyperverge_control_base::clock::rng());
         let pending = PendingSubscription {
             page: StatusPageId::nil(),
             address: "a@b.example".into(),
             expires_at: Timestamp::from_millis(7),
         };
-        let unsubscribe = UnsubscribeTicket {
+        let unsubscribe_ticket = UnsubscribeTicket {
             organisation: OrganisationId::nil(),
             subscriber: SubscriberId::max(),
         };
         let confirm_token = pending.encrypt(&keys);
-        let unsubscribe_token = unsubscribe.encrypt(&keys);
+        let unsubscribe_token = unsubscribe_ticket.encrypt(&keys);
         assert_eq!(PendingSubscription::decrypt(&keys, &confirm_token), Some(pending));
-        assert_eq!(UnsubscribeTicket::decrypt(&keys, &unsubscribe_token), Some(unsubscribe));
+        assert_eq!(UnsubscribeTicket::decrypt(&keys, &unsubscribe_token), Some(unsubscribe_ticket));
         assert_eq!(
             (
                 PendingSubscription::decrypt(&keys, &unsubscribe_token),

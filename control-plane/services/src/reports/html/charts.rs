@@ -18,8 +18,8 @@ const AXIS_LOWER_BOUNDS: [f64; 6] = [0.999, 0.99, 0.95, 0.9, 0.5, 0.0];
 
 /// Renders one column per day, with degraded time and downtime drawn from the top.
 pub(super) fn daily_uptime(days: &[ReportDay]) -> Markup {
-    let lowest = days.iter().filter_map(|day| day.time.uptime).fold(1.0, f64::min);
-    let floor = AXIS_LOWER_BOUNDS.into_iter().find(|floor| *floor < lowest).unwrap_or(0.0);
+    let min_uptime = days.iter().filter_map(|day| day.time.uptime).fold(1.0, f64::min);
+    let floor = AXIS_LOWER_BOUNDS.into_iter().find(|floor| *floor < min_uptime).unwrap_or(0.0);
     let step = WIDTH / days.len().max(7) as f64;
     let height = |ratio: f64| (HEIGHT * ratio / (1.0 - floor)).clamp(1.5, HEIGHT);
     let column = |class: &str, index: usize, height: f64| {
@@ -29,7 +29,7 @@ pub(super) fn daily_uptime(days: &[ReportDay]) -> Markup {
     };
 
     html! {
-        svg class="days" viewBox=(VIEW_BOX) role="img" aria-label={ "Uptime on each day. The lowest is " (format_percent(Some(lowest))) } {
+        svg class="days" viewBox=(VIEW_BOX) role="img" aria-label={ "Uptime on each day. The lowest is " (format_percent(Some(min_uptime))) } {
             @for tick in [0.0, 0.5, 1.0] {
                 text x="-6" y=(HEIGHT * tick + 3.0) text-anchor="end" { (((1.0 - (1.0 - floor) * tick) * 1e4).round() / 100.0) "%" }
             }
@@ -76,8 +76,8 @@ pub(super) fn status_strip(days: &[TimeSpent]) -> Markup {
 
 /// Renders the remaining error budget over time. The dashed line marks zero.
 pub(super) fn budget_sparkline(curve: &[Option<f64>]) -> Markup {
-    let lowest = curve.iter().flatten().copied().fold(0.0, f64::min);
-    let y = |remaining: f64| 2.0 + 22.0 * (1.0 - remaining) / (1.0 - lowest);
+    let min_remaining = curve.iter().flatten().copied().fold(0.0, f64::min);
+    let y = |remaining: f64| 2.0 + 22.0 * (1.0 - remaining) / (1.0 - min_remaining);
     let x = |index: usize| index * 120 / (curve.len() - 1).max(1);
     let points = curve
         .iter()

@@ -26,28 +26,28 @@ const MAX_CONCURRENT_ATTEMPTS: usize = 16;
 #[tokio::test]
 async fn hung_channel_does_not_delay_other_channels() {
     let fixture = Fixture::new().await;
-    let hung = MockReceiver::start(vec![MockResponse::Hang; 100]).await;
-    let healthy = MockReceiver::start([]).await;
-    let (hung_channel, _) = fixture.add_webhook(&hung.url()).await;
-    let (healthy_channel, _) = fixture.add_webhook(&healthy.url()).await;
-    let mut stuck = Vec::new();
+    let hung_receiver = MockReceiver::start(vec![MockResponse::Hang; 100]).await;
+    let healthy_receiver = MockReceiver::start([]).await;
+    let (hung_channel, _) = fixture.add_webhook(&hung_receiver.url()).await;
+    let (healthy_channel, _) = fixture.add_webhook(&healthy_receiver.url()).await;
+    let mut stuck_ids = Vec::new();
     for _ in 0..100 {
-        stuck.push(fixture.enqueue_one(hung_channel, &opened_notice(clock::new_id())).await);
+        stuck_ids.push(fixture.enqueue_one(hung_channel, &opened_notice(clock::new_id())).await);
     }
 
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    wait_for(async || (hung.received().len() == MAX_CONCURRENT_ATTEMPTS).then_some(())).await;
+    wait_for(async || (hung_receiver.received().len() == MAX_CONCURRENT_ATTEMPTS).then_some(())).await;
     for _ in 0..20 {
         let id = fixture.enqueue_one(healthy_channel, &opened_notice(clock::new_id())).await;
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     }
 
     assert_eq!(
-        hung.received().len(),
+        hung_receiver.received().len(),
         MAX_CONCURRENT_ATTEMPTS,
         "and the hung one has its few places"
     );
-    for id in stuck {
+    for id in stuck_ids {
         assert_eq!(fixture.delivery(id).await.last_error, None, "before any of its attempts ended");
     }
 }
@@ -63,21 +63,21 @@ async fn delivery_is_resent_with_same_id_after_crash() {
     drop(first_notifier);
 
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    let other = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    fixture.wait_until(other, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let other_id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(other_id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert_eq!(fixture.delivery(id).await.attempts, 1, "not before the lease ends");
 
     fixture.expire_leases().await;
-    let sent = fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
-    assert_eq!(sent.attempts, 2);
+    let resent_delivery = fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
+    assert_eq!(resent_delivery.attempts, 2);
     let received = receiver.received();
     let ids: Vec<&str> = received.iter().map(|request| request.header("webhook-id")).collect();
-    assert_eq!(ids, [id.to_string(), other.to_string(), id.to_string()]);
+    assert_eq!(ids, [id.to_string(), other_id.to_string(), id.to_string()]);
     assert_eq!(received[0].body, received[2].body);
 }
 
 #[tokio::test]
-async fn extend_leases_only_affects_leases_expiring_during_pause() {
+async fn lease_extension_only_affects_matching_holder_and_expiry_range() {
     on_both_databases(async |store| {
         let fixture = Fixture::with_store(store, "smtp://127.0.0.1:9");
         let receiver = MockReceiver::start([MockResponse::Hang]).await;
@@ -142,7 +142,7 @@ async fn concurrent_notifiers_deliver_once_and_in_order() {
 }
 
 #[tokio::test]
-async fn shutdown_marks_sent_deliveries_unknown_and_releases_unsent() {
+async fn shutdown_records_unknown_outcome_only_for_requests_already_sent() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([MockResponse::Hang]).await;
     let (silent_port, peer) = spawn_silent_server().await;
@@ -163,15 +163,15 @@ async fn shutdown_marks_sent_deliveries_unknown_and_releases_unsent() {
     assert_eq!((unsent.attempts, unsent.outcome_unknown), (0, false));
 
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let leased = tx
+    let leased_rows = tx
         .fetch_all("SELECT id FROM deliveries WHERE lease_until IS NOT NULL LIMIT 1", params![])
         .await
         .unwrap();
-    assert!(leased.is_empty(), "nothing stays leased");
+    assert!(leased_rows.is_empty(), "nothing stays leased");
 }
 
 #[tokio::test]
-async fn shutdown_records_response_within_grace_period() {
+async fn delivery_in_progress_completes_during_shutdown_grace_period() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
@@ -186,35 +186,35 @@ async fn shutdown_records_response_within_grace_period() {
 }
 
 #[tokio::test]
-async fn resolution_supersedes_undelivered_opening() {
+async fn recovery_notification_replaces_undelivered_alert() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([MockResponse::status(503)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
-    let opening = fixture.enqueue_one(channel, &opened_notice(incident)).await;
-    fixture.wait_until(opening, |delivery| delivery.last_error.is_some()).await;
+    let alert_id = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    fixture.wait_until(alert_id, |delivery| delivery.last_error.is_some()).await;
 
     let resolution = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
     fixture.wait_until(resolution, |delivery| delivery.state == DeliveryState::Delivered).await;
-    assert_eq!(fixture.delivery(opening).await.state, DeliveryState::Superseded);
+    assert_eq!(fixture.delivery(alert_id).await.state, DeliveryState::Superseded);
     assert_eq!(receiver.event_types(), ["incident.opened", "incident.resolved"]);
     assert_eq!(receiver.received()[1].json()["data"]["opening_included"], true);
 }
 
 #[tokio::test]
-async fn resolution_waits_for_opening_with_unknown_outcome() {
+async fn recovery_notification_waits_for_retry_of_unconfirmed_alert() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([MockResponse::Disconnect]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
-    let opening = fixture.enqueue_one(channel, &opened_notice(incident)).await;
-    fixture.wait_until(opening, |delivery| delivery.last_error.is_some()).await;
+    let alert_id = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    fixture.wait_until(alert_id, |delivery| delivery.last_error.is_some()).await;
 
     let resolution = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
-    let unrelated = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    fixture.wait_until(unrelated, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let unrelated_id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(unrelated_id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert_eq!(fixture.delivery(resolution).await.attempts, 0);
 
     fixture.skip_retry_delays().await;
@@ -264,9 +264,9 @@ async fn replayed_dead_letter_includes_delay_and_current_state() {
 async fn corrupt_delivery_does_not_block_other_channels() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([]).await;
-    let (broken, _) = fixture.add_webhook(&receiver.url()).await;
-    let (healthy, _) = fixture.add_webhook(&receiver.url()).await;
-    let corrupt_delivery = fixture.enqueue_one(broken, &opened_notice(clock::new_id())).await;
+    let (broken_channel, _) = fixture.add_webhook(&receiver.url()).await;
+    let (healthy_channel, _) = fixture.add_webhook(&receiver.url()).await;
+    let corrupt_delivery = fixture.enqueue_one(broken_channel, &opened_notice(clock::new_id())).await;
     let mut tx = fixture.shared.store.begin().await.unwrap();
     const CORRUPT_DELIVERY: &str =
         "UPDATE deliveries SET kind = 'shouted', notice = '{}' WHERE id = $1";
@@ -274,7 +274,7 @@ async fn corrupt_delivery_does_not_block_other_channels() {
     tx.commit().await.unwrap();
 
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    let valid_delivery = fixture.enqueue_one(healthy, &opened_notice(clock::new_id())).await;
+    let valid_delivery = fixture.enqueue_one(healthy_channel, &opened_notice(clock::new_id())).await;
     fixture.wait_until(valid_delivery, |delivery| delivery.state == DeliveryState::Delivered).await;
 }
 
@@ -296,9 +296,9 @@ async fn consecutive_deliveries_reuse_connections() {
     for _ in 0..40 {
         fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     }
-    let last = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    let last_id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    fixture.wait_until(last, |delivery| delivery.state == DeliveryState::Delivered).await;
+    fixture.wait_until(last_id, |delivery| delivery.state == DeliveryState::Delivered).await;
     let connections = peers.lock().unwrap().len();
     assert!(connections <= MAX_CONCURRENT_ATTEMPTS, "{connections} connections");
 }

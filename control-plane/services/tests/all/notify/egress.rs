@@ -33,8 +33,8 @@ async fn requests_use_proxy_unless_excluded_by_no_proxy() {
 
     fixture.configure(|settings| settings.egress.no_proxy = vec!["127.0.0.0/8".into()]);
     deliver(&fixture, hook, &opened_notice(clock::new_id())).await;
-    let [direct] = receiver.received().try_into().unwrap();
-    assert_eq!((direct.header("proxy-authorization"), proxy.received().len()), ("", 1));
+    let [direct_request] = receiver.received().try_into().unwrap();
+    assert_eq!((direct_request.header("proxy-authorization"), proxy.received().len()), ("", 1));
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
-use hyperverge_control_core::recovery::{ClosureReason, ResolutionOutcome, StoredResolution};
+use hyperverge_control_core::recovery::{IncidentCloseReason, ResolutionOutcome, StoredResolution};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
 use hyperverge_test_servers::receiver::{MockReceiver, MockResponse, ReceivedRequest};
@@ -192,11 +192,11 @@ fn assert_follow_up_messages(
     edits: &[ReceivedRequest],
 ) {
     let message = received[0].json();
-    let last = received[2].json();
+    let last_message = received[2].json();
     match provider.kind {
         ChannelKind::Slack => {
             assert_eq!(message["thread_ts"], Value::Null);
-            assert_eq!((&last["channel"], &last["thread_ts"]), (&json!("C1"), &json!("17.1")));
+            assert_eq!((&last_message["channel"], &last_message["thread_ts"]), (&json!("C1"), &json!("17.1")));
             assert_eq!(edits[1].json()["ts"], "17.1");
         }
         ChannelKind::Discord => {
@@ -204,15 +204,15 @@ fn assert_follow_up_messages(
                 edits[1].request_line,
                 "PATCH /api/webhooks/123/abc/messages/1?thread_id=7 HTTP/1.1"
             );
-            assert_eq!(edits[1].json(), last);
+            assert_eq!(edits[1].json(), last_message);
         }
         ChannelKind::Telegram => {
-            assert_eq!(last["reply_parameters"]["message_id"], 9);
-            assert_eq!(last["message_thread_id"], 42);
+            assert_eq!(last_message["reply_parameters"]["message_id"], 9);
+            assert_eq!(last_message["message_thread_id"], 42);
         }
-        ChannelKind::GoogleChat => assert_eq!(last["thread"]["threadKey"], json!(incident)),
+        ChannelKind::GoogleChat => assert_eq!(last_message["thread"]["threadKey"], json!(incident)),
         ChannelKind::Pushover => {
-            assert_eq!([&message["priority"], &last["priority"]], [1, -1]);
+            assert_eq!([&message["priority"], &last_message["priority"]], [1, -1]);
         }
         ChannelKind::Custom => {
             assert_eq!(received[0].header("x-api-key"), "k1");
@@ -240,7 +240,7 @@ async fn each_provider_receives_its_own_payload_format() {
             // deleted, must also close the PagerDuty alert.
             if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
                 notice.end = Some(
-                    StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Deleted))
+                    StoredResolution::from(ResolutionOutcome::Unrecovered(IncidentCloseReason::Deleted))
                         .into(),
                 );
             }
@@ -263,12 +263,12 @@ async fn each_provider_receives_its_own_payload_format() {
         let link = string_at(&message, provider.link_pointer);
         assert!(link.contains("https://hv.example.com/incidents/7"), "{message}");
 
-        let last = received[2].json();
+        let last_message = received[2].json();
         match provider.kind {
             ChannelKind::Pagerduty => {
-                assert_eq!(last["event_action"], "resolve");
-                assert_eq!(last["dedup_key"], message["dedup_key"]);
-                assert_eq!(last["routing_key"], "R0123");
+                assert_eq!(last_message["event_action"], "resolve");
+                assert_eq!(last_message["dedup_key"], message["dedup_key"]);
+                assert_eq!(last_message["routing_key"], "R0123");
                 assert_eq!(message["payload"]["severity"], "critical");
             }
             ChannelKind::Opsgenie => {
@@ -278,7 +278,7 @@ async fn each_provider_receives_its_own_payload_format() {
                 assert_eq!(message["alias"], format!("{incident}-{channel}"));
             }
             _ => {
-                assert!(string_at(&last, provider.headline_pointer).contains("RESOLVED"), "{last}")
+                assert!(string_at(&last_message, provider.headline_pointer).contains("RESOLVED"), "{last_message}")
             }
         }
         assert_follow_up_messages(&provider, incident, &received, &edits);
@@ -303,14 +303,14 @@ async fn each_provider_receives_its_own_payload_format() {
 async fn untrusted_text_cannot_inject_mentions_or_markup() {
     let fixture = Fixture::new().await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    let hostile = "@everyone <@1> **a** [b](https://example.org) `c`";
+    let malicious_text = "@everyone <@1> **a** [b](https://example.org) `c`";
     for provider in providers() {
         let receiver = MockReceiver::start([]).await;
         let channel = fixture.add_channel(provider.channel_config(receiver.port)).await;
         let mut notice = opened_notice(clock::new_id());
-        notice.summary = hostile.into();
-        notice.subject.name = hostile.into();
-        notice.regions[0].message = Some(hostile.into());
+        notice.summary = malicious_text.into();
+        notice.subject.name = malicious_text.into();
+        notice.regions[0].message = Some(malicious_text.into());
         let id = fixture.enqueue_one(channel, &notice).await;
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
 
@@ -347,7 +347,7 @@ async fn untrusted_text_cannot_inject_mentions_or_markup() {
 }
 
 #[tokio::test]
-async fn provider_errors_are_described_and_permanent_errors_disable_channel() {
+async fn only_permanent_provider_errors_disable_channel() {
     let fixture = Fixture::new().await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     for (kind, status, body, expected_error, is_permanent) in [

@@ -28,7 +28,7 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
     let pushover = (ChannelKind::Pushover, json!({ "token": "a1", "user": "u1" }));
     let twilio = json!({ "account_sid": "AC1", "token": "t", "from": "+15550100000", "to": ["+15550100001"] });
     let twilio = (ChannelKind::Twilio, twilio);
-    let queued = (201, r#"{"sid":"SM1","status":"queued"}"#);
+    let queued_response = (201, r#"{"sid":"SM1","status":"queued"}"#);
     for ((kind, config), responses, expected_error) in [
         (
             &pushover,
@@ -39,13 +39,13 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
         (
             &twilio,
             &[
-                queued,
+                queued_response,
                 (200, r#"{"status":"sent"}"#),
                 (200, r#"{"status":"undelivered","error_code":30034}"#),
             ],
             Some("A2P"),
         ),
-        (&twilio, &[queued, (200, r#"{"status":"delivered","error_code":null}"#)], None),
+        (&twilio, &[queued_response, (200, r#"{"status":"delivered","error_code":null}"#)], None),
     ] {
         let receiver = MockReceiver::start(
             responses.iter().map(|(status, body)| MockResponse::Text(*status, body)),
@@ -54,13 +54,13 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
         let channel = create_channel(&fixture, *kind, config.clone(), &receiver).await;
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
 
-        let settled = fixture.wait_until(id, |delivery| delivery.settled_at.is_some()).await;
+        let finished_delivery = fixture.wait_until(id, |delivery| delivery.settled_at.is_some()).await;
         assert_eq!(
-            settled.state,
+            finished_delivery.state,
             if expected_error.is_some() { DeliveryState::Dead } else { DeliveryState::Delivered }
         );
         assert!(
-            settled.last_error.unwrap_or_default().contains(expected_error.unwrap_or_default()),
+            finished_delivery.last_error.unwrap_or_default().contains(expected_error.unwrap_or_default()),
             "{expected_error:?}"
         );
         assert_eq!(receiver.received().len(), responses.len());
@@ -69,7 +69,7 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
 }
 
 #[tokio::test]
-async fn legacy_opsgenie_alert_keeps_its_alias() {
+async fn opsgenie_alert_from_older_version_keeps_its_alias() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([]).await;
     let incident = clock::new_id();
@@ -108,11 +108,11 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
         let now = tx.now().await.unwrap();
         pipeline_health::load(&mut tx, now + offset).await.unwrap().all_deliveries_failing
     };
-    let broken = MockReceiver::start(vec![MockResponse::status(500); 99]).await;
-    let working = MockReceiver::start([]).await;
+    let failing_receiver = MockReceiver::start(vec![MockResponse::status(500); 99]).await;
+    let healthy_receiver = MockReceiver::start([]).await;
 
     let id = fixture
-        .enqueue_one(fixture.add_webhook(&broken.url()).await.0, &opened_notice(clock::new_id()))
+        .enqueue_one(fixture.add_webhook(&failing_receiver.url()).await.0, &opened_notice(clock::new_id()))
         .await;
     fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert_eq!(
@@ -124,14 +124,14 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
     );
 
     let id = fixture
-        .enqueue_one(fixture.add_webhook(&working.url()).await.0, &opened_notice(clock::new_id()))
+        .enqueue_one(fixture.add_webhook(&healthy_receiver.url()).await.0, &opened_notice(clock::new_id()))
         .await;
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert!(!is_delivery_failing(TimeDelta::from_secs(121)).await);
 }
 
 #[tokio::test]
-async fn late_opening_does_not_reopen_resolved_alert() {
+async fn delayed_alert_does_not_reopen_resolved_incident_at_provider() {
     let fixture = Fixture::new().await;
     let incident = clock::new_id();
     const INSERT_INCIDENT: &str =
@@ -141,7 +141,7 @@ async fn late_opening_does_not_reopen_resolved_alert() {
         VALUES ($1, $2, 'monitor', '1', 'shop', 'resolved', 'down', 'global', 'critical',
             'x', '[]', 1, 2, 1767323770000, 2, TRUE)";
 
-    let mut sent = Vec::new();
+    let mut queued_cases = Vec::new();
     for (kind, config, resolve_marker) in [
         (ChannelKind::Pagerduty, json!({ "routing_key": "k" }), r#""event_action":"resolve""#),
         (ChannelKind::Opsgenie, json!({ "api_key": "k" }), "/close?"),
@@ -149,7 +149,7 @@ async fn late_opening_does_not_reopen_resolved_alert() {
     ] {
         let receiver = MockReceiver::start([]).await;
         let channel = create_channel(&fixture, kind, config, &receiver).await;
-        sent.push((
+        queued_cases.push((
             fixture.enqueue_one(channel, &opened_notice(incident)).await,
             receiver,
             resolve_marker,
@@ -162,7 +162,7 @@ async fn late_opening_does_not_reopen_resolved_alert() {
     tx.commit().await.unwrap();
 
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    for (id, receiver, resolve_marker) in sent {
+    for (id, receiver, resolve_marker) in queued_cases {
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
         let request = &receiver.received()[0];
         assert!(

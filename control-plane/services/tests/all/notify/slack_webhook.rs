@@ -25,7 +25,7 @@ fn block_texts(message: &Value) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn each_notice_sends_self_contained_message() {
+async fn each_incident_event_sends_self_contained_slack_message() {
     let fixture = Fixture::new().await;
     let (receiver, url) = mock_slack(&[(200, "ok"); 3]).await;
     let channel = fixture.add_slack_webhook(&url).await;
@@ -82,10 +82,10 @@ async fn untrusted_text_cannot_inject_mentions_or_links() {
     let channel = fixture.add_slack_webhook(&url).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let mut notice = opened_notice(clock::new_id());
-    let hostile = "<!channel> <@U0123> <https://example.org|click> *a* & b";
-    notice.summary = hostile.into();
-    notice.subject.name = hostile.into();
-    notice.regions[0].message = Some(hostile.into());
+    let malicious_text = "<!channel> <@U0123> <https://example.org|click> *a* & b";
+    notice.summary = malicious_text.into();
+    notice.subject.name = malicious_text.into();
+    notice.regions[0].message = Some(malicious_text.into());
     let id = fixture.enqueue_one(channel, &notice).await;
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
 
@@ -104,7 +104,7 @@ async fn untrusted_text_cannot_inject_mentions_or_links() {
 }
 
 #[tokio::test]
-async fn slack_errors_are_described_and_permanent_errors_disable_channel() {
+async fn only_permanent_slack_errors_disable_channel() {
     let fixture = Fixture::new().await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     for (status, error_code, expected_error, is_permanent) in [
@@ -130,8 +130,8 @@ async fn slack_errors_are_described_and_permanent_errors_disable_channel() {
         assert_eq!(delivery.last_error.as_deref(), Some(expected_error));
         let state = if is_permanent { DeliveryState::Dead } else { DeliveryState::Pending };
         assert_eq!(delivery.state, state, "{error_code}");
-        let disabled = fixture.channel(channel).await.disabled_reason;
-        assert_eq!(disabled.as_deref(), is_permanent.then_some(expected_error));
+        let disabled_reason = fixture.channel(channel).await.disabled_reason;
+        assert_eq!(disabled_reason.as_deref(), is_permanent.then_some(expected_error));
     }
 }
 
@@ -147,8 +147,8 @@ async fn rate_limited_message_honours_retry_after() {
     let channel = fixture.add_slack_webhook(&url).await;
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let throttled = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-    assert!(throttled.next_at >= throttled.created_at + TimeDelta::from_secs(30));
+    let throttled_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert!(throttled_delivery.next_at >= throttled_delivery.created_at + TimeDelta::from_secs(30));
     notifier.stop().await;
 
     // Restart the notifier, because it keeps the channel's backoff in memory.
@@ -159,7 +159,7 @@ async fn rate_limited_message_honours_retry_after() {
 }
 
 #[tokio::test]
-async fn test_message_is_labelled_and_reports_errors() {
+async fn slack_test_notification_is_labelled_and_reports_errors() {
     let fixture = Fixture::new().await;
     let (receiver, url) = mock_slack(&[(200, "ok"), (404, "no_service")]).await;
     let channel = fixture.add_slack_webhook(&url).await;
@@ -173,7 +173,7 @@ async fn test_message_is_labelled_and_reports_errors() {
     assert!(texts[2].contains("Nothing is wrong"), "{message}");
     assert_eq!(message["unfurl_links"], json!(false));
 
-    let rejected = send_test(&fixture.shared, &channel).await.unwrap();
+    let failed_results = send_test(&fixture.shared, &channel).await.unwrap();
     let expected_error = "the webhook was deleted in Slack (Slack answered no_service)";
-    assert_eq!(rejected[0].error.as_deref(), Some(expected_error));
+    assert_eq!(failed_results[0].error.as_deref(), Some(expected_error));
 }

@@ -68,7 +68,7 @@ async fn enqueue_all(fixture: &Fixture, channels: &[ChannelId], notices: &[Notic
         }
     }
     tx.commit().await.unwrap();
-    fixture.shared.wake.delivery.notify_one();
+    fixture.shared.wake_signals.delivery.notify_one();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -88,7 +88,7 @@ async fn all_channels_receive_events_once_and_in_order() {
     }
 
     let ids: Vec<IncidentId> = (0..incident_count).map(|_| clock::new_id()).collect();
-    let by_id = ids.iter().enumerate().map(|(number, id)| (id.to_string(), number)).collect();
+    let numbers_by_id = ids.iter().enumerate().map(|(number, id)| (id.to_string(), number)).collect();
     let start = clock::monotonic();
     for (batch_index, batch) in ids.chunks(500).enumerate() {
         // Wait for each event to be delivered, so that an incident's alert and its recovery
@@ -111,7 +111,7 @@ async fn all_channels_receive_events_once_and_in_order() {
         let received = receiver.received();
         let mut next_event = vec![0; incident_count];
         for request in received.iter().filter(|request| is_new_message(request)) {
-            let (number, event) = parse_marker(request, &by_id);
+            let (number, event) = parse_marker(request, &numbers_by_id);
             assert_eq!(event, next_event[number], "{kind}, incident {number}");
             next_event[number] += 1;
         }

@@ -20,11 +20,11 @@ async fn failed_delivery_retries_with_same_id_until_accepted() {
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let failed = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-    assert_eq!(failed.last_error.as_deref(), Some("answered 500 Internal Server Error"));
-    assert!(failed.next_at >= failed.created_at + TimeDelta::from_secs(5), "by the schedule");
+    let first_attempt = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert_eq!(first_attempt.last_error.as_deref(), Some("answered 500 Internal Server Error"));
+    assert!(first_attempt.next_at >= first_attempt.created_at + TimeDelta::from_secs(5), "by the schedule");
     assert!(fixture.channel(channel).await.failing_since.is_some());
-    assert!(!failed.outcome_unknown, "it was answered");
+    assert!(!first_attempt.outcome_unknown, "it was answered");
 
     fixture.skip_retry_delays().await;
     let second_attempt = fixture
@@ -54,15 +54,15 @@ async fn failed_delivery_retries_with_same_id_until_accepted() {
 #[tokio::test]
 async fn retry_after_pauses_all_deliveries_to_channel() {
     let fixture = Fixture::new().await;
-    let busy = MockResponse::Status(429, "retry-after: 300\r\n".into());
-    let receiver = MockReceiver::start([busy]).await;
-    let other = MockReceiver::start([]).await;
+    let rate_limit_response = MockResponse::Status(429, "retry-after: 300\r\n".into());
+    let receiver = MockReceiver::start([rate_limit_response]).await;
+    let other_receiver = MockReceiver::start([]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
-    let (other_channel, _) = fixture.add_webhook(&other.url()).await;
+    let (other_channel, _) = fixture.add_webhook(&other_receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let throttled = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-    assert!(throttled.next_at >= throttled.created_at + TimeDelta::from_mins(5));
+    let throttled_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert!(throttled_delivery.next_at >= throttled_delivery.created_at + TimeDelta::from_mins(5));
 
     let paused_delivery = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     let other_delivery = fixture.enqueue_one(other_channel, &opened_notice(clock::new_id())).await;
@@ -72,19 +72,19 @@ async fn retry_after_pauses_all_deliveries_to_channel() {
 }
 
 #[tokio::test]
-async fn http_410_disables_channel_and_dead_letters_later_notices() {
+async fn http_410_disables_channel_and_fails_later_deliveries() {
     let fixture = Fixture::new().await;
     let receiver = MockReceiver::start([MockResponse::status(410)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Dead).await;
-    let disabled = fixture.channel(channel).await.disabled_reason;
-    assert_eq!(disabled.as_deref(), Some("answered 410 Gone"));
+    let disabled_reason = fixture.channel(channel).await.disabled_reason;
+    assert_eq!(disabled_reason.as_deref(), Some("answered 410 Gone"));
 
-    let later = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    let later_id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     let dead_letter =
-        fixture.wait_until(later, |delivery| delivery.state == DeliveryState::Dead).await;
+        fixture.wait_until(later_id, |delivery| delivery.state == DeliveryState::Dead).await;
     let expected_error = "the channel is disabled: answered 410 Gone";
     assert_eq!(dead_letter.last_error.as_deref(), Some(expected_error));
     assert_eq!(receiver.received().len(), 1);
@@ -99,13 +99,13 @@ async fn redirect_fails_and_is_not_followed() {
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let failed = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-    assert!(failed.last_error.unwrap().contains("redirects are not followed"));
+    let failed_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert!(failed_delivery.last_error.unwrap().contains("redirects are not followed"));
     assert_eq!(redirect_target.received().len(), 0);
 }
 
 #[tokio::test]
-async fn endless_body_from_private_address_is_cut_off_and_not_quoted() {
+async fn infinite_response_body_does_not_block_webhook_delivery() {
     let fixture = Fixture::new().await;
     let receiver =
         MockReceiver::start([MockResponse::InfiniteBody(500), MockResponse::InfiniteBody(200)])
@@ -113,8 +113,8 @@ async fn endless_body_from_private_address_is_cut_off_and_not_quoted() {
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let failed = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-    assert_eq!(failed.last_error.as_deref(), Some("answered 500 Internal Server Error"));
+    let failed_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert_eq!(failed_delivery.last_error.as_deref(), Some("answered 500 Internal Server Error"));
     fixture.skip_retry_delays().await;
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
 }
@@ -135,10 +135,10 @@ async fn egress_rules_block_forbidden_destinations() {
     ] {
         let (channel, _) = fixture.add_webhook(url).await;
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-        let failed = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-        let error = failed.last_error.unwrap();
+        let failed_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+        let error = failed_delivery.last_error.unwrap();
         assert!(error.contains(expected_error), "{url}: {error}");
-        assert!(!failed.outcome_unknown, "{url}: nothing was sent");
+        assert!(!failed_delivery.outcome_unknown, "{url}: nothing was sent");
     }
 }
 
@@ -177,7 +177,7 @@ async fn hung_receiver_times_out_with_unknown_outcome() {
         ..TEST_TIMINGS
     });
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    let timed_out = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-    assert_eq!(timed_out.last_error.as_deref(), Some("no answer within 0.2 s"));
-    assert!(timed_out.outcome_unknown && timed_out.state == DeliveryState::Pending);
+    let timed_out_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert_eq!(timed_out_delivery.last_error.as_deref(), Some("no answer within 0.2 s"));
+    assert!(timed_out_delivery.outcome_unknown && timed_out_delivery.state == DeliveryState::Pending);
 }

@@ -22,20 +22,20 @@ pub(super) async fn scan(
 ) -> Result<ScanResult, StoreError> {
     let (layout, last_page) = pages::read_layout(tx).await?;
     let mut result = ScanResult::default();
-    let mut from = cursor.max(1);
-    while from <= last_page {
-        let to = last_page.min(from + READ_CHUNK_SIZE - 1);
-        let numbers: Vec<u32> = (from..=to).collect();
-        let analysis = analyse_pages(&layout, pages::read(tx, &numbers).await?);
+    let mut chunk_start = cursor.max(1);
+    while chunk_start <= last_page {
+        let chunk_end = last_page.min(chunk_start + READ_CHUNK_SIZE - 1);
+        let page_numbers: Vec<u32> = (chunk_start..=chunk_end).collect();
+        let analysis = analyse_pages(&layout, pages::read(tx, &page_numbers).await?);
         result.dirty_pages.extend(analysis.cleaned_pages.iter().map(|(number, _)| number));
         result.dirty_pages.extend(
-            pages::find_dirty_tails(tx, &layout, &analysis.chains)
+            pages::find_dirty_overflow_tails(tx, &layout, &analysis.chains)
                 .await?
                 .iter()
-                .map(|tail| tail.owner),
+                .map(|tail| tail.owner_page_number),
         );
-        result.pages_read += u64::from(to - from + 1);
-        from = to + 1;
+        result.pages_read += u64::from(chunk_end - chunk_start + 1);
+        chunk_start = chunk_end + 1;
         if deadline.is_expired() || result.dirty_pages.len() >= MAX_DIRTY_PAGES {
             break;
         }
@@ -43,7 +43,7 @@ pub(super) async fn scan(
 
     result.dirty_pages.sort_unstable();
     result.dirty_pages.dedup();
-    result.next_cursor = (from <= last_page).then_some(from);
+    result.next_cursor = (chunk_start <= last_page).then_some(chunk_start);
     Ok(result)
 }
 
@@ -55,29 +55,29 @@ pub(super) async fn overwrite(
 ) -> Result<u64, StoreError> {
     let (layout, _) = pages::read_layout(tx).await?;
     let mut cached_free_pages = None;
-    let mut overwritten = 0;
+    let mut pages_overwritten = 0;
     while !dirty_pages.is_empty() {
         let chunk = dirty_pages.split_off(dirty_pages.len().saturating_sub(WRITE_CHUNK_SIZE));
         let analysis = analyse_pages(&layout, pages::read(tx, &chunk).await?);
         for (number, page) in analysis.cleaned_pages {
             pages::write(tx, number, page).await?;
-            overwritten += 1;
+            pages_overwritten += 1;
         }
 
-        for tail in pages::find_dirty_tails(tx, &layout, &analysis.chains).await? {
+        for tail in pages::find_dirty_overflow_tails(tx, &layout, &analysis.chains).await? {
             // Skip chains owned by a free page: its rows are deleted, so their overflow pages may
             // have been reused.
             let free_pages = match &mut cached_free_pages {
                 Some(cached) => cached,
                 empty => empty.insert(freelist::leaf_pages(tx, &layout).await?),
             };
-            let OverflowTail { owner, number, used_bytes, mut page } = tail;
-            let unused = used_bytes..layout.usable_size;
-            if free_pages.binary_search(&owner).is_err()
-                && zero_ranges(&mut page, from_ref(&unused))
+            let OverflowTail { owner_page_number, page_number, used_bytes, mut contents } = tail;
+            let unused_range = used_bytes..layout.usable_size;
+            if free_pages.binary_search(&owner_page_number).is_err()
+                && zero_ranges(&mut contents, from_ref(&unused_range))
             {
-                pages::write(tx, number, page).await?;
-                overwritten += 1;
+                pages::write(tx, page_number, contents).await?;
+                pages_overwritten += 1;
             }
         }
 
@@ -85,7 +85,7 @@ pub(super) async fn overwrite(
             break;
         }
     }
-    Ok(overwritten)
+    Ok(pages_overwritten)
 }
 
 #[derive(Default)]
@@ -101,7 +101,7 @@ fn analyse_pages(layout: &Layout, pages: Vec<Page>) -> PageAnalysis {
     for (number, mut page) in pages {
         let Some(node) = BTreePage::parse(layout, number, &page) else { continue };
         analysis.chains.extend(node.overflow_chains.iter().map(|chain| (number, *chain)));
-        if zero_ranges(&mut page, &node.unused) {
+        if zero_ranges(&mut page, &node.unused_ranges) {
             analysis.cleaned_pages.push((number, page));
         }
     }

@@ -24,10 +24,10 @@ pub(super) async fn scan(
 
     let mut result = ScanResult::default();
     for (trunk, next_cursor) in trunks.iter().rev().zip(1..).skip(cursor as usize) {
-        let Some((mut page, parsed)) = read_trunk(tx, &layout, *trunk).await? else { continue };
-        result.pages_read += 1 + parsed.leaf_pages.len() as u64;
-        let is_dirty = zero_ranges(&mut page, from_ref(&parsed.unused))
-            || !pages::find_non_zero(tx, &layout, &parsed.leaf_pages).await?.is_empty();
+        let Some((mut page, parsed_trunk)) = read_trunk(tx, &layout, *trunk).await? else { continue };
+        result.pages_read += 1 + parsed_trunk.leaf_pages.len() as u64;
+        let is_dirty = zero_ranges(&mut page, from_ref(&parsed_trunk.unused_range))
+            || !pages::find_non_zero_pages(tx, &layout, &parsed_trunk.leaf_pages).await?.is_empty();
         if is_dirty {
             result.dirty_pages.push(*trunk);
         }
@@ -50,35 +50,35 @@ pub(super) async fn overwrite(
     let trunks = pages::freelist_trunks(tx).await?;
     dirty_pages.retain(|trunk| trunks.contains(trunk));
 
-    let mut overwritten = 0;
+    let mut pages_overwritten = 0;
     while let Some(trunk) = dirty_pages.last() {
-        if let Some((mut page, parsed)) = read_trunk(tx, &layout, *trunk).await? {
-            if zero_ranges(&mut page, from_ref(&parsed.unused)) {
+        if let Some((mut page, parsed_trunk)) = read_trunk(tx, &layout, *trunk).await? {
+            if zero_ranges(&mut page, from_ref(&parsed_trunk.unused_range)) {
                 pages::write(tx, *trunk, page).await?;
-                overwritten += 1;
+                pages_overwritten += 1;
             }
-            for chunk in pages::find_non_zero(tx, &layout, &parsed.leaf_pages)
+            for chunk in pages::find_non_zero_pages(tx, &layout, &parsed_trunk.leaf_pages)
                 .await?
                 .chunks(WRITE_CHUNK_SIZE)
             {
                 pages::fill_with_zeros(tx, &layout, chunk).await?;
-                overwritten += chunk.len() as u64;
+                pages_overwritten += chunk.len() as u64;
                 if deadline.is_expired() {
-                    return Ok(overwritten);
+                    return Ok(pages_overwritten);
                 }
             }
         }
         dirty_pages.pop();
     }
-    Ok(overwritten)
+    Ok(pages_overwritten)
 }
 
 /// Returns the sorted page numbers of all freelist leaves.
 pub(super) async fn leaf_pages(tx: &mut Tx, layout: &Layout) -> Result<Vec<u32>, StoreError> {
     let trunks = pages::freelist_trunks(tx).await?;
     let trunks = pages::read(tx, &trunks).await?;
-    let parsed = trunks.iter().filter_map(|(_, page)| FreelistTrunk::parse(layout, page));
-    let mut leaves: Vec<u32> = parsed.flat_map(|trunk| trunk.leaf_pages).collect();
+    let parsed_trunks = trunks.iter().filter_map(|(_, page)| FreelistTrunk::parse(layout, page));
+    let mut leaves: Vec<u32> = parsed_trunks.flat_map(|trunk| trunk.leaf_pages).collect();
     leaves.sort_unstable();
     Ok(leaves)
 }

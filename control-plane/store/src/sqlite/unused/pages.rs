@@ -11,10 +11,10 @@ pub(super) type Page = (u32, Vec<u8>);
 /// The last page of an overflow chain, with leftover data after the end of the row.
 pub(super) struct OverflowTail {
     /// Number of the B-tree page containing the cell that owns the chain.
-    pub(super) owner: u32,
-    pub(super) number: u32,
+    pub(super) owner_page_number: u32,
+    pub(super) page_number: u32,
     pub(super) used_bytes: usize,
-    pub(super) page: Vec<u8>,
+    pub(super) contents: Vec<u8>,
 }
 
 /// Returns the file's page layout and page count.
@@ -30,30 +30,30 @@ pub(super) async fn read_layout(tx: &mut Tx) -> Result<(Layout, u32), StoreError
 }
 
 /// Reads the given pages, skipping any that don't exist.
-pub(super) async fn read(tx: &mut Tx, numbers: &[u32]) -> Result<Vec<Page>, StoreError> {
+pub(super) async fn read(tx: &mut Tx, page_numbers: &[u32]) -> Result<Vec<Page>, StoreError> {
     const SQL: &str = "SELECT p.pgno AS number, p.data AS data
         FROM json_each($1) j CROSS JOIN sqlite_dbpage p ON p.pgno = j.value";
-    let rows = tx.fetch_all(SQL, params![to_json_array(numbers)]).await?;
+    let rows = tx.fetch_all(SQL, params![to_json_array(page_numbers)]).await?;
     rows.iter().map(|row| Ok((to_page_number(row.get("number")?), row.get("data")?))).collect()
 }
 
 /// Overwrites a page. This uses `UPDATE`, which rejects invalid page data, because an `INSERT`
 /// could truncate the file.
-pub(super) async fn write(tx: &mut Tx, number: u32, page: Vec<u8>) -> Result<(), StoreError> {
+pub(super) async fn write(tx: &mut Tx, page_number: u32, page: Vec<u8>) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE sqlite_dbpage SET data = $2 WHERE pgno = $1";
-    tx.execute(SQL, params![number, page]).await.map(drop)
+    tx.execute(SQL, params![page_number, page]).await.map(drop)
 }
 
 /// Returns the subset of the given pages that contain non-zero bytes.
-pub(super) async fn find_non_zero(
+pub(super) async fn find_non_zero_pages(
     tx: &mut Tx,
     layout: &Layout,
-    numbers: &[u32],
+    page_numbers: &[u32],
 ) -> Result<Vec<u32>, StoreError> {
     const SQL: &str = "SELECT p.pgno AS number
         FROM json_each($1) j CROSS JOIN sqlite_dbpage p ON p.pgno = j.value
         WHERE p.data <> zeroblob($2)";
-    let rows = tx.fetch_all(SQL, params![to_json_array(numbers), layout.page_size as i64]).await?;
+    let rows = tx.fetch_all(SQL, params![to_json_array(page_numbers), layout.page_size as i64]).await?;
     rows.iter().map(|row| Ok(to_page_number(row.get("number")?))).collect()
 }
 
@@ -61,11 +61,11 @@ pub(super) async fn find_non_zero(
 pub(super) async fn fill_with_zeros(
     tx: &mut Tx,
     layout: &Layout,
-    numbers: &[u32],
+    page_numbers: &[u32],
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE sqlite_dbpage SET data = zeroblob($2)
         WHERE pgno IN (SELECT value FROM json_each($1))";
-    tx.execute(SQL, params![to_json_array(numbers), layout.page_size as i64]).await.map(drop)
+    tx.execute(SQL, params![to_json_array(page_numbers), layout.page_size as i64]).await.map(drop)
 }
 
 /// Returns the freelist's trunk pages in list order.
@@ -85,7 +85,7 @@ pub(super) async fn freelist_trunks(tx: &mut Tx) -> Result<Vec<u32>, StoreError>
 
 /// Returns the last page of each overflow chain if it contains leftover data. Each chain is paired
 /// with its owning B-tree page.
-pub(super) async fn find_dirty_tails(
+pub(super) async fn find_dirty_overflow_tails(
     tx: &mut Tx,
     layout: &Layout,
     chains: &[(u32, OverflowChain)],
@@ -104,19 +104,19 @@ pub(super) async fn find_dirty_tails(
         return Ok(Vec::new());
     }
 
-    let list = chains.iter().map(|(owner, chain)| {
+    let chain_rows = chains.iter().map(|(owner, chain)| {
         let OverflowChain { first_page, page_count, last_page_len } = chain;
         serde_json::json!([owner, first_page, page_count - 1, last_page_len])
     });
-    let list = serde_json::Value::Array(list.collect()).to_string();
-    let rows = tx.fetch_all(SQL, params![list, layout.usable_size as i64]).await?;
+    let chains_json = serde_json::Value::Array(chain_rows.collect()).to_string();
+    let rows = tx.fetch_all(SQL, params![chains_json, layout.usable_size as i64]).await?;
     rows.iter()
         .map(|row| {
             Ok(OverflowTail {
-                owner: to_page_number(row.get("owner")?),
-                number: to_page_number(row.get("number")?),
+                owner_page_number: to_page_number(row.get("owner")?),
+                page_number: to_page_number(row.get("number")?),
                 used_bytes: to_page_number(row.get("used")?) as usize,
-                page: row.get("data")?,
+                contents: row.get("data")?,
             })
         })
         .collect()

@@ -49,16 +49,16 @@ pub(super) async fn create(testbed: &Testbed) -> Result<()> {
         &["opened"],
     )
     .await?;
-    let acknowledged =
+    let acknowledged_id =
         create_failing_monitor(testbed, ACKNOWLEDGED_MONITOR, HELP_DESK_CHANNEL).await?;
-    wait_for_deliveries(testbed, &acknowledged, FIRST_STEP_CHANNEL, &["opened"]).await?;
+    wait_for_deliveries(testbed, &acknowledged_id, FIRST_STEP_CHANNEL, &["opened"]).await?;
     testbed
         .client
-        .post::<Value>(&format!("incidents/{acknowledged}/acknowledge"), &json!({}))
+        .post::<Value>(&format!("incidents/{acknowledged_id}/acknowledge"), &json!({}))
         .await?;
-    let escalating = create_failing_monitor(testbed, ESCALATING_MONITOR, HELP_DESK_CHANNEL).await?;
-    wait_for_deliveries(testbed, &escalating, FIRST_STEP_CHANNEL, &["opened"]).await?;
-    wait_for_deliveries(testbed, &escalating, LAST_STEP_CHANNEL, &[]).await
+    let escalating_id = create_failing_monitor(testbed, ESCALATING_MONITOR, HELP_DESK_CHANNEL).await?;
+    wait_for_deliveries(testbed, &escalating_id, FIRST_STEP_CHANNEL, &["opened"]).await?;
+    wait_for_deliveries(testbed, &escalating_id, LAST_STEP_CHANNEL, &[]).await
 }
 
 pub(super) async fn check(testbed: &Testbed) -> Result<()> {
@@ -88,12 +88,12 @@ async fn set_failing_target(testbed: &Testbed, name: &str) -> Result<()> {
 
 /// Checks that the group is still open, and sends one resolution when its members resolve.
 async fn check_group_resolves(testbed: &Testbed) -> Result<()> {
-    let lead = wait_for_group(testbed, "open").await?;
+    let lead_incident_id = wait_for_group(testbed, "open").await?;
     for (name, _) in GROUPED_MONITORS {
         pause_monitor(testbed, name).await?;
     }
-    wait_for_deliveries(testbed, &lead, WAREHOUSE_CHANNEL, &["opened", "resolved"]).await?;
-    ensure!(wait_for_group(testbed, "resolved").await? == lead, "another group has ended");
+    wait_for_deliveries(testbed, &lead_incident_id, WAREHOUSE_CHANNEL, &["opened", "resolved"]).await?;
+    ensure!(wait_for_group(testbed, "resolved").await? == lead_incident_id, "another group has ended");
     Ok(())
 }
 

@@ -39,9 +39,9 @@ pub(super) async fn create(testbed: &Testbed) -> Result<()> {
 pub(super) async fn check(testbed: &Testbed) -> Result<()> {
     let url = start_target(UPGRADED_TARGET_IP)?;
     let channel_path = format!("channels/{}", testbed.find_id("channels", CHANNEL).await?);
-    let mut stored: Value = testbed.client.get(&channel_path).await?;
-    stored["config"]["url"] = json!(format!("{url}/{CHANNEL}"));
-    testbed.client.patch::<Value>(&channel_path, &json!({ "config": stored["config"] })).await?;
+    let mut channel: Value = testbed.client.get(&channel_path).await?;
+    channel["config"]["url"] = json!(format!("{url}/{CHANNEL}"));
+    testbed.client.patch::<Value>(&channel_path, &json!({ "config": channel["config"] })).await?;
     let test_result: Value =
         testbed.client.post(&format!("{channel_path}/test"), &json!({})).await?;
     ensure!(test_result["accepted"] == true, "the channel's secret is lost: {test_result}");

@@ -39,11 +39,11 @@ impl RecordedToken {
 
         let request =
             json!({ "region": REGION, "uses": 100, "ephemeral": true, "expires_in": "365d" });
-        let created: Value = testbed.client.post("enrollment-tokens", &request).await?;
-        let token = string_field(&created, "token")?;
-        let command = string_field(&created, "install_line")?;
+        let response: Value = testbed.client.post("enrollment-tokens", &request).await?;
+        let token = string_field(&response, "token")?;
+        let command = string_field(&response, "install_line")?;
         ensure!(command.contains(&token), "the install command has no token: {command}");
-        Ok(Self { id: string_field(&created, "id")?, token })
+        Ok(Self { id: string_field(&response, "id")?, token })
     }
 
     /// Returns the SQLite files or PostgreSQL tables that contain the token in plain text.

@@ -113,9 +113,9 @@ pub(super) async fn check(testbed: &Testbed) -> Result<()> {
         .await?;
 
     for (name, expected) in [(JOB_MONITOR, "recovered"), (FLOW_MONITOR, "no_longer_watched")] {
-        let end = single_incident(testbed, name).await?.end;
-        let is_expected = end.as_ref().is_some_and(|end| end.kind == expected);
-        ensure!(is_expected, "the incident of {name} should end as {expected}, not {end:?}");
+        let resolution = single_incident(testbed, name).await?.end;
+        let is_expected = resolution.as_ref().is_some_and(|end| end.kind == expected);
+        ensure!(is_expected, "the incident of {name} should end as {expected}, not {resolution:?}");
     }
     Ok(())
 }

@@ -50,9 +50,9 @@ fn check_pages(tree: &Tree, schemas: &Value, table: &[(&str, &[&str])]) -> Vec<F
     for (name, pages) in table {
         let schema = &schemas[name];
         let values = schema["enum"].as_array().into_iter().flatten();
-        let mut required = values.filter_map(Value::as_str).collect();
-        collect_fields(schema, schemas, &mut BTreeSet::new(), &mut required);
-        if required.is_empty() {
+        let mut required_fields = values.filter_map(Value::as_str).collect();
+        collect_fields(schema, schemas, &mut BTreeSet::new(), &mut required_fields);
+        if required_fields.is_empty() {
             findings
                 .push(Finding::for_path(OPENAPI_FILE, format!("has no schema {name} with fields")));
         }
@@ -61,7 +61,7 @@ fn check_pages(tree: &Tree, schemas: &Value, table: &[(&str, &[&str])]) -> Vec<F
         findings.extend(find_undocumented(
             pages.first().unwrap_or(&OPENAPI_FILE),
             &texts,
-            required,
+            required_fields,
             name,
         ));
     }
@@ -77,10 +77,10 @@ fn find_undocumented(
 ) -> Vec<Finding> {
     let documented: BTreeSet<String> =
         texts.iter().copied().flat_map(code_span_identifiers).collect();
-    let missing = required
+    let missing_fields = required
         .into_iter()
         .filter(|field| !documented.contains(*field) && !COMMON_FIELDS.contains(field));
-    missing.map(|field| Finding::for_path(page, format!("lacks `{field}` of {owner}"))).collect()
+    missing_fields.map(|field| Finding::for_path(page, format!("lacks `{field}` of {owner}"))).collect()
 }
 
 /// Recursively collects the field names in `schema`. `visited` holds the references already
@@ -144,13 +144,13 @@ mod tests {
     }
 
     #[test]
-    fn reports_nested_field_missing_from_code_spans() {
+    fn reports_undocumented_nested_schema_field() {
         let page = "`name` and `steps.send` wait.\n\n```yaml\nwait: 1s\n```\n";
         assert_eq!(messages("Job", page), ["lacks `wait` of Job"]);
     }
 
     #[test]
-    fn reports_missing_enum_value_and_schema() {
+    fn reports_undocumented_enum_value_and_unknown_schema() {
         assert_eq!(messages("Kind", "`http`"), ["lacks `tcp` of Kind"]);
         assert_eq!(messages("Gone", ""), ["has no schema Gone with fields"]);
     }

@@ -32,23 +32,23 @@ pub(super) fn check_channel_fields(tree: &Tree, schemas: &Value) -> Vec<Finding>
         let after_heading = page.split_once(&format!("\n### `{kind}`\n")).unwrap_or_default().1;
         let section = after_heading.split("\n#").next().unwrap_or_default();
         let fields = config["properties"].as_object().into_iter().flatten();
-        let required = fields.map(|(name, _)| name.as_str()).collect();
-        findings.extend(find_undocumented(CHANNELS_PAGE, &[section], required, kind));
+        let required_fields = fields.map(|(name, _)| name.as_str()).collect();
+        findings.extend(find_undocumented(CHANNELS_PAGE, &[section], required_fields, kind));
     }
     findings
 }
 
 pub(super) fn check_webhook_fields(tree: &Tree) -> Vec<Finding> {
     let source = BODY_SOURCES.map(|path| tree.contents(path).unwrap_or_default()).concat();
-    let mut required = BTreeSet::new();
-    collect_struct_fields(&source, BODY_STRUCT, &mut required);
-    if required.is_empty() {
+    let mut required_fields = BTreeSet::new();
+    collect_struct_fields(&source, BODY_STRUCT, &mut required_fields);
+    if required_fields.is_empty() {
         return vec![Finding::for_path(BODY_SOURCES[0], format!("has no struct {BODY_STRUCT}"))];
     }
     find_undocumented(
         WEBHOOKS_PAGE,
         &[tree.contents(WEBHOOKS_PAGE).unwrap_or_default()],
-        required,
+        required_fields,
         BODY_STRUCT,
     )
 }
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_field_documented_only_for_another_kind() {
+    fn reports_field_documented_under_wrong_channel_kind() {
         let kind = |title| json!({"title": title, "properties": {"url": {}}});
         let schemas = json!({"ChannelConfig": {"anyOf": [kind("a"), kind("b"), kind("c")]}});
         let tree =

@@ -47,11 +47,11 @@ pub(in crate::v1) async fn callback(
     headers: HeaderMap,
     Params(params): Params<CallbackParams>,
 ) -> Result<Response, Problem> {
-    let pending = decrypt_sign_in_state(&api, &headers);
-    let is_linking = pending.as_ref().is_some_and(|pending| pending.linking.is_some());
+    let flow_state = decrypt_sign_in_state(&api, &headers);
+    let is_linking = flow_state.as_ref().is_some_and(|flow_state| flow_state.account_to_link.is_some());
     let redirect_path = if is_linking { "/ui/settings" } else { "/ui/" };
 
-    match complete_sign_in(&api, network, &headers, pending, params).await? {
+    match complete_sign_in(&api, network, &headers, flow_state, params).await? {
         Ok(session_cookie) => Ok((session_cookie, Redirect::to(redirect_path)).into_response()),
         Err(reason) => {
             warn!(why = reason, "a sign-in through the provider failed");
@@ -66,25 +66,25 @@ async fn complete_sign_in(
     api: &Api,
     network: Network,
     headers: &HeaderMap,
-    pending: Option<AuthFlowState>,
+    flow_state: Option<AuthFlowState>,
     params: CallbackParams,
 ) -> Result<Result<HeaderMap, String>, Problem> {
     let CallbackParams { state: Some(state), code: Some(code), .. } = params else {
         // Only display known error codes, because an attacker can put arbitrary text in this
         // parameter.
         let error_code = params.error.as_deref();
-        let known =
+        let known_error =
             ERROR_DESCRIPTIONS.iter().find(|(known_code, _)| Some(*known_code) == error_code);
-        let description = known.map_or("it gave no known reason", |(_, description)| description);
+        let description = known_error.map_or("it gave no known reason", |(_, description)| description);
         return Ok(Err(format!("the sign-in provider refused: {description}")));
     };
-    let Some(pending) = pending.filter(|pending| pending.accepts_callback(&state)) else {
+    let Some(flow_state) = flow_state.filter(|flow_state| flow_state.accepts_callback(&state)) else {
         return Ok(Err("this sign-in took too long or began in another browser".to_owned()));
     };
 
     let code_exchange = async {
         let provider = Provider::discover(&api.shared).await?;
-        Ok::<_, oidc::OidcError>((provider.finish_flow(&pending, code).await?, provider.settings))
+        Ok::<_, oidc::OidcError>((provider.finish_flow(&flow_state, code).await?, provider.settings))
     };
     let (claims, settings) = match code_exchange.await {
         Ok(result) => result,
@@ -98,8 +98,8 @@ async fn complete_sign_in(
         return Ok(Err(reason.to_owned()));
     };
     organisations::lock(&mut tx, organisation).await?;
-    let user_to_link = load_user_to_link(&mut tx, pending.linking).await?;
-    if user_to_link.is_none() && pending.linking.is_some() {
+    let user_to_link = load_user_to_link(&mut tx, flow_state.account_to_link).await?;
+    if user_to_link.is_none() && flow_state.account_to_link.is_some() {
         return Ok(Err("the session that asked for this link has ended".to_owned()));
     }
 
@@ -118,7 +118,7 @@ async fn complete_sign_in(
     let outcome = match oidc::sign_in(&mut tx, &attempt, &mut emails).await? {
         Ok(user) => {
             audit::record_sign_in(&mut tx, &user, network, "provider").await?;
-            let pair = issue_tokens(
+            let token_pair = issue_tokens(
                 &mut tx,
                 api,
                 &user,
@@ -126,7 +126,7 @@ async fn complete_sign_in(
                 user_agent(headers),
             )
             .await?;
-            Ok(cookie::set_session(&pair.refresh_token, api.is_https()))
+            Ok(cookie::set_session(&token_pair.refresh_token, api.is_https()))
         }
         Err(rejection) => Err(record_rejection(&mut tx, &attempt, rejection).await?),
     };
@@ -139,9 +139,9 @@ async fn complete_sign_in(
 /// Returns the user who asked to link their account, provided that their session is still active.
 async fn load_user_to_link(
     tx: &mut Tx,
-    linking: Option<(OrganisationId, UserId, SessionId)>,
+    account_to_link: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<Option<User>, Problem> {
-    let Some((organisation, user, session_id)) = linking else { return Ok(None) };
+    let Some((organisation, user, session_id)) = account_to_link else { return Ok(None) };
     let session = login_sessions::validate_session(tx, organisation, user, session_id).await?;
     let account = users::get(tx, organisation, user).await?;
     Ok(if session.is_some() { account } else { None })

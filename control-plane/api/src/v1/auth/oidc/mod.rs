@@ -59,22 +59,22 @@ pub(super) async fn begin(State(api): State<Api>) -> Result<Response, Problem> {
 /// Starts an OIDC sign-in. Returns the state cookie and the provider URL to redirect to.
 pub(in crate::v1) async fn start_sign_in(
     api: &Api,
-    linking: Option<(OrganisationId, UserId, SessionId)>,
+    account_to_link: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<(HeaderMap, String), Problem> {
     let provider = Provider::discover(&api.shared)
         .await
         .map_err(|error| Problem::unavailable(error.to_string()))?;
     let (url, mut state) = provider.start_flow();
-    state.linking = linking;
+    state.account_to_link = account_to_link;
     let state_json = serde_json::to_vec(&state).map_err(Problem::internal)?;
-    let encrypted =
+    let encrypted_state =
         URL_SAFE_NO_PAD.encode(api.shared.keys.encrypt(STATE_ENCRYPTION_CONTEXT, &state_json));
-    Ok((cookie::set_oidc_state(&encrypted, SSO_FLOW_TIMEOUT, api.is_https()), url))
+    Ok((cookie::set_oidc_state(&encrypted_state, SSO_FLOW_TIMEOUT, api.is_https()), url))
 }
 
 /// Decrypts the sign-in state from a callback request's cookie.
 fn decrypt_sign_in_state(api: &Api, headers: &HeaderMap) -> Option<AuthFlowState> {
-    let encrypted = URL_SAFE_NO_PAD.decode(cookie::read_oidc_state(headers)?).ok()?;
-    serde_json::from_slice(&api.shared.keys.decrypt(STATE_ENCRYPTION_CONTEXT, &encrypted).ok()?)
+    let encrypted_state = URL_SAFE_NO_PAD.decode(cookie::read_oidc_state(headers)?).ok()?;
+    serde_json::from_slice(&api.shared.keys.decrypt(STATE_ENCRYPTION_CONTEXT, &encrypted_state).ok()?)
         .ok()
 }

@@ -9,11 +9,11 @@ mod progress;
 mod selection;
 
 use super::pending_check::{NDJSON_CONTENT_TYPE, accepts_ndjson};
-use super::trial::{MINUTE, millis, select_agents};
+use super::trial::{MINUTE, to_time_delta, select_agents};
 use super::{secrets, validate_draft};
 use crate::caller::Editor;
 use crate::input::JsonBody;
-use crate::limits::{MAX_TESTED_MONITORS_PER_MINUTE, TEST_QUEUE_TIMEOUT, TRIAL_GRACE_PERIOD};
+use crate::limits::{MAX_TESTED_MONITORS_PER_MINUTE, TEST_QUEUE_TIMEOUT, TEST_RUN_GRACE_PERIOD};
 use crate::v1::secrets::resolve_ephemeral_secrets;
 use crate::{Api, Problem};
 use axum::Json;
@@ -58,44 +58,44 @@ pub(super) async fn test(
         resolve_ephemeral_secrets(&api, caller, std::mem::take(&mut request.secrets)).await?;
 
     let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let selected = select_monitors(&mut tx, &api, organisation, request).await?;
+    let selected_monitors = select_monitors(&mut tx, &api, organisation, request).await?;
     let now = tx.now().await?;
-    let total = selected.len();
+    let total = selected_monitors.len();
     let recent_count =
-        trials::count_recent_automated(&mut tx, organisation, now - millis(MINUTE)).await?;
+        trials::count_recent_automated_runs(&mut tx, organisation, now - to_time_delta(MINUTE)).await?;
     if recent_count + i64::try_from(total).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE)
         > MAX_TESTED_MONITORS_PER_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
-    trials::delete_expired(&mut tx, organisation, now - millis(MINUTE)).await?;
+    trials::delete_expired(&mut tx, organisation, now - to_time_delta(MINUTE)).await?;
 
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
-    let mut finished = Vec::new();
-    let mut pending = Vec::new();
-    for monitor in selected {
+    let mut finished_monitors = Vec::new();
+    let mut pending_monitors = Vec::new();
+    for monitor in selected_monitors {
         let (item, spec) =
             prepare_for_test(&mut tx, &api, caller, monitor, base_url.as_ref(), &inline_secrets)
                 .await?;
         let Some(spec) = spec else {
-            finished.push(item);
+            finished_monitors.push(item);
             continue;
         };
 
         let (agents, missing_regions) = select_agents(&fleet, &spec);
-        let trial = NewTrial {
+        let test_run = NewTrial {
             organisation_id: organisation,
             id: clock::new_id(),
             requested_by: caller.user,
             requested_at: now,
-            expires_at: now + millis(TEST_QUEUE_TIMEOUT),
-            test: Some((test_id, millis(spec.max_check_duration() + TRIAL_GRACE_PERIOD))),
-            preview: false,
+            expires_at: now + to_time_delta(TEST_QUEUE_TIMEOUT),
+            automated_test: Some((test_id, to_time_delta(spec.max_check_duration() + TEST_RUN_GRACE_PERIOD))),
+            wants_preview: false,
             spec_json: &serde_json::to_string(&spec).map_err(Problem::internal)?,
         };
-        trials::enqueue(&mut tx, &api.shared.keys, &trial, &agents).await?;
-        pending.push(PendingMonitor {
-            id: trial.id,
+        trials::enqueue(&mut tx, &api.shared.keys, &test_run, &agents).await?;
+        pending_monitors.push(PendingMonitor {
+            id: test_run.id,
             item,
             quorum: spec.policy.quorum,
             trace_url: spec.trace_url,
@@ -103,10 +103,10 @@ pub(super) async fn test(
         });
     }
     tx.commit().await?;
-    api.shared.wake.trials.notify_one();
+    api.shared.wake_signals.test_runs.notify_one();
 
     let progress =
-        TestProgress { api: api.clone(), organisation, test_id, total, finished, pending };
+        TestProgress { api: api.clone(), organisation, test_id, total, finished_monitors, pending_monitors };
     Ok(if accepts_ndjson(&headers) {
         ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response()
     } else {
@@ -120,7 +120,7 @@ async fn prepare_for_test(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
-    SelectedMonitor { name, draft, stored }: SelectedMonitor,
+    SelectedMonitor { name, draft, stored_monitor: stored }: SelectedMonitor,
     base_url: Option<&UrlPrefix>, inline_secrets: &NamedSecrets,
 ) -> Result<(TestedMonitor, Option<MonitorSpec>), Problem> {
     let mut item = TestedMonitor {
@@ -135,28 +135,28 @@ async fn prepare_for_test(
         Err(errors) => return Ok((TestedMonitor { errors, ..item }, None)),
     };
 
-    let is_rebased = base_url.is_none_or(|base| retarget_monitor(&mut draft.value, base));
+    let is_retargeted = base_url.is_none_or(|base| retarget_monitor(&mut draft.value, base));
     item.target = redact_target(&draft.value.target);
     let skip_reason = match &draft.value {
         _ if !draft.problems.is_empty() => None,
         spec if !spec.enabled => Some("it is paused"),
         spec if spec.kind == Kind::Heartbeat => Some("it is a job, which reports itself"),
-        _ => (!is_rebased).then_some("none of its requests can move to the base URL"),
+        _ => (!is_retargeted).then_some("none of its requests can move to the base URL"),
     };
     if let Some(reason) = skip_reason {
         return Ok((TestedMonitor { skipped: Some(reason.to_owned()), ..item }, None));
     }
 
-    let stored = stored.as_ref().map(|(id, spec)| (*id, spec));
-    let resolved = match validate_draft(draft, stored.map(|(_, spec)| spec)).into_result(Vec::new())
+    let stored_monitor = stored.as_ref().map(|(id, spec)| (*id, spec));
+    let resolve_result = match validate_draft(draft, stored_monitor.map(|(_, spec)| spec)).into_result(Vec::new())
     {
         Ok(spec) => {
-            secrets::resolve_with_overrides(tx, api, caller, &spec, stored, inline_secrets).await
+            secrets::resolve_with_overrides(tx, api, caller, &spec, stored_monitor, inline_secrets).await
         }
         Err(problems) => Err(Problem::invalid(problems)),
     };
-    Ok(match resolved {
-        Ok(resolved) => (item, Some(resolved.spec)),
+    Ok(match resolve_result {
+        Ok(resolved_spec) => (item, Some(resolved_spec.spec)),
         Err(problem) => {
             let errors =
                 problem.into_field_errors()?.into_iter().map(advice::append_hint).collect();

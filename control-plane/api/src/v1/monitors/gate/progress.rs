@@ -30,8 +30,8 @@ pub(super) struct TestProgress {
     pub(super) test_id: TrialId,
     pub(super) total: usize,
     /// Finished monitors that have not yet been sent to the client.
-    pub(super) finished: Vec<TestedMonitor>,
-    pub(super) pending: Vec<PendingMonitor>,
+    pub(super) finished_monitors: Vec<TestedMonitor>,
+    pub(super) pending_monitors: Vec<PendingMonitor>,
 }
 
 impl TestProgress {
@@ -45,7 +45,7 @@ impl TestProgress {
 
     pub(super) fn into_ndjson_stream(self) -> Body {
         Body::from_stream(stream::try_unfold(self, |mut progress| async move {
-            if progress.finished.is_empty() && progress.pending.is_empty() {
+            if progress.finished_monitors.is_empty() && progress.pending_monitors.is_empty() {
                 return Ok(None);
             }
             let read_error = |_| std::io::Error::other("the answers cannot be read");
@@ -57,15 +57,15 @@ impl TestProgress {
     /// Waits for the next batch of finished monitors. Returns an empty batch after a short timeout.
     async fn next_batch(&mut self) -> Result<TestResult, Problem> {
         let start = clock::monotonic();
-        while self.finished.is_empty() && start.elapsed() < TEST_KEEPALIVE_INTERVAL {
+        while self.finished_monitors.is_empty() && start.elapsed() < TEST_KEEPALIVE_INTERVAL {
             tokio::time::sleep(TEST_POLL_INTERVAL).await;
             let mut tx = self.api.shared.store.read().await?;
             let now = tx.now().await?;
             let pending_ids =
                 trials::list_pending(&mut tx, self.organisation, self.test_id, now).await?;
-            let finished: Vec<_> =
-                self.pending.extract_if(.., |monitor| !pending_ids.contains(&monitor.id)).collect();
-            for PendingMonitor { id, item, quorum, trace_url, missing_regions } in finished {
+            let finished_monitors: Vec<_> =
+                self.pending_monitors.extract_if(.., |monitor| !pending_ids.contains(&monitor.id)).collect();
+            for PendingMonitor { id, item, quorum, trace_url, missing_regions } in finished_monitors {
                 let responses = trials::list_results(&mut tx, self.organisation, id).await?;
                 let check = Some(build_check_response(
                     quorum,
@@ -74,9 +74,9 @@ impl TestProgress {
                     responses,
                     true,
                 ));
-                self.finished.push(TestedMonitor { check, ..item });
+                self.finished_monitors.push(TestedMonitor { check, ..item });
             }
         }
-        Ok(TestResult { total: self.total, items: std::mem::take(&mut self.finished) })
+        Ok(TestResult { total: self.total, items: std::mem::take(&mut self.finished_monitors) })
     }
 }

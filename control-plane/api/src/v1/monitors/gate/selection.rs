@@ -20,7 +20,7 @@ pub(super) struct SelectedMonitor {
     /// The parsed specification, which may contain placeholders instead of secrets.
     pub(super) draft: Result<Draft<MonitorSpec>, Vec<FieldProblem>>,
     /// The ID and decrypted specification of the stored monitor with the same name, if any.
-    pub(super) stored: Option<(MonitorId, MonitorSpec)>,
+    pub(super) stored_monitor: Option<(MonitorId, MonitorSpec)>,
 }
 
 /// Resolves the request's names, labels and inline specifications to a list of monitors.
@@ -32,14 +32,14 @@ pub(super) async fn select_monitors(
     organisation: OrganisationId,
     request: NewTest,
 ) -> Result<Vec<SelectedMonitor>, Problem> {
-    let too_many = |field| {
+    let too_many_error = |field| {
         Problem::invalid_field(field, format!("must give at most {MAX_TESTED_MONITORS} monitors"))
     };
     if request.monitors.len() + request.specs.len() > MAX_TESTED_MONITORS {
-        return Err(too_many("monitors"));
+        return Err(too_many_error("monitors"));
     }
 
-    let mut by_name = BTreeMap::new();
+    let mut monitors_by_name = BTreeMap::new();
     for (index, name) in request.monitors.iter().enumerate() {
         let unknown_monitor = || {
             Problem::invalid_field(
@@ -49,7 +49,7 @@ pub(super) async fn select_monitors(
         };
         let monitor =
             find_by_name_or_id(tx, organisation, name).await?.ok_or_else(unknown_monitor)?;
-        by_name.insert(monitor.spec.name.clone(), monitor);
+        monitors_by_name.insert(monitor.spec.name.clone(), monitor);
     }
 
     if !request.labels.is_empty() {
@@ -60,17 +60,17 @@ pub(super) async fn select_monitors(
         let filter = Filter { labels: labels.collect(), ..Filter::default() };
         let limit = i64::try_from(MAX_TESTED_MONITORS + 1).unwrap_or(i64::MAX);
         let page = monitor_search::list_page(tx, organisation, &filter, "", limit).await?;
-        by_name.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
+        monitors_by_name.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
     }
 
     let decrypt_spec = |monitor: &Monitor| {
         Some((monitor.id, monitor.decrypt_spec(&api.shared.keys, organisation).ok()?))
     };
-    let mut selected = Vec::new();
-    for (name, monitor) in by_name {
-        let stored = decrypt_spec(&monitor);
+    let mut selected_monitors = Vec::new();
+    for (name, monitor) in monitors_by_name {
+        let stored_monitor = decrypt_spec(&monitor);
         let draft = Draft { value: monitor.spec, problems: Vec::new() };
-        selected.push(SelectedMonitor { name, draft: Ok(draft), stored });
+        selected_monitors.push(SelectedMonitor { name, draft: Ok(draft), stored_monitor });
     }
 
     for (index, spec) in request.specs.into_iter().enumerate() {
@@ -78,22 +78,22 @@ pub(super) async fn select_monitors(
             return Err(Problem::invalid_field(format!("specs[{index}]"), "must be an object"));
         }
         let name = truncate_name(spec["name"].as_str().unwrap_or_default());
-        let stored =
+        let stored_monitor =
             find_by_name_or_id(tx, organisation, &name).await?.as_ref().and_then(decrypt_spec);
         let draft = match JsonBody(spec.to_string().into()).parse_create(&returned::MONITOR) {
             Ok(draft) => Ok(draft),
             Err(problem) => Err(problem.into_field_errors()?),
         };
-        selected.push(SelectedMonitor { name, draft, stored });
+        selected_monitors.push(SelectedMonitor { name, draft, stored_monitor });
     }
 
-    match selected.len() {
+    match selected_monitors.len() {
         0 => Err(Problem::invalid_field(
             "labels",
             "must match a monitor, or give `monitors` or `specs`",
         )),
-        count if count > MAX_TESTED_MONITORS => Err(too_many("labels")),
-        _ => Ok(selected),
+        count if count > MAX_TESTED_MONITORS => Err(too_many_error("labels")),
+        _ => Ok(selected_monitors),
     }
 }
 
