@@ -85,7 +85,8 @@ mod tests {
         {
             assert!(known_addresses.update(vec![gateway.to_owned()], None));
             assert!(!known_addresses.update(vec![gateway.to_owned()], None));
-            known_addresses = serde_json::from_str(&serde_json::to_string(&known_addresses).unwrap()).unwrap();
+            known_addresses =
+                serde_json::from_str(&serde_json::to_string(&known_addresses).unwrap()).unwrap();
             assert_eq!(
                 known_addresses.routes(agent_id, Transport::Auto).all(),
                 expected.map(Route::from_address)

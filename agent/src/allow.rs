@@ -28,7 +28,8 @@ pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
     let display_path = path.display();
     let error_context = || format!("cannot edit {display_path}, which usually needs root");
     let text = std::fs::read_to_string(path).with_context(error_context)?;
-    let updated_text = new_networks.iter().try_fold(text, |text, network| add_network(text, network));
+    let updated_text =
+        new_networks.iter().try_fold(text, |text, network| add_network(text, network));
     let updated_text =
         updated_text.with_context(|| format!("edit `[egress] allow` in {display_path} by hand"))?;
     // Write in place to preserve the file's owner and permissions.
@@ -96,7 +97,8 @@ mod tests {
     #[test]
     fn allow_command_leaves_config_unchanged_on_invalid_input() {
         assert!(run_allow("", &[""]).0.is_err());
-        for (original_text, network) in [("", "db.internal"), ("", "\"]"), ("not TOML", "10.0.0.1")] {
+        for (original_text, network) in [("", "db.internal"), ("", "\"]"), ("not TOML", "10.0.0.1")]
+        {
             let (result, text) = run_allow(original_text, &["10.0.0.2", network]);
             assert!(result.is_err(), "{network}");
             assert_eq!(text, original_text);

@@ -45,7 +45,8 @@ pub async fn run<P: Prober>(
     )?;
 
     let (inputs_tx, inputs) = mpsc::channel(limits::ENGINE_QUEUE_CAPACITY);
-    let assignments_version = restore_cached_assignments(config, &enrolment, boot_id, &inputs_tx).await;
+    let assignments_version =
+        restore_cached_assignments(config, &enrolment, boot_id, &inputs_tx).await;
     let engine = Engine::new(
         engine::EngineContext {
             state_dir: config.state_dir.clone(),

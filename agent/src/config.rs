@@ -170,7 +170,8 @@ impl Config {
         let merged_layers = merge_layers::<Self>(file_name, file, &overrides);
         let mut config = merged_layers.settings;
         config.link.environment = proxies;
-        let mut problems: Vec<_> = merged_layers.problems.into_iter().map(ConfigError::from).collect();
+        let mut problems: Vec<_> =
+            merged_layers.problems.into_iter().map(ConfigError::from).collect();
         config.server.listen = config.server.listen.trim().to_owned();
         if let Some(port) = port {
             problems.extend(config.set_port(&port).err());

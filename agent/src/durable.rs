@@ -86,7 +86,11 @@ mod tests {
         assert!(read(&path, 2).is_err(), "over the limit");
         let mode = |path: &Path| path.metadata().expect("there").permissions().mode() & 0o777;
         assert_eq!((mode(&path), mode(&nested_dir)), (0o600, 0o700));
-        assert_eq!(std::fs::read_dir(&nested_dir).expect("listed").count(), 1, "nothing left beside");
+        assert_eq!(
+            std::fs::read_dir(&nested_dir).expect("listed").count(),
+            1,
+            "nothing left beside"
+        );
     }
 
     #[test]

@@ -75,15 +75,18 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
     let AgentKey { agent_id, signing_key } = key;
     let is_rotated = agent_id != fingerprint(&signing_key);
     let routes = KnownAddresses::from_token(&token).routes(agent_id, config.link.transport);
-    let connector =
-        Connector { key: signing_key, pinned_keys: pinned_keys(&token), settings: config.link.clone() };
+    let connector = Connector {
+        key: signing_key,
+        pinned_keys: pinned_keys(&token),
+        settings: config.link.clone(),
+    };
     let connect = || connector.connect(routes.attempts(clock::boot_ms()), None);
 
     let matches_token = |key: &VerifyingKey| hex::encode(key) == token.assignment_key;
     // If the keys differ, the token is only for the same control plane if that control plane
     // recognises this agent.
-    let has_different_keys =
-        existing_enrolment.is_some_and(|enrolment| !enrolment.assignment_keys.iter().any(matches_token));
+    let has_different_keys = existing_enrolment
+        .is_some_and(|enrolment| !enrolment.assignment_keys.iter().any(matches_token));
     let status_request = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
     // Registering an unknown rotated key would create a second agent with a different ID.
     if (has_different_keys || is_rotated)

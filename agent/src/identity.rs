@@ -163,8 +163,13 @@ pub fn save_changes(
     };
     let Some(stored_enrolment) = stored_enrolment.filter(is_same) else { return Ok(false) };
 
-    let address_source = if new_enrolment.addresses == old_enrolment.addresses { &stored_enrolment } else { new_enrolment };
-    let mut assignment_keys: Vec<String> = new_enrolment.assignment_keys.iter().map(hex::encode).collect();
+    let address_source = if new_enrolment.addresses == old_enrolment.addresses {
+        &stored_enrolment
+    } else {
+        new_enrolment
+    };
+    let mut assignment_keys: Vec<String> =
+        new_enrolment.assignment_keys.iter().map(hex::encode).collect();
     let record = Enrollment {
         addresses: address_source.addresses.clone(),
         link_keys: new_enrolment.pinned_keys.iter().map(hex::encode).collect(),

@@ -126,6 +126,9 @@ mod tests {
         assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&original_key));
         AgentKey::promote_next(dir.path()).expect("renamed");
         assert_eq!(AgentKey::load(dir.path()).expect("readable").as_ref(), Some(&next_key));
-        assert_eq!((next_key.agent_id, next_key.signing_key == original_key.signing_key), (original_key.agent_id, false));
+        assert_eq!(
+            (next_key.agent_id, next_key.signing_key == original_key.signing_key),
+            (original_key.agent_id, false)
+        );
     }
 }

@@ -103,7 +103,8 @@ fn counter(registry: &Registry, name: &str, help: &str) -> IntCounter {
 fn counter_vec(
     registry: &Registry,
     name: &str,
-    label: &str, values: &[&str],
+    label: &str,
+    values: &[&str],
     help: &str,
 ) -> IntCounterVec {
     let metric = register(registry, IntCounterVec::new(Opts::new(name, help), &[label]));
@@ -118,7 +119,8 @@ fn gauge(registry: &Registry, name: &str, help: &str) -> IntGauge {
 fn gauge_vec(
     registry: &Registry,
     name: &str,
-    label: &str, values: &[&str],
+    label: &str,
+    values: &[&str],
     help: &str,
 ) -> IntGaugeVec {
     let metric = register(registry, IntGaugeVec::new(Opts::new(name, help), &[label]));
@@ -163,7 +165,8 @@ impl Metrics {
             missed_slots_total: counter_vec(
                 r,
                 "agent_missed_slots_total",
-                "reason", &label_values(MissedReason::VARIANTS, MissedReason::as_str),
+                "reason",
+                &label_values(MissedReason::VARIANTS, MissedReason::as_str),
                 "Slots without a result.",
             ),
             missed_slots_dropped_total: counter(
@@ -185,7 +188,8 @@ impl Metrics {
             confirmation_requests_total: counter_vec(
                 r,
                 "agent_burst_orders_total",
-                "result", &confirmation_results,
+                "result",
+                &confirmation_results,
                 "Requests for confirmation checks, by result.",
             ),
             link_up: gauge(r, "agent_link_up", "1 while a session is established."),
@@ -242,13 +246,15 @@ impl SpoolMetrics {
             batches_sealed_total: counter_vec(
                 registry,
                 "agent_batches_sealed_total",
-                "lane", &lanes,
+                "lane",
+                &lanes,
                 "Batches made durable.",
             ),
             batches_acknowledged_total: counter_vec(
                 registry,
                 "agent_batches_acknowledged_total",
-                "lane", &lanes,
+                "lane",
+                &lanes,
                 "Batches stored.",
             ),
             results_rejected_total: counter(
@@ -259,14 +265,16 @@ impl SpoolMetrics {
             results_dropped_total: counter_vec(
                 registry,
                 "agent_results_folded_total",
-                "kind", &[DROPPED_SUCCESS, DROPPED_FAILURE, DROPPED_BUFFER_FULL],
+                "kind",
+                &[DROPPED_SUCCESS, DROPPED_FAILURE, DROPPED_BUFFER_FULL],
                 "Results replaced by counts to stay within the spool's limits.",
             ),
             bytes: gauge(registry, "agent_spool_bytes", "Bytes of the spool's segment files."),
             batches: gauge_vec(
                 registry,
                 "agent_spool_batches",
-                "lane", &lanes,
+                "lane",
+                &lanes,
                 "Batches that wait, by lane.",
             ),
             corrupt_records_total: counter(

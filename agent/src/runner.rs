@@ -133,7 +133,8 @@ impl<P: Prober> Runner<P> {
         tokio::spawn(async move {
             let started_at = ClockReading::now();
             queue_timer.mark_polled(started_at.monotonic);
-            let observation = run_check(&*prober, &due_check.check, due_check.slot, due_check.confirmation).await;
+            let observation =
+                run_check(&*prober, &due_check.check, due_check.slot, due_check.confirmation).await;
             let ended_at = ClockReading::now();
             let outcome = observation.outcome;
             metrics.observe(
@@ -160,7 +161,13 @@ impl<P: Prober> Runner<P> {
             let row = rows::build_row(timing, observation, due_check.check.trace_seed());
             let encoded_len = row.encoded_len();
             let undated = offset_us.is_none();
-            permit.send(CompletedCheck { ticket: due_check.ticket, outcome, row, encoded_len, undated });
+            permit.send(CompletedCheck {
+                ticket: due_check.ticket,
+                outcome,
+                row,
+                encoded_len,
+                undated,
+            });
         });
     }
 }

@@ -137,7 +137,8 @@ fn print_preview(preview: &Preview) {
             print::line(&format!("{}: {}", header.name, header.value));
         }
         print::line("");
-        let hidden_body_message = "Only admins see the body, because the check uses a stored secret.";
+        let hidden_body_message =
+            "Only admins see the body, because the check uses a stored secret.";
         response.body.as_deref().unwrap_or(hidden_body_message).lines().for_each(print::line);
         if response.truncated {
             print::line("The body is longer.");

@@ -45,9 +45,11 @@ impl Environment {
             let requested_url = parse_base_url("HYPERVERGE_URL", url)?;
             let session_url = client.base_url().to_owned();
             if Url::parse(&requested_url) != Url::parse(&session_url) {
-                return Err(
-                    ClientError::ControlPlaneMismatch { wanted: requested_url, signed_in: session_url }.into()
-                );
+                return Err(ClientError::ControlPlaneMismatch {
+                    wanted: requested_url,
+                    signed_in: session_url,
+                }
+                .into());
             }
         }
         Ok(client)

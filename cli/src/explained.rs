@@ -15,7 +15,10 @@ pub(crate) fn print_region_states(count: &VoteCount, indent: &str) {
 
 /// Prints the extra checks that were run to confirm a failure, and the reasons for any that were
 /// skipped.
-pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped_confirmations: &[SkippedConfirmation]) {
+pub(crate) fn print_confirmations(
+    rounds: &[ConfirmationRound],
+    skipped_confirmations: &[SkippedConfirmation],
+) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
         let reason = if *is_recheck {
             "to see whether it still fails".to_owned()
@@ -143,7 +146,8 @@ fn format_delivery(delivery: &ExplainedDelivery, group: Option<&ExplainedGroup>)
         format!(" {}", delivery.recipient)
     };
     let primary_incident_name = group.map_or("a group", |group| &group.lead.name);
-    let via_group = display_or_empty(&delivery.through.map(|_| format!(" (through {primary_incident_name})")));
+    let via_group =
+        display_or_empty(&delivery.through.map(|_| format!(" (through {primary_incident_name})")));
     let attempts = match delivery.attempts {
         1 => "1 attempt".to_owned(),
         count => format!("{count} attempts"),

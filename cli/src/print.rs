@@ -190,7 +190,11 @@ mod tests {
         for control in ('\0'..='\u{9f}').filter(|c| c.is_control()).chain(BIDI_CONTROLS) {
             let short_text = format!("é{control}2J");
             let long_text = "word ".repeat(40);
-            let texts = [short_text.clone(), format!("a\n{short_text}"), format!("{long_text}{short_text}")];
+            let texts = [
+                short_text.clone(),
+                format!("a\n{short_text}"),
+                format!("{long_text}{short_text}"),
+            ];
             let value = json!({ short_text: texts });
             let json = to_escaped_json(&value);
             let yaml = to_yaml(&value);

@@ -131,7 +131,8 @@ impl App {
             upkeep::scrub_at_startup(&store).await;
         }
         let lacks_console = roles.contains(Role::Api) && CONSOLE_FILES.is_empty();
-        if let Some(advice) = startup::incomplete_build_warning(lacks_console, !can_scrub_database) {
+        if let Some(advice) = startup::incomplete_build_warning(lacks_console, !can_scrub_database)
+        {
             info!("{advice}");
         }
 

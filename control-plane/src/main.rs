@@ -224,8 +224,7 @@ async fn handle_shutdown_signals(
 async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let roles = Roles::new(roles);
     let config = startup::load_for_startup(source.source()?, &roles)?;
-    if let Some(warning) =
-        rotation::check_keys(&config.settings, roles.signs_assignments()).await?
+    if let Some(warning) = rotation::check_keys(&config.settings, roles.signs_assignments()).await?
     {
         writeln!(std::io::stderr(), "warning: {warning}").context("standard error")?;
     }

@@ -66,7 +66,8 @@ pub async fn link_sso_account(
 ) -> Result<Vec<String>> {
     let mut tx = store.begin().await?;
     let user = load_user_for_update(&mut tx, email).await?;
-    let has_provider = methods::has_sso_provider(&mut tx, &settings.oidc, user.organisation).await?;
+    let has_provider =
+        methods::has_sso_provider(&mut tx, &settings.oidc, user.organisation).await?;
     ensure!(has_provider, "`[oidc]` names no provider for the organisation of {}", user.email);
 
     let author = Author::host_command(user.organisation);

@@ -84,7 +84,10 @@ impl ConfigReloader {
         let needs_restart = changed_keys(&settings, &new_config.settings).join(", ");
         let old_certificate = std::mem::replace(&mut self.certificate, new_config.certificate);
         self.publish_certificate(tls);
-        if old_certificate.zip(self.certificate.as_ref()).is_some_and(|(old, new)| old.differs_from(new)) {
+        if old_certificate
+            .zip(self.certificate.as_ref())
+            .is_some_and(|(old, new)| old.differs_from(new))
+        {
             info!("{CERTIFICATE_RENEWED_MESSAGE}");
         }
 
@@ -105,8 +108,10 @@ fn keep_startup_settings(old: &Settings, mut new: Settings) -> Settings {
     // New database credentials don't require a restart, because the store reloads them on demand.
     let [old_servers, new_servers] =
         [old, &new].map(|settings| postgres_urls::parse_servers(settings.database.url.expose()));
-    let is_same_database =
-        old_servers.ok().zip(new_servers.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
+    let is_same_database = old_servers
+        .ok()
+        .zip(new_servers.ok())
+        .is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
     if old.sqlite_file().is_some() || !is_same_database {
         new.database.clone_from(&old.database);
     }

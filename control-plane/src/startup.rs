@@ -84,7 +84,10 @@ pub fn load_for_startup(
         }
         problems.extend(addresses.into_iter().filter_map(|(key, listen)| {
             let message = format!("{key} {listen}: {}", bind_error(listen)?);
-            Some(StartupError::HostEnvironment { origin: sources.location(key).to_owned(), rule: message })
+            Some(StartupError::HostEnvironment {
+                origin: sources.location(key).to_owned(),
+                rule: message,
+            })
         }));
         problems.extend(check_database_dir(settings, sources));
         problems

@@ -25,7 +25,8 @@ pub fn to_slug(text: String) -> String {
     }
     let lowercase_text = text.to_ascii_lowercase();
     let is_separator = |c: char| c.is_whitespace() || "-_.".contains(c);
-    let words: Vec<&str> = lowercase_text.split(is_separator).filter(|word| !word.is_empty()).collect();
+    let words: Vec<&str> =
+        lowercase_text.split(is_separator).filter(|word| !word.is_empty()).collect();
     let slug = words.join("-");
     if is_slug(&slug) { slug } else { text.trim().to_owned() }
 }

@@ -217,7 +217,11 @@ fn lookup_mut<'a>(table: &'a mut Table, key: &str) -> Option<&'a mut Value> {
     }
 }
 
-fn ensure_known_key(key: &str, known_keys: &[String], source_name: &str) -> Result<(), SettingsError> {
+fn ensure_known_key(
+    key: &str,
+    known_keys: &[String],
+    source_name: &str,
+) -> Result<(), SettingsError> {
     if known_keys.iter().any(|candidate| candidate == key) {
         return Ok(());
     }

@@ -87,9 +87,16 @@ impl Batcher {
     }
 
     /// Adds the result of a completed check. `encoded_len` is the row's size on the wire.
-    pub fn handle_row(&mut self, row: ResultRow, encoded_len: usize, clock_unsynced: bool, boot_ms: i64) {
+    pub fn handle_row(
+        &mut self,
+        row: ResultRow,
+        encoded_len: usize,
+        clock_unsynced: bool,
+        boot_ms: i64,
+    ) {
         let bytes = encoded_len + ROW_OVERHEAD_BYTES;
-        let is_full = self.rows.len() >= MAX_BATCH_ROWS || self.rows_bytes + bytes > MAX_BATCH_BYTES;
+        let is_full =
+            self.rows.len() >= MAX_BATCH_ROWS || self.rows_bytes + bytes > MAX_BATCH_BYTES;
         if is_full || (clock_unsynced != self.clock_unsynced && !self.rows.is_empty()) {
             self.finish_draft();
         }
@@ -168,13 +175,17 @@ impl Batcher {
         self.finish_draft();
         while !self.missed_ranges.is_empty() {
             let missed_ranges = self.missed_ranges.take(MAX_MISSED_RANGES_PER_BATCH);
-            match self.ready_drafts.back_mut().filter(|last| last.has_room_for(missed_ranges.len())) {
+            match self.ready_drafts.back_mut().filter(|last| last.has_room_for(missed_ranges.len()))
+            {
                 Some(last) => last.missed_ranges = missed_ranges,
-                None => self.ready_drafts.push_back(DraftBatch { missed_ranges, ..DraftBatch::default() }),
+                None => self
+                    .ready_drafts
+                    .push_back(DraftBatch { missed_ranges, ..DraftBatch::default() }),
             }
         }
 
-        if complete_through_ms.is_some() && self.ready_drafts.back().is_none_or(|last| last.clock_unsynced)
+        if complete_through_ms.is_some()
+            && self.ready_drafts.back().is_none_or(|last| last.clock_unsynced)
         {
             self.ready_drafts.push_back(DraftBatch::default());
         }
@@ -273,7 +284,10 @@ mod tests {
         let slots: Vec<i64> =
             retried_drafts.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
         assert_eq!(slots, rows.collect::<Vec<_>>());
-        assert_eq!(retried_drafts.iter().flat_map(|draft| &draft.missed_ranges).collect::<Vec<_>>(), [&missed]);
+        assert_eq!(
+            retried_drafts.iter().flat_map(|draft| &draft.missed_ranges).collect::<Vec<_>>(),
+            [&missed]
+        );
     }
 
     #[test]

@@ -146,7 +146,11 @@ mod tests {
         clock.handle_sample(10 * SECOND, 10 * SECOND + 2_000, 1_010_001);
         let best_estimate = clock.to_control_plane_us(10 * SECOND);
         clock.handle_sample(20 * SECOND, 20 * SECOND + 900_000, 1_020_100);
-        assert_eq!(clock.to_control_plane_us(10 * SECOND), best_estimate, "a slow answer changes nothing");
+        assert_eq!(
+            clock.to_control_plane_us(10 * SECOND),
+            best_estimate,
+            "a slow answer changes nothing"
+        );
     }
 
     #[test]

@@ -146,7 +146,10 @@ mod tests {
         assert_eq!(ranges.len(), 4);
         let oldest_ranges = ranges.take(3);
         assert_eq!(
-            oldest_ranges.iter().map(|range| (range.monitor, range.first_slot, range.last_slot)).collect::<Vec<_>>(),
+            oldest_ranges
+                .iter()
+                .map(|range| (range.monitor, range.first_slot, range.last_slot))
+                .collect::<Vec<_>>(),
             [(b, 1, 3), (a, 1, 3), (b, 7, 7)]
         );
         assert_eq!(ranges.take(9).len(), 1);

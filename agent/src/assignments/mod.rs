@@ -211,7 +211,11 @@ impl AssignmentAssembler {
     }
 
     fn try_finish(&mut self) -> Result<Option<AssembledSet>, AssignmentSetError> {
-        if !self.partial_set.as_ref().is_some_and(|pending| pending.parts.iter().all(Option::is_some)) {
+        if !self
+            .partial_set
+            .as_ref()
+            .is_some_and(|pending| pending.parts.iter().all(Option::is_some))
+        {
             return Ok(None);
         }
         let Some(PartialSet { manifest, set, parts }) = self.partial_set.take() else {

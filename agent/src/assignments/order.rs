@@ -64,7 +64,14 @@ pub(super) fn verify_test_run(
     let order: TrialOrder = verify_and_decode(Purpose::TrialOrder, envelope, keys)?;
     check_recipient(&order.agent_id, agent)?;
     let TrialOrder { trial_id, region, spec_json, traceparent, expires_ms, preview, .. } = order;
-    Ok(TestRunRequest { id: parse_uuid(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
+    Ok(TestRunRequest {
+        id: parse_uuid(&trial_id)?,
+        region,
+        spec_json,
+        traceparent,
+        expires_ms,
+        preview,
+    })
 }
 
 /// Decodes a traceroute request, verifying that it was signed for `agent` by one of `keys`.

@@ -77,7 +77,11 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError + '_ {
 ///
 /// After a crash between the two writes, the saved age belongs to an older version and is ignored,
 /// so the new assignments get their full lifetime.
-pub fn save(state_dir: &Path, assembled: &AssembledSet, age: &AssignmentsAge) -> Result<(), StoreError> {
+pub fn save(
+    state_dir: &Path,
+    assembled: &AssembledSet,
+    age: &AssignmentsAge,
+) -> Result<(), StoreError> {
     let dir = cache_dir(state_dir);
     durable::create_private_dir(&dir).map_err(file_error(&dir))?;
 
@@ -129,7 +133,8 @@ pub fn load(
 
     let path = age_path(state_dir);
     let age_json = durable::read(&path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(&path))?;
-    let saved_age: Option<AssignmentsAge> = age_json.and_then(|json| serde_json::from_slice(&json).ok());
+    let saved_age: Option<AssignmentsAge> =
+        age_json.and_then(|json| serde_json::from_slice(&json).ok());
     // A missing age means that the agent crashed just after saving the assignments, so treat them
     // as new.
     let age = match saved_age.filter(|age| age.version == set.version) {
@@ -139,7 +144,10 @@ pub fn load(
     Ok(Some((set, age)))
 }
 
-fn decode(mut bytes: Bytes, mut assembler: AssignmentAssembler) -> Result<VerifiedAssignmentSet, StoreError> {
+fn decode(
+    mut bytes: Bytes,
+    mut assembler: AssignmentAssembler,
+) -> Result<VerifiedAssignmentSet, StoreError> {
     while bytes.len() >= frame::PREFIX_BYTES {
         let length = frame::length([bytes[0], bytes[1], bytes[2], bytes[3]])
             .map_err(|_| StoreError::Corrupt)?;

@@ -128,8 +128,11 @@ impl<P: Prober> Engine<P> {
             .for_each(|offset_us| prober.set_clock_offset(offset_us));
         // The resume state is in control plane time, so it can't be used until the clock is
         // synchronised.
-        let resume_state =
-            if control_clock.is_synced() { context.resume_state.clone() } else { ResumeState::default() };
+        let resume_state = if control_clock.is_synced() {
+            context.resume_state.clone()
+        } else {
+            ResumeState::default()
+        };
         Self {
             runner: Runner::new(prober.clone(), results_tx, context.metrics.clone()),
             prober,
@@ -234,12 +237,14 @@ impl<P: Prober> Engine<P> {
 
     fn sleep_duration(&self, now: Now, has_waiting_checks: bool) -> Duration {
         let next_wakeup = if has_waiting_checks { None } else { self.schedule.next_wakeup() };
-        let until_next_check_ms = next_wakeup.map_or(i64::MAX, |at| at.saturating_sub(now.control_ms));
+        let until_next_check_ms =
+            next_wakeup.map_or(i64::MAX, |at| at.saturating_sub(now.control_ms));
         let until_flush_ms = match self.pending_spool_write {
             Some(_) => i64::MAX,
             None => self.batcher.next_seal_ms().saturating_sub(now.boot_ms),
         };
-        let wait_us = until_next_check_ms.min(until_flush_ms).clamp(0, limits::MAX_ENGINE_SLEEP_MS) * 1_000;
+        let wait_us =
+            until_next_check_ms.min(until_flush_ms).clamp(0, limits::MAX_ENGINE_SLEEP_MS) * 1_000;
         // Subtract the time elapsed since `now`, which was rounded down to milliseconds.
         let elapsed_us = self.now_us() - now.control_ms.saturating_mul(1_000);
         Duration::from_micros(wait_us.saturating_sub(elapsed_us).max(0).unsigned_abs())
@@ -305,7 +310,8 @@ impl<P: Prober> Engine<P> {
         }
 
         let is_synced = self.clock.is_synced();
-        let complete_through_ms = if is_synced { self.schedule.complete_through(now.control_ms) } else { None };
+        let complete_through_ms =
+            if is_synced { self.schedule.complete_through(now.control_ms) } else { None };
         let dropped_slots = self.batcher.take_dropped_count();
         self.context.metrics.missed_slots_dropped_total.inc_by(dropped_slots);
         let drafts = self.batcher.take(complete_through_ms, now.boot_ms);
@@ -313,9 +319,13 @@ impl<P: Prober> Engine<P> {
             return;
         }
 
-        let assignments_version = self.active_assignments.as_ref().map_or(0, |(set, _)| set.version);
-        let request =
-            SealRequest { drafts, assignments_version, now_ms: is_synced.then_some(now.control_ms) };
+        let assignments_version =
+            self.active_assignments.as_ref().map_or(0, |(set, _)| set.version);
+        let request = SealRequest {
+            drafts,
+            assignments_version,
+            now_ms: is_synced.then_some(now.control_ms),
+        };
         match self.context.spool.seal(request) {
             Ok(reply) => self.pending_spool_write = Some(reply),
             // The spool thread is busy, so retry later.

@@ -157,7 +157,11 @@ pub(super) fn prepare<P: Prober>(
 impl<P: Prober> Engine<P> {
     /// Starts preparing new assignments. If earlier assignments are still being prepared, queues
     /// the new ones instead, replacing any that are already queued.
-    pub(super) fn handle_assignment_set(&mut self, set: Arc<VerifiedAssignmentSet>, age: AssignmentsAge) {
+    pub(super) fn handle_assignment_set(
+        &mut self,
+        set: Arc<VerifiedAssignmentSet>,
+        age: AssignmentsAge,
+    ) {
         self.context.status.link().region.clone_from(&set.region);
         if self.prepare_task.is_some() {
             self.queued_assignments = Some((set, age));
@@ -169,7 +173,10 @@ impl<P: Prober> Engine<P> {
     }
 
     /// Applies the prepared assignments, then starts preparing the queued assignments, if any.
-    pub(super) fn handle_assignments_prepared(&mut self, prepared_assignments: Option<Box<PreparedAssignments<P>>>) {
+    pub(super) fn handle_assignments_prepared(
+        &mut self,
+        prepared_assignments: Option<Box<PreparedAssignments<P>>>,
+    ) {
         self.prepare_task = None;
         if let Some(ready) = prepared_assignments {
             let PreparedAssignments { active_assignments, age, checks } = *ready;

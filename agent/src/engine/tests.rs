@@ -147,5 +147,8 @@ async fn checks_keep_running_while_many_new_monitors_are_loaded() {
     );
     let prepare_counts = prober.prepare_counts.lock().expect("notes");
     assert_eq!(prepare_counts.len() as u128, NEW_MONITOR_COUNT + 1);
-    assert!(prepare_counts.values().all(|count| *count == 1), "what stays is kept: {prepare_counts:?}");
+    assert!(
+        prepare_counts.values().all(|count| *count == 1),
+        "what stays is kept: {prepare_counts:?}"
+    );
 }

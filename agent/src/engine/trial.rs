@@ -16,7 +16,11 @@ use tracing::warn;
 impl<P: Prober> Engine<P> {
     /// Starts a test run. If too many are already running, the request is dropped and the control
     /// plane reports that it got no response.
-    pub(super) fn handle_test_run(&mut self, test_run: TestRunRequest, reply_tx: mpsc::Sender<Body>) {
+    pub(super) fn handle_test_run(
+        &mut self,
+        test_run: TestRunRequest,
+        reply_tx: mpsc::Sender<Body>,
+    ) {
         let TestRunRequest { id, region, spec_json, traceparent, expires_ms, preview } = test_run;
         if self.clock.is_synced() && self.now().control_ms >= expires_ms {
             return;

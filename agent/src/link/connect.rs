@@ -110,7 +110,11 @@ pub struct Connector {
 impl Connector {
     /// Creates a connector that authenticates with `key` and trusts the enrolment's pinned keys.
     pub fn new(config: &Config, key: AgentKey, enrolment: &ActiveEnrollment) -> Self {
-        Self { key: key.signing_key, pinned_keys: enrolment.pinned_keys.clone(), settings: config.link.clone() }
+        Self {
+            key: key.signing_key,
+            pinned_keys: enrolment.pinned_keys.clone(),
+            settings: config.link.clone(),
+        }
     }
 
     /// Races `attempts` and returns the first link to connect. QUIC attempts skip `excluded_peer`.

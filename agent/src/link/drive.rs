@@ -84,7 +84,9 @@ impl LinkTask {
             let is_send_queue_full = self.drain_effects(conn).await?;
             let unacked_count = self.update_unacked_count();
             if let Some(deadline_ms) = shutdown_deadline_ms {
-                if unacked_count == 0 || clock::boot_ms() >= deadline_ms || !self.session.is_established()
+                if unacked_count == 0
+                    || clock::boot_ms() >= deadline_ms
+                    || !self.session.is_established()
                 {
                     let goodbye = Goodbye { reason: "stopped".to_owned() };
                     let _result = conn.send(agent_frame::Body::Goodbye(goodbye));
@@ -94,12 +96,16 @@ impl LinkTask {
                 let stall = conn.detect_stall();
                 self.update_route_search(
                     &mut search,
-                    &conn.route, conn.transport.peer_addr(),
+                    &conn.route,
+                    conn.transport.peer_addr(),
                     stall,
                 );
             }
 
-            match self.next_wakeup(conn, &mut search, stop, shutdown_deadline_ms, is_send_queue_full).await {
+            match self
+                .next_wakeup(conn, &mut search, stop, shutdown_deadline_ms, is_send_queue_full)
+                .await
+            {
                 Wakeup::Frame(frame) => {
                     let (frame, received_us) = frame.ok_or(LinkIoError::Closed)?;
                     self.frame_received_us = received_us;
@@ -137,7 +143,8 @@ impl LinkTask {
     ) -> Wakeup {
         let now = clock::boot_ms();
         let wakeup_ms = self.session.next_wakeup(now).into_iter().chain(shutdown_deadline_ms).min();
-        let wait = wakeup_ms.map_or(MAX_SLEEP_MS, |at| at.saturating_sub(now)).clamp(0, MAX_SLEEP_MS);
+        let wait =
+            wakeup_ms.map_or(MAX_SLEEP_MS, |at| at.saturating_sub(now)).clamp(0, MAX_SLEEP_MS);
         let wait = Duration::from_millis(wait.unsigned_abs());
         tokio::select! {
             frame = conn.incoming.recv() => Wakeup::Frame(frame),
@@ -171,7 +178,8 @@ impl LinkTask {
 
     /// Publishes the number of unacknowledged batches to the agent's status, and returns it.
     pub(super) fn update_unacked_count(&self) -> usize {
-        let unacked_count = Lane::ALL.into_iter().map(|lane| self.session.unacked_count(lane)).sum();
+        let unacked_count =
+            Lane::ALL.into_iter().map(|lane| self.session.unacked_count(lane)).sum();
         self.status.link().waiting_batches = unacked_count;
         unacked_count
     }
@@ -215,8 +223,20 @@ impl LinkTask {
                 self.record_working_route(&conn.route).await;
                 Ok(())
             }
-            Effect::Acknowledged { lane, number, stored: stored_rows, duplicates: duplicate_rows, rejected: rejected_rows } => {
-                let ack = BatchAcknowledgement { lane, number, stored_rows, duplicate_rows, rejected_rows };
+            Effect::Acknowledged {
+                lane,
+                number,
+                stored: stored_rows,
+                duplicates: duplicate_rows,
+                rejected: rejected_rows,
+            } => {
+                let ack = BatchAcknowledgement {
+                    lane,
+                    number,
+                    stored_rows,
+                    duplicate_rows,
+                    rejected_rows,
+                };
                 conn.stall_detector
                     .handle_acknowledged(self.update_unacked_count() > 0, clock::boot_ms());
                 self.backoff.handle_acknowledged();

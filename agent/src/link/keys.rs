@@ -16,7 +16,8 @@ impl LinkTask {
     /// if any key changed.
     pub(super) fn reload_keys(&mut self) -> bool {
         let stored_identity = identity::load(&self.state_dir).ok().flatten();
-        let stored_identity = stored_identity.filter(|(key, _)| key.agent_id == self.enrolment.agent_id);
+        let stored_identity =
+            stored_identity.filter(|(key, _)| key.agent_id == self.enrolment.agent_id);
         let Some((key, enrolment)) = stored_identity else { return false };
 
         let has_new_key = key.signing_key != self.connector.key;
@@ -84,7 +85,9 @@ impl LinkTask {
         let key = &self.connector.key;
         match Envelope::decode(encoded_envelope.clone()) {
             Ok(old_envelope) if old_envelope.key_id != fingerprint(key).as_bytes()[..] => {
-                envelope::seal(Purpose::ResultBatch, old_envelope.payload, key).encode_to_vec().into()
+                envelope::seal(Purpose::ResultBatch, old_envelope.payload, key)
+                    .encode_to_vec()
+                    .into()
             }
             _ => encoded_envelope,
         }

@@ -54,7 +54,8 @@ async fn handshake(
         SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
-    let endpoint = Endpoint::client(SocketAddr::new(bind_address, 0)).map_err(ConnectError::Socket)?;
+    let endpoint =
+        Endpoint::client(SocketAddr::new(bind_address, 0)).map_err(ConnectError::Socket)?;
     let handshake_error =
         |reason: String| ConnectError::Handshake { peer: peer.to_string(), rule: reason };
     let connecting = endpoint

@@ -61,7 +61,8 @@ impl LinkTask {
             Some(control_frame::Body::Trial(envelope)) => {
                 match self.assembler.verify_test_run(&envelope) {
                     Ok(test_run) => {
-                        self.send_to_engine(Input::TestRun(test_run, self.replies.0.clone())).await?
+                        self.send_to_engine(Input::TestRun(test_run, self.replies.0.clone()))
+                            .await?
                     }
                     Err(error) => warn!(%error, "refused an order for a trial check"),
                 }
@@ -69,7 +70,8 @@ impl LinkTask {
             Some(control_frame::Body::Trace(envelope)) => {
                 match self.assembler.verify_traceroute(&envelope) {
                     Ok(order) => {
-                        self.send_to_engine(Input::Traceroute(order, self.replies.0.clone())).await?
+                        self.send_to_engine(Input::Traceroute(order, self.replies.0.clone()))
+                            .await?
                     }
                     Err(error) => warn!(%error, "refused an order for a trace"),
                 }

@@ -46,7 +46,8 @@ impl LinkTask {
     pub(super) fn update_route_search(
         &mut self,
         search: &mut Option<RouteSearch>,
-        route: &Route, peer: Option<SocketAddr>,
+        route: &Route,
+        peer: Option<SocketAddr>,
         stall: Option<Stall>,
     ) {
         search.take_if(|search| search.stall != stall);
@@ -71,7 +72,8 @@ impl LinkTask {
         envelope: &Envelope,
         conn: &mut Connection,
     ) -> Result<(), CloseReason> {
-        let payload = envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolment.pinned_keys);
+        let payload =
+            envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolment.pinned_keys);
         let announcement = payload.ok().and_then(|payload| Addresses::decode(payload.clone()).ok());
         let Some(Addresses { addresses, url, link_keys, .. }) =
             announcement.filter(|announcement| {
@@ -89,7 +91,8 @@ impl LinkTask {
             self.set_addresses(known_addresses).await;
         }
         let Some(pinned_keys) = public_keys(&link_keys) else { return Ok(()) };
-        self.update_trusted_keys(ActiveEnrollment { pinned_keys, ..self.enrolment.clone() }, conn).await
+        self.update_trusted_keys(ActiveEnrollment { pinned_keys, ..self.enrolment.clone() }, conn)
+            .await
     }
 
     /// Remembers `route` as the last route that worked.

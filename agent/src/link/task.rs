@@ -101,9 +101,14 @@ impl LinkTask {
             host_name: context.host_name,
             next_batch_numbers: context.spool.watch_sequence_numbers(),
             spool: context.spool,
-            replies: mpsc::channel(limits::MAX_CONCURRENT_TEST_RUNS + limits::MAX_CONCURRENT_TRACEROUTES),
+            replies: mpsc::channel(
+                limits::MAX_CONCURRENT_TEST_RUNS + limits::MAX_CONCURRENT_TRACEROUTES,
+            ),
             next_to_queue: spool_contents.next_numbers,
-            session: Session::new(spool_contents.pending_live_batches, spool_contents.pending_backlog_batches),
+            session: Session::new(
+                spool_contents.pending_live_batches,
+                spool_contents.pending_backlog_batches,
+            ),
             assembler,
             engine: context.engine,
             metrics: context.metrics,

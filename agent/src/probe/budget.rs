@@ -37,7 +37,9 @@ impl BodyBudget {
         let add_within_capacity =
             |used: usize| used.checked_add(additional).filter(|sum| *sum <= self.capacity);
         // Relaxed is enough for a counter that guards no other memory.
-        self.used_bytes.try_update(Ordering::Relaxed, Ordering::Relaxed, add_within_capacity).is_ok()
+        self.used_bytes
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, add_within_capacity)
+            .is_ok()
     }
 }
 

@@ -187,7 +187,9 @@ pub(super) fn classify_connect_error(address: SocketAddr, error: &io::Error) -> 
     }
 
     let (reason, description) = match errno {
-        _ if is_blocked_by_router => (Reason::ConnectUnreachable, "may not be reached, says a router"),
+        _ if is_blocked_by_router => {
+            (Reason::ConnectUnreachable, "may not be reached, says a router")
+        }
         Some(Errno::CONNREFUSED) => (Reason::ConnectRefused, "refused the connection"),
         Some(Errno::CONNRESET) => (Reason::ConnectReset, "reset the connection"),
         Some(Errno::NETUNREACH | Errno::HOSTUNREACH) if !has_route(address) => {
@@ -221,12 +223,13 @@ pub(super) fn most_significant_failure(
     previous: Option<ConnectFailure>,
     current: ConnectFailure,
 ) -> ConnectFailure {
-    let priority = |candidate: &ConnectFailure| match (candidate.failure.outcome, candidate.failure.reason) {
-        (_, Reason::UnsupportedFamily) => 0,
-        (Outcome::Fail, Reason::ConnectUnreachable) => 1,
-        (Outcome::Fail, _) => 2,
-        _ => 3,
-    };
+    let priority =
+        |candidate: &ConnectFailure| match (candidate.failure.outcome, candidate.failure.reason) {
+            (_, Reason::UnsupportedFamily) => 0,
+            (Outcome::Fail, Reason::ConnectUnreachable) => 1,
+            (Outcome::Fail, _) => 2,
+            _ => 3,
+        };
     match previous {
         Some(previous) if priority(&previous) > priority(&current) => previous,
         _ => current,

@@ -121,7 +121,8 @@ impl<'a> Conversation<'a> {
         let start = clock::monotonic();
         let initial_wait_time = self.stream.wait_time();
         let phase = self.phase();
-        let read_result = deadline.run_phase(phase, self.stream.read(&mut self.received, remaining)).await;
+        let read_result =
+            deadline.run_phase(phase, self.stream.read(&mut self.received, remaining)).await;
         // Where possible, count only the time until the data arrived, excluding the agent's delay
         // in reading it.
         let elapsed = match &read_result {

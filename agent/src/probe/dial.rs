@@ -63,8 +63,9 @@ pub async fn handshake_tls<S: TimedStream>(
 
     // Where possible, count only the time spent waiting for the peer, excluding local read delays
     // and CPU time.
-    let peer_time =
-        result.as_ref().map_or(elapsed, |stream| stream.total_wait().saturating_sub(initial_wait_time));
+    let peer_time = result
+        .as_ref()
+        .map_or(elapsed, |stream| stream.total_wait().saturating_sub(initial_wait_time));
     add_duration(&mut observation.phases.tls, peer_time);
     if let Some(facts) = handshake.take_facts(result.as_ref().ok()) {
         tls::record_facts(observation, facts);
@@ -73,7 +74,10 @@ pub async fn handshake_tls<S: TimedStream>(
 }
 
 /// Records the addresses that failed before a connection succeeded.
-pub(super) fn record_failed_addresses(observation: &mut Observation, failed_addresses: Vec<FailedAddress>) {
+pub(super) fn record_failed_addresses(
+    observation: &mut Observation,
+    failed_addresses: Vec<FailedAddress>,
+) {
     for address in failed_addresses {
         let recorded_addresses = &mut observation.details_mut().failed_addresses;
         if !recorded_addresses.contains(&address) {

@@ -25,7 +25,12 @@ struct State<T> {
 
 impl<T> ResolverPool<T> {
     pub(super) fn new(initial_resolver: T) -> Self {
-        Self { state: Mutex::new(State { resolvers: vec![Arc::new(initial_resolver)], busy_resolvers: HashMap::new() }) }
+        Self {
+            state: Mutex::new(State {
+                resolvers: vec![Arc::new(initial_resolver)],
+                busy_resolvers: HashMap::new(),
+            }),
+        }
     }
 
     /// Returns a resolver that isn't already looking up `name`, calling `create` if a new one is
@@ -106,7 +111,8 @@ mod tests {
         let (third_resolver, third_guard) = acquire("a");
         assert_eq!(*third_resolver, 0, "the first is free again");
 
-        let acquired_resolvers: Vec<_> = (2..MAX_RESOLVER_POOL_SIZE).map(|_| acquire("a")).collect();
+        let acquired_resolvers: Vec<_> =
+            (2..MAX_RESOLVER_POOL_SIZE).map(|_| acquire("a")).collect();
         assert!(acquired_resolvers.iter().all(|(_, guard)| guard.is_some()));
         let (_, overflow_guard) = acquire("a");
         assert!(overflow_guard.is_none(), "as many as there may be");

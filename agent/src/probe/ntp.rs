@@ -305,8 +305,10 @@ mod tests {
     fn ntp_offset_is_correct_across_timestamp_wraparound() {
         let second = 1_u64 << 32;
         for start in [0, ntp_timestamp(Duration::from_secs(1_700_000_000)), u64::MAX - 2 * second] {
-            let timestamp_after = |quarter_seconds: u64| start.wrapping_add(quarter_seconds * (second / 4));
-            let measurement = reply(timestamp_after(21), timestamp_after(25)).measure(start, timestamp_after(6));
+            let timestamp_after =
+                |quarter_seconds: u64| start.wrapping_add(quarter_seconds * (second / 4));
+            let measurement =
+                reply(timestamp_after(21), timestamp_after(25)).measure(start, timestamp_after(6));
             let expected = ClockMeasurement {
                 offset_us: 5_000_000,
                 round_trip_us: 500_000,

@@ -177,7 +177,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("resolv.conf");
         let hosts_file = dir.path().join("hosts");
-        let watched_file = WatchedFile::new(&[&file, &hosts_file], |file| fs::read_to_string(file).ok());
+        let watched_file =
+            WatchedFile::new(&[&file, &hosts_file], |file| fs::read_to_string(file).ok());
         let now = clock::boot_ms();
         let interval_ms =
             i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).expect("a short time");
@@ -187,7 +188,10 @@ mod tests {
         assert_eq!(*watched_file.current_at(now), None, "looked at too soon");
         let first_value = watched_file.current_at(now + interval_ms);
         assert_eq!(first_value.as_deref(), Some("nameserver 192.0.2.1"));
-        assert!(Arc::ptr_eq(&first_value, &watched_file.current_at(now + 2 * interval_ms)), "read in vain");
+        assert!(
+            Arc::ptr_eq(&first_value, &watched_file.current_at(now + 2 * interval_ms)),
+            "read in vain"
+        );
 
         let replacement = dir.path().join("next");
         fs::write(&replacement, "nameserver 192.0.2.2").expect("a file");

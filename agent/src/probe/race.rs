@@ -54,7 +54,9 @@ impl AddressRace {
             let completed_attempt = match remaining_addresses.peek() {
                 None => running_attempts.next().await,
                 Some(_) => {
-                    match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, running_attempts.next()).await {
+                    match tokio::time::timeout(CONNECTION_ATTEMPT_DELAY, running_attempts.next())
+                        .await
+                    {
                         Ok(completed) => completed,
                         Err(_) => continue,
                     }

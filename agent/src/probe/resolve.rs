@@ -228,12 +228,16 @@ impl Resolve for SystemResolver {
                 match result {
                     Ok(ips) => addresses.extend(ips.iter()),
                     Err(NetError::Timeout) if self.is_unresponsive(started_ms) => {
-                        failure =
-                            Some(most_informative_failure(failure, own_servers::unresponsive_failure()));
+                        failure = Some(most_informative_failure(
+                            failure,
+                            own_servers::unresponsive_failure(),
+                        ));
                     }
                     Err(error) => {
-                        failure =
-                            Some(most_informative_failure(failure, classify_error(name, family, &error)))
+                        failure = Some(most_informative_failure(
+                            failure,
+                            classify_error(name, family, &error),
+                        ))
                     }
                 }
             }

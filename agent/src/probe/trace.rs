@@ -56,7 +56,8 @@ async fn probe_hops(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
         if !reached_end && next_hop < MAX_TRACE_HOPS {
             let sent_at = clock::monotonic();
             let socket = send_probe(target, next_hop + 1)?;
-            pending_replies.push(async move { (next_hop, receive_reply(socket, target, sent_at).await) });
+            pending_replies
+                .push(async move { (next_hop, receive_reply(socket, target, sent_at).await) });
             replies.push(None);
             reply_timeout = HOP_PROBE_INTERVAL;
         }

@@ -42,7 +42,8 @@ impl Probe for UdpProbe {
         let evaluator = Evaluator::new(spec)
             .map_err(|error| Failure::unsupported(Reason::UnsupportedSpec, error.to_string()))?;
         let to_bytes = |text: &Option<String>, hex_text: &Option<String>| {
-            let decoded_hex = hex_text.as_ref().and_then(|decoded_hex| hex::decode(decoded_hex).ok());
+            let decoded_hex =
+                hex_text.as_ref().and_then(|decoded_hex| hex::decode(decoded_hex).ok());
             decoded_hex.or(text.as_ref().map(|text| text.as_bytes().to_vec())).unwrap_or_default()
         };
         Ok(Self {

@@ -207,7 +207,11 @@ impl Spool {
     }
 
     /// Aligns the spool's sequence numbers with those the control plane expects.
-    pub async fn reconcile(&self, expected_live: Option<u64>, expected_backlog: Option<u64>) -> Reconciliation {
+    pub async fn reconcile(
+        &self,
+        expected_live: Option<u64>,
+        expected_backlog: Option<u64>,
+    ) -> Reconciliation {
         let (reply, receiver) = oneshot::channel();
         let command = Command::Reconcile { live: expected_live, backlog: expected_backlog, reply };
         if self.commands.send(command).await.is_err() {

@@ -43,7 +43,8 @@ async fn seal_all(spool: &Spool, drafts: VecDeque<DraftBatch>) -> SealReport {
 }
 
 async fn acknowledge(spool: &Spool, lane: Lane, number: u64) {
-    let ack = BatchAcknowledgement { lane, number, stored_rows: 1, duplicate_rows: 0, rejected_rows: 0 };
+    let ack =
+        BatchAcknowledgement { lane, number, stored_rows: 1, duplicate_rows: 0, rejected_rows: 0 };
     spool.acknowledge(ack).await;
 }
 
@@ -75,7 +76,10 @@ async fn persisted_batches_survive_restart_unchanged() {
     drop(spool); // Simulate a crash by skipping the shutdown.
 
     let (spool, contents, _) = open(dir.path(), GENEROUS_LIMITS);
-    assert_eq!((contents.pending_live_batches, contents.pending_backlog_batches), (vec![1], vec![1]));
+    assert_eq!(
+        (contents.pending_live_batches, contents.pending_backlog_batches),
+        (vec![1], vec![1])
+    );
     assert_eq!(contents.resume_state.complete_through_ms, Some(4_500));
     assert_eq!(contents.resume_state.reported_slots, BTreeSet::from([(Uuid::from_u128(1), 1, 6)]));
     assert_eq!(spool.read(Lane::Live, 1).await.expect("held"), envelope);

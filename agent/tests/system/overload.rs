@@ -234,7 +234,11 @@ impl OverloadRun {
             }
         }
         assert!(missed_count > 0, "nothing was shed, so there was no overload");
-        assert_eq!(completed_count, self.observations.len(), "every check that was made has its row");
+        assert_eq!(
+            completed_count,
+            self.observations.len(),
+            "every check that was made has its row"
+        );
 
         let complete_through_ms =
             self.batches.iter().filter_map(|batch| batch.complete_through_ms).max();

@@ -385,7 +385,8 @@ async fn stalled_runtime_does_not_time_out_thousands_of_ready_sockets() {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, timeout, timer);
             let mut buffer = [0; 16];
-            let receive_result = deadline.run_phase(Phase::Processing, socket.receive(&mut buffer)).await;
+            let receive_result =
+                deadline.run_phase(Phase::Processing, socket.receive(&mut buffer)).await;
             receive_result.map(|arrival| arrival.expect("a datagram"))
         }));
     }
@@ -403,6 +404,9 @@ async fn stalled_runtime_does_not_time_out_thousands_of_ready_sockets() {
 
     for check in checks {
         let arrival = check.await.expect("no panic").expect("an answer that came in time");
-        assert!(arrival.arrived_at <= responded_at && arrival.source_addr == Some(address), "{arrival:?}");
+        assert!(
+            arrival.arrived_at <= responded_at && arrival.source_addr == Some(address),
+            "{arrival:?}"
+        );
     }
 }

@@ -140,8 +140,9 @@ impl Client {
     /// Creates a client that uses the tokens stored by an earlier sign-in.
     pub fn from_token_file(file: TokenFile) -> Result<Self, ClientError> {
         let stored_tokens = read_tokens(&file)?;
-        let http = http_client(&stored_tokens.url, REQUEST_TIMEOUT)
-            .map_err(|source| ClientError::Unreachable { base: stored_tokens.url.clone(), source })?;
+        let http = http_client(&stored_tokens.url, REQUEST_TIMEOUT).map_err(|source| {
+            ClientError::Unreachable { base: stored_tokens.url.clone(), source }
+        })?;
         Ok(Self { http, base_url: stored_tokens.url, auth: AuthMethod::StoredSession(file) })
     }
 

@@ -79,7 +79,10 @@ fn format_details(item: &AppliedChange, resource: Option<&Resource>) -> Vec<Stri
         } else if values[0].is_null() {
             lines.insert(0, format!("It was made by hand. The source {new_value} adopts it."));
         } else {
-            lines.insert(0, format!("The source {new_value} takes it over from the source {old_value}."));
+            lines.insert(
+                0,
+                format!("The source {new_value} takes it over from the source {old_value}."),
+            );
         }
     }
     lines.extend(item.warnings.iter().map(|warning| format!("Warning: {warning}")));

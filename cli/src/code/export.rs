@@ -132,7 +132,11 @@ pub(super) fn to_yaml_document(kind: Kind, mut item: Value) -> String {
     let Value::Object(mut rest) = item else { return String::new() };
     let leading_fields: Vec<_> =
         LEADING_FIELDS.iter().filter_map(|name| rest.remove_entry(*name)).collect();
-    leading_fields.into_iter().chain(rest).map(|(name, value)| to_yaml(&json!({ name: value }))).collect()
+    leading_fields
+        .into_iter()
+        .chain(rest)
+        .map(|(name, value)| to_yaml(&json!({ name: value })))
+        .collect()
 }
 
 /// Returns the resource with all default values filled in.

@@ -70,7 +70,9 @@ pub(super) fn reject_empty_files(paths: &[PathBuf]) -> Result<()> {
     }
 }
 
-fn reject_unset_variables((resource, unset_variables): (Resource, Vec<UnsetVariable>)) -> Result<Resource> {
+fn reject_unset_variables(
+    (resource, unset_variables): (Resource, Vec<UnsetVariable>),
+) -> Result<Resource> {
     match unset_variables.first() {
         Some(UnsetVariable { variable, .. }) => {
             bail!("{}: the environment has no variable {variable}", resource.location)

@@ -93,7 +93,10 @@ pub(super) fn validate_resource(kind: Kind, resource: &Value) -> ValidationError
     let mut document = match to_api_document(kind, resource) {
         Ok(document) => document,
         Err(problem) => {
-            return ValidationErrors { parse_errors: vec![problem.clone()], all_errors: vec![problem] };
+            return ValidationErrors {
+                parse_errors: vec![problem.clone()],
+                all_errors: vec![problem],
+            };
         }
     };
     match kind {
@@ -138,7 +141,8 @@ fn validate_secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
     if !named::is_valid_name(secret.name.trim()) {
         problems.push(FieldProblem::new("name", named::INVALID_NAME_MESSAGE));
     }
-    let value_error = secret.value.and_then(|value_error| named::normalise_value(&value_error).err());
+    let value_error =
+        secret.value.and_then(|value_error| named::normalise_value(&value_error).err());
     problems.extend(value_error.map(|error| FieldProblem::new("value", error.to_string())));
     problems
 }

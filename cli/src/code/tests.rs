@@ -176,7 +176,8 @@ fn diff_shows_owner_changes_and_lists_only_rejections_on_error() {
         let lines = diff::format_lines(&serde_json::from_value(result).unwrap(), &[]);
         lines.into_iter().map(|line| line.text).collect::<Vec<_>>()
     };
-    let ownership_change = |previous_source: Value| item("changed", json!({ "applied_by": [previous_source, "b"] }));
+    let ownership_change =
+        |previous_source: Value| item("changed", json!({ "applied_by": [previous_source, "b"] }));
     let lines = render(json!([ownership_change(Value::Null), ownership_change(json!("a"))]));
     assert_eq!(lines[1], "    It was made by hand. The source b adopts it.");
     assert_eq!(lines[3], "    The source b takes it over from the source a.");

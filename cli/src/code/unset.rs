@@ -21,8 +21,9 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
     warn_about_unset("compared", &loaded_resources);
 
     let incomplete_resources = loaded_resources.iter().filter(|(_, unset)| !unset.is_empty());
-    let kinds: BTreeSet<Kind> =
-        incomplete_resources.filter_map(|(resource, _)| Kind::from_resource(&resource.fields)).collect();
+    let kinds: BTreeSet<Kind> = incomplete_resources
+        .filter_map(|(resource, _)| Kind::from_resource(&resource.fields))
+        .collect();
     let mut existing_by_name = BTreeMap::new();
     for kind in kinds {
         for mut resource in fetch_resources(client, kind).await? {
@@ -52,7 +53,8 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
 
     // Retry rejected resources with placeholders. A stored secret can't be reused for a different
     // host, but the real pipeline will supply the variable.
-    let rejected_items = outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused));
+    let rejected_items =
+        outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused));
     let resources_to_retry: Vec<_> =
         rejected_items.filter_map(|item| placeholder_fields.remove_entry(&item.index?)).collect();
     if resources_to_retry.is_empty() {
@@ -66,10 +68,16 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
     Ok((plan, outcome))
 }
 
-fn substitute_stored_values(fields: &mut Value, unset_variables: &[UnsetVariable], stored_resource: &Value) {
+fn substitute_stored_values(
+    fields: &mut Value,
+    unset_variables: &[UnsetVariable],
+    stored_resource: &Value,
+) {
     for UnsetVariable { pointer, .. } in unset_variables {
         match (fields.pointer_mut(pointer), stored_resource.pointer(pointer)) {
-            (Some(value), Some(stored_value)) if !stored_value.is_null() => *value = stored_value.clone(),
+            (Some(value), Some(stored_value)) if !stored_value.is_null() => {
+                *value = stored_value.clone()
+            }
             // The API never returns a secret's value, but omitting the field leaves the value
             // unchanged.
             _ if pointer == "/value" => {

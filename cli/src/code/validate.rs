@@ -98,7 +98,11 @@ pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Ve
 }
 
 /// Returns a resource's errors, excluding those caused by the placeholder for an unset variable.
-fn resource_errors(kind: Kind, resource: &Resource, unset_variables: &[UnsetVariable]) -> Vec<FieldProblem> {
+fn resource_errors(
+    kind: Kind,
+    resource: &Resource,
+    unset_variables: &[UnsetVariable],
+) -> Vec<FieldProblem> {
     let is_unset = |problem: &FieldProblem| {
         unset_variables.iter().any(|variable| refers_to_field(problem, &variable.field))
     };

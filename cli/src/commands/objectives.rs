@@ -128,7 +128,8 @@ impl Resource for Objective {
             Some(_) => format!("none ({margin} over)"),
             None => String::new(),
         };
-        let achieved_percent = budget.achieved.map(|ratio| format_percent(ratio, 3)).unwrap_or_default();
+        let achieved_percent =
+            budget.achieved.map(|ratio| format_percent(ratio, 3)).unwrap_or_default();
         let monitors = match state.monitors_without_data {
             0 => state.monitors.to_string(),
             count => format!("{} ({count} without data)", state.monitors),

@@ -56,7 +56,8 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
 
 async fn export_once(
     client: &Client,
-    name: &str, password: Option<&str>,
+    name: &str,
+    password: Option<&str>,
     dir: &Path,
 ) -> Result<()> {
     let mut files = vec![

@@ -78,8 +78,9 @@ impl DemoSetup {
         let mail_dir = self.fleet_config.dir.join("mail");
         let smtp_address = mail::start(inbox.clone(), &mail_dir).await?;
 
-        let control_plane =
-            processes.control_plane.insert(ControlPlane::prepare(&self.fleet_config, &smtp_address)?);
+        let control_plane = processes
+            .control_plane
+            .insert(ControlPlane::prepare(&self.fleet_config, &smtp_address)?);
         control_plane.start().await?;
         let url = control_plane.url();
         print_line(&format!(

@@ -36,7 +36,11 @@ pub(super) fn router(token: &str) -> Router {
         .route_layer(from_fn_with_state(format!("Bearer {token}"), require_token))
 }
 
-async fn require_token(State(expected_header): State<String>, request: Request, next: Next) -> Response {
+async fn require_token(
+    State(expected_header): State<String>,
+    request: Request,
+    next: Next,
+) -> Response {
     if request.headers().get(AUTHORIZATION).is_none_or(|actual| *actual != *expected_header) {
         return (StatusCode::UNAUTHORIZED, "this API needs its token\n").into_response();
     }

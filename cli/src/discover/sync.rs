@@ -56,14 +56,20 @@ impl<'a> Synchroniser<'a> {
 
         // Don't pause or delete any monitor if a new one was rejected, because the rejected monitor
         // may be an existing one under a new name.
-        let existing_names: BTreeSet<_> =
-            stored_monitors.iter().map(|monitor| &monitor.spec.name).chain(&report.created).collect();
+        let existing_names: BTreeSet<_> = stored_monitors
+            .iter()
+            .map(|monitor| &monitor.spec.name)
+            .chain(&report.created)
+            .collect();
         let is_ambiguous = plan.has_unnamed_target
             || desired_monitors.iter().any(|monitor| !existing_names.contains(&monitor.name));
         orphaned_monitors.retain(|monitor| {
             !plan.names.contains(&monitor.spec.name) && (monitor.spec.enabled || *prune)
         });
-        if plan.names.is_empty() && plan.failures.is_empty() && !orphaned_monitors.is_empty() && !allow_empty
+        if plan.names.is_empty()
+            && plan.failures.is_empty()
+            && !orphaned_monitors.is_empty()
+            && !allow_empty
         {
             report.failures.push(EMPTY_SOURCE_MESSAGE.to_owned());
         }
@@ -78,7 +84,8 @@ impl<'a> Synchroniser<'a> {
             );
         }
 
-        self.vanished_targets.update(orphaned_monitors.iter().map(|monitor| &monitor.spec.name), now);
+        self.vanished_targets
+            .update(orphaned_monitors.iter().map(|monitor| &monitor.spec.name), now);
         for monitor in orphaned_monitors {
             let name = &monitor.spec.name;
             if self.vanished_targets.is_grace_period_over(name, now) {
@@ -142,7 +149,11 @@ impl<'a> Synchroniser<'a> {
     }
 
     /// Pauses or deletes the monitor of a target that has disappeared.
-    async fn pause_or_delete(&self, monitor: &Monitor, report: &mut Report) -> Result<(), ClientError> {
+    async fn pause_or_delete(
+        &self,
+        monitor: &Monitor,
+        report: &mut Report,
+    ) -> Result<(), ClientError> {
         let path = format!("monitors/{}", monitor.id);
         let name = monitor.spec.name.clone();
         let pause_patch = json!({ "enabled": false });

@@ -81,7 +81,10 @@ fn targets_with_same_name_are_skipped_without_removing_monitor() {
         "- targets: ['a.test:1', 'a.test:2', b.test, b.test]",
         "name: '{{target.host}}'",
     );
-    assert_eq!(plan.skipped_targets, ["target a.test:2 and target a.test:1: both have the name a-test"]);
+    assert_eq!(
+        plan.skipped_targets,
+        ["target a.test:2 and target a.test:1: both have the name a-test"]
+    );
     assert!(plan.monitors.len() == 1 && plan.names.contains("a-test"));
 }
 
@@ -124,7 +127,9 @@ fn target_is_skipped_if_label_would_inject_template_syntax() {
         assert_eq!(plan_with_label(value, monitors).skipped_targets.len(), 1, "{value}");
     }
     assert_eq!(
-        build_plan("- targets: ['a.test/?{{secret.TOKEN}}']", "kind: Monitor").skipped_targets.len(),
+        build_plan("- targets: ['a.test/?{{secret.TOKEN}}']", "kind: Monitor")
+            .skipped_targets
+            .len(),
         1
     );
 }

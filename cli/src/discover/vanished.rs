@@ -19,7 +19,8 @@ impl VanishedTargets {
     /// Replaces the set of missing monitors. A monitor that isn't in `names` gets a full grace
     /// period if it goes missing again.
     pub(super) fn update<'a>(&mut self, names: impl Iterator<Item = &'a String>, now: Duration) {
-        let deadline = |name| *self.deadlines.get(name).unwrap_or(&now.saturating_add(self.grace_period));
+        let deadline =
+            |name| *self.deadlines.get(name).unwrap_or(&now.saturating_add(self.grace_period));
         self.deadlines = names.map(|name| (name.clone(), deadline(name))).collect();
     }
 
@@ -44,10 +45,16 @@ mod tests {
         vanished_targets.update(names.iter(), secs(10));
         vanished_targets.update(names.iter(), secs(20));
         assert_eq!(vanished_targets.next_deadline(secs(20)), Some(secs(70)));
-        assert!(!vanished_targets.is_grace_period_over("shop", secs(69)) && vanished_targets.is_grace_period_over("shop", secs(70)));
+        assert!(
+            !vanished_targets.is_grace_period_over("shop", secs(69))
+                && vanished_targets.is_grace_period_over("shop", secs(70))
+        );
 
         vanished_targets.update([].iter(), secs(30));
         vanished_targets.update(names.iter(), secs(40));
-        assert!(!vanished_targets.is_grace_period_over("shop", secs(99)) && vanished_targets.is_grace_period_over("shop", secs(100)));
+        assert!(
+            !vanished_targets.is_grace_period_over("shop", secs(99))
+                && vanished_targets.is_grace_period_over("shop", secs(100))
+        );
     }
 }

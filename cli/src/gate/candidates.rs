@@ -54,7 +54,8 @@ pub(super) fn from_resources(
             .ok_or_else(invalid_secret)
     };
 
-    let monitors = other_resources.into_iter().filter_map(|resource| to_candidate(resource).transpose());
+    let monitors =
+        other_resources.into_iter().filter_map(|resource| to_candidate(resource).transpose());
     Ok((
         monitors.collect::<Result<_>>()?,
         secrets.into_iter().map(parse_secret).collect::<Result<_>>()?,

@@ -54,7 +54,9 @@ impl Selection {
                 names,
                 &labels,
             )?;
-            Self::from_names(selected_monitors.into_iter().map(|candidate| candidate.name).collect())
+            Self::from_names(
+                selected_monitors.into_iter().map(|candidate| candidate.name).collect(),
+            )
         } else {
             let (monitors, secrets) = candidates::from_resources(read::load_resources(file)?)?;
             Self::from_specs(candidates::select(monitors, names, &labels)?, &secrets)
@@ -96,11 +98,13 @@ impl Selection {
         }
 
         for request in &mut selection.requests {
-            let serialised_specs: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
+            let serialised_specs: Vec<String> =
+                request.specs.iter().map(ToString::to_string).collect();
             let used_secret_names: BTreeSet<String> =
                 serialised_specs.iter().flat_map(|text| named::referenced_names(text)).collect();
-            let is_used =
-                |secret: &&NewNamedSecret| used_secret_names.contains(&secret.name.trim().to_ascii_lowercase());
+            let is_used = |secret: &&NewNamedSecret| {
+                used_secret_names.contains(&secret.name.trim().to_ascii_lowercase())
+            };
             request.secrets = secrets.iter().filter(is_used).cloned().collect();
         }
         selection

@@ -28,7 +28,11 @@ pub(super) fn fingerprints(resource: &Value) -> String {
 ///
 /// Without fingerprints, the imported values take precedence, and only fields added outside `http`
 /// are treated as edits.
-pub(super) fn merge(base_fingerprints: Option<&str>, local_resource: &Value, imported_resource: &Value) -> MergeResult {
+pub(super) fn merge(
+    base_fingerprints: Option<&str>,
+    local_resource: &Value,
+    imported_resource: &Value,
+) -> MergeResult {
     let base: BTreeMap<&str, &str> = base_fingerprints
         .unwrap_or_default()
         .split_whitespace()

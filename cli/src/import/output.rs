@@ -137,7 +137,8 @@ fn save(dir: &Path, file: &OutputFile) -> Result<()> {
     std::fs::create_dir_all(dir)
         .and_then(|()| std::fs::write(&path, text))
         .and_then(|()| {
-            renamed_file.map_or(Ok(()), |(name, _)| std::fs::remove_file(OutputFile::path(dir, name)))
+            renamed_file
+                .map_or(Ok(()), |(name, _)| std::fs::remove_file(OutputFile::path(dir, name)))
         })
         .with_context(|| format!("writing {}", path.display()))
 }

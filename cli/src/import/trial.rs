@@ -28,7 +28,9 @@ pub(super) async fn run(
     let enabled_names: BTreeSet<&str> = enabled_names.collect();
 
     let needs_test = |file: &OutputFile| match file.status {
-        FileStatus::New => file.fields["enabled"] != false && !enabled_names.contains(file.monitor_name()),
+        FileStatus::New => {
+            file.fields["enabled"] != false && !enabled_names.contains(file.monitor_name())
+        }
         FileStatus::FailedTestRun => true,
         FileStatus::Existing => false,
     };

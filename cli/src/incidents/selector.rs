@@ -42,7 +42,8 @@ async fn find_open_incident(client: &Client, name: &str) -> Result<String> {
     }
 
     let list_path = format!("incidents?monitor={monitor}");
-    let open_incidents: Page<Incident> = client.get(&format!("{list_path}&state=unresolved")).await?;
+    let open_incidents: Page<Incident> =
+        client.get(&format!("{list_path}&state=unresolved")).await?;
     match &open_incidents.items[..] {
         [incident] => Ok(incident.id.to_string()),
         [] => {

@@ -114,7 +114,10 @@ mod tests {
 
         assert_eq!(enabled_targets("info"), [false, false, false, false, true]);
         assert_eq!(enabled_targets("trace"), [true, false, false, false, true]);
-        assert_eq!(enabled_targets("debug,hyperverge_agent=trace"), [true, false, false, false, true]);
+        assert_eq!(
+            enabled_targets("debug,hyperverge_agent=trace"),
+            [true, false, false, false, true]
+        );
         assert_eq!(enabled_targets("debug,hyper=trace"), [true, true, false, false, true]);
         assert_eq!(enabled_targets(" trace, quinn_proto=debug "), [true, false, true, false, true]);
         assert_eq!(enabled_targets("error"), [false; 5]);

@@ -4,7 +4,7 @@ use crate::{Flapping, OpenEnum, RegionPath, Timestamp};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
-use hyperverge_control_core::recovery::{IncidentCloseReason, EndKind, StoredResolution};
+use hyperverge_control_core::recovery::{EndKind, IncidentCloseReason, StoredResolution};
 use hyperverge_control_core::severity::Severity;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -74,7 +74,7 @@ pub struct IncidentEnd {
     #[cfg_attr(feature = "openapi", schema(value_type = EndKind))]
     pub kind: OpenEnum<EndKind>,
     /// The reason that the incident was closed, if the subject did not recover.
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<ClosureReason>))]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<IncidentCloseReason>))]
     pub reason: Option<OpenEnum<IncidentCloseReason>>,
 }
 

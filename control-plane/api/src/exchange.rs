@@ -127,7 +127,8 @@ fn request_id(headers: &HeaderMap) -> String {
         (1..=MAX_REQUEST_ID_BYTES).contains(&id.len())
             && id.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b))
     };
-    let client_request_id = headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(is_valid);
+    let client_request_id =
+        headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(is_valid);
     client_request_id
         .map_or_else(|| hyperverge_control_base::clock::new_id::<Uuid>().to_string(), str::to_owned)
 }

@@ -80,7 +80,9 @@ async fn compress(mut request: Request, next: Next) -> Response {
 fn weaken_etag(response: &mut Response) {
     let tag = response.headers().get(ETAG).and_then(|tag| tag.to_str().ok());
     let strong_etag = tag.filter(|tag| !tag.starts_with("W/"));
-    if let Some(weak_etag) = strong_etag.and_then(|tag| HeaderValue::from_str(&format!("W/{tag}")).ok()) {
+    if let Some(weak_etag) =
+        strong_etag.and_then(|tag| HeaderValue::from_str(&format!("W/{tag}")).ok())
+    {
         response.headers_mut().insert(ETAG, weak_etag);
     }
 }

@@ -39,7 +39,9 @@ async fn ping_with_status(
         (_, Ok(0)) => (PingKind::Success, Some(0)),
         (_, Ok(code)) => (PingKind::Failure, Some(code)),
         (_, Err(_)) => {
-            return Err(Problem::malformed(format!("the end of the path {INVALID_SUFFIX_MESSAGE}")));
+            return Err(Problem::malformed(format!(
+                "the end of the path {INVALID_SUFFIX_MESSAGE}"
+            )));
         }
     };
     handle_ping(api, &key, report, body).await
@@ -59,7 +61,8 @@ async fn handle_ping(
     // Look up the key in a read transaction, so that unknown keys never block writers.
     let mut read_tx = api.shared.store.read().await?;
     let heartbeat_ids = heartbeats::find_by_key(&mut read_tx, key).await?;
-    let job @ (organisation_id, monitor_id) = heartbeat_ids.ok_or_else(|| Problem::not_found("job"))?;
+    let job @ (organisation_id, monitor_id) =
+        heartbeat_ids.ok_or_else(|| Problem::not_found("job"))?;
     let received_at = read_tx.now().await?;
     let log = redact_log(&log, key);
     drop(read_tx);

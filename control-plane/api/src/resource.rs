@@ -164,7 +164,8 @@ pub(super) async fn create<V: CrudResource>(
 
 /// Applies a resource from a configuration file, updating `existing_row` or creating a new row.
 pub(super) async fn upsert<V: CrudResource>(
-    tx: &mut Tx, caller: Caller,
+    tx: &mut Tx,
+    caller: Caller,
     name: String,
     existing_row: Option<V::Row>,
     parsers: (

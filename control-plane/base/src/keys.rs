@@ -104,8 +104,10 @@ impl Keys {
         let fallback_rings = fallback_keys.map(Self::rings);
         for kind in KeyKind::ALL {
             let known_keys = key_records.iter().filter(|key| key.kind == kind);
-            rings.0[kind as usize] = rings[kind]
-                .reconcile(fallback_rings.as_ref().map(|extra_rings| &extra_rings[kind]), known_keys)?;
+            rings.0[kind as usize] = rings[kind].reconcile(
+                fallback_rings.as_ref().map(|extra_rings| &extra_rings[kind]),
+                known_keys,
+            )?;
         }
 
         if rings != *self.rings() {

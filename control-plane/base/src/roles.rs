@@ -111,7 +111,8 @@ mod tests {
     fn role_specific_port_env_var_takes_precedence() {
         let shared_env = [("PORT", "1"), ("SCHEDULER_PORT", "2"), ("NOTIFIER_PORT", "3")];
         let port_for = |roles: &[Role]| {
-            let mut environment = shared_env.map(|(name, port)| (name.into(), port.into())).to_vec();
+            let mut environment =
+                shared_env.map(|(name, port)| (name.into(), port.into())).to_vec();
             Roles::new(roles).apply_port_override(&mut environment);
             environment.into_iter().find(|(name, _)| name == "PORT").map(|(_, port)| port)
         };

@@ -36,7 +36,8 @@ pub fn listening_since(runs: &[GatewayRun], now: Timestamp) -> Timestamp {
     // Ignore gateway activity dated in the future, which means that the clock has moved backwards.
     let valid_runs =
         || runs.iter().filter(|run| run.heard_at <= now.saturating_add(GATEWAY_TIMEOUT));
-    let active_runs = valid_runs().filter(|run| now.saturating_since(run.heard_at) <= GATEWAY_TIMEOUT);
+    let active_runs =
+        valid_runs().filter(|run| now.saturating_since(run.heard_at) <= GATEWAY_TIMEOUT);
     let Some(mut since) = active_runs.map(|run| run.since).min() else { return now };
 
     while let Some(earlier_start) = valid_runs()
@@ -212,15 +213,15 @@ pub struct Plan {
     /// Quarantined agents that don't have an incident yet.
     #[serde(default)]
     #[serde(rename = "quarantined")]
-pub quarantined_agents: Vec<String>,
+    pub quarantined_agents: Vec<String>,
     /// Ephemeral agents to revoke.
     #[serde(default)]
     #[serde(rename = "expired")]
-pub expired_agents: Vec<String>,
+    pub expired_agents: Vec<String>,
     /// Agents whose incident should resolve, because they are back online or no longer enrolled.
     #[serde(default)]
     #[serde(rename = "back_online")]
-pub recovered_agents: Vec<String>,
+    pub recovered_agents: Vec<String>,
 }
 
 impl Plan {
@@ -321,7 +322,8 @@ fn plan_offline_agents(
     let mut recovered_agent_ids: BTreeSet<&String> = input.offline_agents.iter().collect();
     for agent in &input.agents {
         if agent.is_quarantined {
-            plan.quarantined_agents.extend((!recovered_agent_ids.remove(&agent.id)).then(|| agent.id.clone()));
+            plan.quarantined_agents
+                .extend((!recovered_agent_ids.remove(&agent.id)).then(|| agent.id.clone()));
             continue;
         }
 
@@ -459,7 +461,10 @@ mod tests {
         };
         let now = 1_000_000;
         assert_eq!(uptime_start(&[], ts(now)), ts(now), "there is no gateway");
-        assert_eq!(uptime_start(&[(500_000, now - GATEWAY_TIMEOUT.as_millis())], ts(now)), ts(500_000));
+        assert_eq!(
+            uptime_start(&[(500_000, now - GATEWAY_TIMEOUT.as_millis())], ts(now)),
+            ts(500_000)
+        );
         assert_eq!(
             uptime_start(&[(500_000, now - GATEWAY_TIMEOUT.as_millis() - 1)], ts(now)),
             ts(now),
@@ -469,7 +474,11 @@ mod tests {
         // Each run starts before the previous run ends.
         let overlapping_runs = [(900_000, now), (700_000, 900_000), (100_000, 700_001)];
         assert_eq!(uptime_start(&overlapping_runs, ts(now)), ts(100_000));
-        assert_eq!(uptime_start(&[(900_000, now), (100_000, 899_999)], ts(now)), ts(900_000), "a gap");
+        assert_eq!(
+            uptime_start(&[(900_000, now), (100_000, 899_999)], ts(now)),
+            ts(900_000),
+            "a gap"
+        );
         assert_eq!(uptime_start(&[(900_000, now), (100_000, now - 1)], ts(now)), ts(100_000));
 
         // After the clock moves back by an hour, earlier runs are ignored.
@@ -550,7 +559,10 @@ mod tests {
         );
         let ephemeral = Agent { is_ephemeral: true, ..lost_agent() };
         assert!(plan_with_peer(ephemeral.clone(), ts(400_000)).is_empty());
-        assert_eq!(plan_with_peer(ephemeral.clone(), ts(0) + EPHEMERAL_AGENT_TTL).expired_agents, ["a"]);
+        assert_eq!(
+            plan_with_peer(ephemeral.clone(), ts(0) + EPHEMERAL_AGENT_TTL).expired_agents,
+            ["a"]
+        );
         let sole_agent_plan = plan_at(vec![ephemeral], false, ts(0), ts(0) + EPHEMERAL_AGENT_TTL);
         assert_eq!(
             (sole_agent_plan.escalated_regions.len(), sole_agent_plan.expired_agents.len()),

@@ -89,8 +89,9 @@ impl ManualCorrection {
     pub fn restrict_to_labels(&self, labels: &Labels, identities: &[MonitorIdentity]) -> Vec<Self> {
         let labelled_periods = identity_periods(identities)
             .filter(|(_, identity)| has_labels(&identity.labels, labels));
-        let ranges =
-            merge_ranges(labelled_periods.map(|(period, _)| intersection(&period, &self.time)).collect());
+        let ranges = merge_ranges(
+            labelled_periods.map(|(period, _)| intersection(&period, &self.time)).collect(),
+        );
         ranges.into_iter().map(|time| Self { time, ..self.clone() }).collect()
     }
 }
@@ -137,7 +138,8 @@ impl Selection<'_> {
             .enumerate()
             .filter(|(_, name)| !is_slug(name));
         problems.extend(
-            invalid_names.map(|(index, _)| FieldProblem::new(format!("monitors[{index}]"), NAME_RULE)),
+            invalid_names
+                .map(|(index, _)| FieldProblem::new(format!("monitors[{index}]"), NAME_RULE)),
         );
         problems
     }

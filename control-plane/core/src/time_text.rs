@@ -4,7 +4,9 @@ use crate::time::{Micros, TimeDelta, Timestamp};
 
 /// Formats a time as `2026-01-02 03:04:05 UTC`.
 pub fn format_utc(timestamp: Timestamp) -> String {
-    hyperverge_protocol::date::utc(timestamp.as_millis()).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+    hyperverge_protocol::date::utc(timestamp.as_millis())
+        .strftime("%Y-%m-%d %H:%M:%S UTC")
+        .to_string()
 }
 
 /// Formats a timestamp as RFC 3339 in UTC, such as `2026-01-02T03:04:05.000Z`.

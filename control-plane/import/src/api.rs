@@ -49,7 +49,9 @@ impl ImportOutput {
             ["api", "fastapi", "monitor", "new-collection", "openapi-definition", "swagger"];
         let prefix = crate::name::prefix_from_title(explicit_prefix.unwrap_or(title));
         let is_truncated = prefix != slugify(explicit_prefix.unwrap_or(title));
-        if is_truncated || (explicit_prefix.is_none() && GENERIC_PREFIXES.contains(&prefix.as_str())) {
+        if is_truncated
+            || (explicit_prefix.is_none() && GENERIC_PREFIXES.contains(&prefix.as_str()))
+        {
             let message = format!(
                 "names and variables begin with `{prefix}`. Another API with a similar title would share \
                 them, and get the credentials of this one. Choose a short --prefix for each API"

@@ -129,13 +129,12 @@ impl ConfigSearch {
                     if depth < MAX_EMBEDDING_DEPTH && self.may_contain_config(&text) =>
                 {
                     match document.origin.parse(&text) {
-                        Ok(embedded_documents) => {
-                            stack.extend(embedded_documents.into_iter().rev().map(|child| (child, depth + 1)))
-                        }
+                        Ok(embedded_documents) => stack.extend(
+                            embedded_documents.into_iter().rev().map(|child| (child, depth + 1)),
+                        ),
                         Err(error) => {
                             let name = document.path.display().to_string();
-                            output
-                                .add_omission(&name, format!("a text that is not YAML: {error}"));
+                            output.add_omission(&name, format!("a text that is not YAML: {error}"));
                         }
                     }
                     continue;

@@ -69,7 +69,9 @@ pub fn for_each_string(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
 impl Draft {
     pub(super) fn new(kind: Kind, target: &str) -> Self {
         let minimal_spec = json!({ "name": "monitor", "kind": kind, "target": target });
-        Self::from_spec(serde_json::from_value(minimal_spec).expect("all other fields have defaults"))
+        Self::from_spec(
+            serde_json::from_value(minimal_spec).expect("all other fields have defaults"),
+        )
     }
 
     pub(super) fn from_spec(spec: MonitorSpec) -> Self {
@@ -151,8 +153,9 @@ impl Draft {
             (first <= last).then_some(StatusRange { first, last })
         };
         let status = &mut self.spec.expect.status;
-        let intersections =
-            |range| allowed_ranges.iter().filter_map(move |allowed_range| intersect(range, allowed_range));
+        let intersections = |range| {
+            allowed_ranges.iter().filter_map(move |allowed_range| intersect(range, allowed_range))
+        };
         *status = status.iter().flat_map(intersections).collect();
     }
 

@@ -188,7 +188,8 @@ impl<'de> Deserializer<'de> for LenientDeserializer<'_> {
         visitor: V,
     ) -> Result<V::Value, Error> {
         let non_empty_fields = self.fields()?.filter(|(_, field)| !is_empty(field.value));
-        let (known_fields, unknown_fields): (Vec<_>, Vec<_>) = non_empty_fields.partition(|(key, _)| keys.contains(key));
+        let (known_fields, unknown_fields): (Vec<_>, Vec<_>) =
+            non_empty_fields.partition(|(key, _)| keys.contains(key));
         for (key, field) in unknown_fields {
             if !(self.is_ignorable)(key, field.value) {
                 self.diagnostics

@@ -34,7 +34,8 @@ impl UniqueNames {
 /// Converts text to a slug that the control plane accepts as a resource name.
 pub fn slugify(text: &str) -> String {
     let lowercase_text = any_ascii::any_ascii(text).to_lowercase();
-    let words = lowercase_text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let words =
+        lowercase_text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name: String = words.collect::<Vec<_>>().join("-").chars().take(MAX_NAME_LEN).collect();
     let name = name.trim_matches('-');
     if name.is_empty() { "monitor".to_owned() } else { name.to_owned() }

@@ -105,14 +105,18 @@ fn remove_invalid_labels_and_assertions(draft: &mut Draft) {
             Ok(expression) => expression.find_type_mismatch().map(|error| error.to_string()),
             Err(error) => Some(error.to_string()),
         };
-        removal_reasons.extend(error_message.iter().map(|message| format!("the assertion `{source}`: it {message}")));
+        removal_reasons.extend(
+            error_message.iter().map(|message| format!("the assertion `{source}`: it {message}")),
+        );
         error_message.is_none()
     });
 
     let max_assertions = limits::MAX_ASSERTIONS;
-    let excess_assertions = spec.assert.split_off(spec.assert.len().min(max_assertions)).into_iter();
+    let excess_assertions =
+        spec.assert.split_off(spec.assert.len().min(max_assertions)).into_iter();
     removal_reasons.extend(
-        excess_assertions.map(|source| format!("the assertion `{source}`: a monitor has {max_assertions}")),
+        excess_assertions
+            .map(|source| format!("the assertion `{source}`: a monitor has {max_assertions}")),
     );
     removal_reasons.iter().for_each(|reason| draft.pause(reason));
 }

@@ -53,7 +53,8 @@ pub(crate) fn issues_credentials(path: &str) -> bool {
 pub(crate) fn mutating_verb_in_title(title: &str) -> Option<&'static str> {
     let name = to_kebab_case(title);
     let first_word = name.split('-').next()?;
-    let conjugated_verb = first_word.strip_suffix('s').and_then(lookup_verb).filter(|_| title.contains(' '));
+    let conjugated_verb =
+        first_word.strip_suffix('s').and_then(lookup_verb).filter(|_| title.contains(' '));
     lookup_verb(first_word).or(conjugated_verb).filter(|word| !AMBIGUOUS_VERBS.contains(word))
 }
 

@@ -74,7 +74,8 @@ pub fn escape(resource: &mut Value) {
 
 fn visit_strings(
     value: &mut Value,
-    field: &str, pointer: &str,
+    field: &str,
+    pointer: &str,
     visit: &mut dyn FnMut(&mut String, &str, &str),
 ) {
     match value {

@@ -18,7 +18,8 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let pages = announcements::list_pages(&mut shared.store.read().await?).await?;
     for (organisation_id, page) in pages {
         let key = PageKey { organisation_id, page_id: page.id };
-        if plan_announcement_changes(&mut shared.store.read().await?, key, &page).await?.is_empty() {
+        if plan_announcement_changes(&mut shared.store.read().await?, key, &page).await?.is_empty()
+        {
             continue;
         }
 
@@ -55,8 +56,9 @@ async fn plan_announcement_changes(
         })
         .collect();
 
-    let ids = monitors::ids_by_name(tx, organisation, Vec::from_iter(stored_page.page.monitor_names()))
-        .await?;
+    let ids =
+        monitors::ids_by_name(tx, organisation, Vec::from_iter(stored_page.page.monitor_names()))
+            .await?;
     let specs = monitors::latest_specs(tx, organisation, ids.into_values().collect()).await?;
     let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
 
@@ -64,7 +66,11 @@ async fn plan_announcement_changes(
     Ok(plan_changes(&stored_page.page, &labels, &windows, &announced_occurrences, now))
 }
 
-async fn apply_change(tx: &mut Tx, key: PageKey, change: AnnouncementChange) -> Result<(), StoreError> {
+async fn apply_change(
+    tx: &mut Tx,
+    key: PageKey,
+    change: AnnouncementChange,
+) -> Result<(), StoreError> {
     let organisation = key.organisation_id;
     let now = tx.now().await?;
     match change {

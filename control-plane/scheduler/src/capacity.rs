@@ -44,8 +44,9 @@ async fn update_incident(
     let kind = SubjectKind::Database;
     let now = tx.now().await?;
     let subject = Subject { kind, id: SUBJECT_NAME.to_owned(), name: SUBJECT_NAME.to_owned() };
-    let condition =
-        |open_incident: Option<&_>| disk::condition(open_incident, days_until_full, usage.free_bytes, now);
+    let condition = |open_incident: Option<&_>| {
+        disk::condition(open_incident, days_until_full, usage.free_bytes, now)
+    };
     let evidence = json!({ "bytes_a_day": usage.bytes_per_day(), "free_bytes": usage.free_bytes });
     let (change, _) =
         incidents::apply_condition(&mut tx, organisation, &subject, condition, evidence, now)

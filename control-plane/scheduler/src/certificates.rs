@@ -114,7 +114,8 @@ async fn plan_changes(
     let mut open_incidents =
         incidents::load_open_by_category(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
-    let mut observed_certs = certificates::load_observed_certificates(tx, organisation_id, ids.clone()).await?;
+    let mut observed_certs =
+        certificates::load_observed_certificates(tx, organisation_id, ids.clone()).await?;
     let specs = states::load_specs(tx, organisation_id, &ids).await?;
     let warned_ids = open_incidents.values().filter_map(|(incident, _)| incident.monitor_id());
     let warned_monitors =

@@ -92,7 +92,8 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     for series in &due_series {
         // Give each series the full limit, because compacting it in parts would re-encode the same
         // day repeatedly.
-        let batch = compaction::pack(&mut tx, series, compact_before, MAX_CHECKS_PER_COMPACTION).await?;
+        let batch =
+            compaction::pack(&mut tx, series, compact_before, MAX_CHECKS_PER_COMPACTION).await?;
         check_count += batch.check_count;
         packed_batches.push(batch);
         if check_count >= MAX_CHECKS_PER_COMPACTION {

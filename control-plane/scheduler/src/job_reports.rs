@@ -21,8 +21,7 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     for SpooledReport { organisation_id, monitor_id, report } in &reports {
         let job = (*organisation_id, *monitor_id);
         if !heartbeats::has_report(&mut tx, job, report.id).await? {
-            summary
-                .merge(record_ping(&mut tx, job, report, group_wait).await?.unwrap_or_default());
+            summary.merge(record_ping(&mut tx, job, report, group_wait).await?.unwrap_or_default());
         }
     }
     tx.commit().await?;

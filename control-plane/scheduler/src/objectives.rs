@@ -50,7 +50,9 @@ async fn update_organisation(
         definitions::find(&mut tx, organisation, None).await?;
 
     for open_incident in incidents::list_open_platform_incidents(&mut tx, organisation).await? {
-        let Some(id) = open_incident.subject_id.parse().ok().filter(|_| open_incident.subject_kind == KIND) else {
+        let Some(id) =
+            open_incident.subject_id.parse().ok().filter(|_| open_incident.subject_kind == KIND)
+        else {
             continue;
         };
         if all_objectives.iter().all(|objective| objective.id != id) {
@@ -66,9 +68,12 @@ async fn update_organisation(
     let history_start =
         |objective: &StoredObjective| objective.spec.range(now).start.min(now - MAX_BURN_WINDOW);
     let earliest_start = all_objectives.iter().map(history_start).min().unwrap_or(now);
-    let known_monitors =
-        uptime_history::load_known_monitors(&mut shared.store.read().await?, organisation, earliest_start)
-            .await?;
+    let known_monitors = uptime_history::load_known_monitors(
+        &mut shared.store.read().await?,
+        organisation,
+        earliest_start,
+    )
+    .await?;
     let recipients =
         channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now)
             .await?;
@@ -87,7 +92,8 @@ async fn update_organisation(
                     shared,
                     organisation,
                     &objective.spec,
-                    &known_monitors, &recipients,
+                    &known_monitors,
+                    &recipients,
                     &range,
                 )
                 .await?,
@@ -97,8 +103,12 @@ async fn update_organisation(
         let Some(mut tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
         for (objective, (history, exempt_channels)) in batch.iter().zip(&histories) {
             let StoredObjective { id, spec, .. } = objective;
-            let budget =
-                Budget::from_timeline(&history.corrected_timeline, spec.target, &spec.range(now), now);
+            let budget = Budget::from_timeline(
+                &history.corrected_timeline,
+                spec.target,
+                &spec.range(now),
+                now,
+            );
             let condition = |open_incident: Option<&OpenIncident>| {
                 incident::condition(spec, &budget, history, exempt_channels, open_incident, now)
             };
@@ -120,7 +130,8 @@ async fn load_history_and_exemptions(
     shared: &Shared,
     organisation: OrganisationId,
     spec: &ObjectiveSpec,
-    known_monitors: &[KnownMonitor], recipients: &RecipientResolver,
+    known_monitors: &[KnownMonitor],
+    recipients: &RecipientResolver,
     range: &Range<Timestamp>,
 ) -> Result<(ObjectiveHistory, BTreeSet<ChannelId>), StoreError> {
     let members = spec.selection().select(known_monitors, range);
@@ -140,7 +151,8 @@ async fn load_history_and_exemptions(
         let channel_history = load_history(
             &shared.store,
             organisation,
-            spec, &members,
+            spec,
+            &members,
             &recent_range,
             Some(&mut channel_audience),
         )
@@ -183,7 +195,10 @@ fn build_state(
             status: budget
                 .current_status(history.corrected_timeline.state_at(now - TimeDelta::MILLISECOND))
                 .into(),
-            ..ErrorBudget::new(budget, history.measured_timeline.time_spent(window.start..now).uptime())
+            ..ErrorBudget::new(
+                budget,
+                history.measured_timeline.time_spent(window.start..now).uptime(),
+            )
         },
         curve: budget.burn_down_curve(&history.corrected_timeline, &(window.start..now)),
         burn_rates: RULES.map(|rule| burn_rate(rule.window)).into(),
@@ -198,7 +213,8 @@ fn build_state(
 async fn update_incident(
     tx: &mut Tx,
     organisation: OrganisationId,
-    id: ObjectiveId, name: &str,
+    id: ObjectiveId,
+    name: &str,
     state: Option<&ObjectiveState>,
     condition: impl FnOnce(Option<&OpenIncident>) -> Condition,
 ) -> Result<Option<IncidentId>, StoreError> {

@@ -37,7 +37,8 @@ pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<(), Stor
 
         for _ in 0..MAX_CHUNKS_PER_RUN {
             let mut tx = shared.store.begin().await?;
-            let deleted_count = retention::delete_expired(&mut tx, table, cutoff, CHUNK_ROWS).await?;
+            let deleted_count =
+                retention::delete_expired(&mut tx, table, cutoff, CHUNK_ROWS).await?;
             tx.commit().await?;
             let counter = &shared.metrics.retention_rows_deleted_total;
             counter.with_label_values(&[table.name]).inc_by(deleted_count);

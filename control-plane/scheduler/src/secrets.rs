@@ -27,7 +27,9 @@ pub(crate) struct SecretRefresher(Option<Instant>);
 impl Worker for SecretRefresher {
     async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
         let now = hyperverge_control_base::clock::monotonic();
-        if self.0.is_some_and(|last_run_at| now < last_run_at + context.shared.settings().secrets.refresh.0) {
+        if self.0.is_some_and(|last_run_at| {
+            now < last_run_at + context.shared.settings().secrets.refresh.0
+        }) {
             return Ok(Backlog::Empty);
         }
         self.0 = Some(now);
@@ -162,8 +164,9 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
         let id = <&str>::from(manager).to_owned();
         let subject = Subject { kind, name: id.clone(), id };
         let times = (shared.settings().secrets.refresh_interval(), now);
-        let condition =
-            |open_incident: Option<&_>| condition(manager, refreshed_at, &stale_secrets, open_incident, times);
+        let condition = |open_incident: Option<&_>| {
+            condition(manager, refreshed_at, &stale_secrets, open_incident, times)
+        };
         incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now)
             .await?;
     }

@@ -45,8 +45,9 @@ pub async fn backtest(
         history::load_outages(&mut tx, requested_span, MAX_BACKTEST_INCIDENTS).await?;
     drop(tx);
 
-    let task =
-        tokio::task::spawn_blocking(move || build_report(&request, &history, actual_outages, read_stats));
+    let task = tokio::task::spawn_blocking(move || {
+        build_report(&request, &history, actual_outages, read_stats)
+    });
     Ok(task.await?)
 }
 

@@ -59,7 +59,9 @@ pub(super) async fn run_with_span_export(
 
 /// Flushes the remaining spans, giving up if the collector is too slow.
 pub(super) async fn stop(shared: Arc<Shared>) {
-    tokio::task::spawn_blocking(move || shared.span_exporter.get().map(Exporter::shut_down)).await.ok();
+    tokio::task::spawn_blocking(move || shared.span_exporter.get().map(Exporter::shut_down))
+        .await
+        .ok();
 }
 
 #[derive(Debug)]

@@ -92,14 +92,18 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     let outcome = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
 
     let mut lines = vec![format!("Restored the backup of {}.", outcome.created_at)];
-    let describe_archived_file = |file: &PathBuf| format!("Kept what was there before: {}", file.display());
+    let describe_archived_file =
+        |file: &PathBuf| format!("Kept what was there before: {}", file.display());
     lines.extend(outcome.archived_paths.iter().map(describe_archived_file));
     let summary = &outcome.cleanup;
     if summary.unsent_count > 0 {
         lines
             .push(format!("Not sent, because it waited in the backup ({}):", summary.unsent_count));
         lines.extend(
-            summary.unsent_messages.iter().map(|notification| format!("  {}", format_unsent(notification))),
+            summary
+                .unsent_messages
+                .iter()
+                .map(|notification| format!("  {}", format_unsent(notification))),
         );
         let omitted_count = summary.unsent_count - summary.unsent_messages.len() as i64;
         if omitted_count > 0 {

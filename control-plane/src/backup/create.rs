@@ -43,7 +43,10 @@ pub async fn create(
     let dump_command = match fs_util::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
             snapshot_database(&database, &pending_backup.temp_path).await?;
-            ensure_keys_match(&keys, &fingerprints::load_from_sqlite(&pending_backup.temp_path).await?)?;
+            ensure_keys_match(
+                &keys,
+                &fingerprints::load_from_sqlite(&pending_backup.temp_path).await?,
+            )?;
             None
         }
         None => {

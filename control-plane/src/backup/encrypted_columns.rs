@@ -31,7 +31,9 @@ pub(crate) struct Reencryptor<'a> {
 
 impl Reencryptor<'_> {
     fn reencrypt(&self, context: &str, ciphertext: &[u8]) -> Result<Vec<u8>, DecryptError> {
-        Ok(self.new_keys.encrypt(context.as_bytes(), &self.old_keys.decrypt(context.as_bytes(), ciphertext)?))
+        Ok(self
+            .new_keys
+            .encrypt(context.as_bytes(), &self.old_keys.decrypt(context.as_bytes(), ciphertext)?))
     }
 }
 
@@ -210,16 +212,19 @@ async fn reencrypt_subscribers(
     reencryptor: &Reencryptor<'_>,
     report: &mut ReencryptReport,
 ) -> Result<(), StoreError> {
-    let (count, unreadable_ids) = status_subscribers::reencrypt_all(tx, reencryptor.new_keys, |row| {
-        status_subscribers::decrypt_address(reencryptor.old_keys, row)
-    })
-    .await?;
+    let (count, unreadable_ids) =
+        status_subscribers::reencrypt_all(tx, reencryptor.new_keys, |row| {
+            status_subscribers::decrypt_address(reencryptor.old_keys, row)
+        })
+        .await?;
     report.count += count;
-    report.unreadable_secrets.extend(unreadable_ids.into_iter().map(|(organisation, id)| UnreadableSecret {
-        kind: SecretKind::Subscriber,
-        name: id.to_string(),
-        organisation,
-        id: id.as_uuid(),
+    report.unreadable_secrets.extend(unreadable_ids.into_iter().map(|(organisation, id)| {
+        UnreadableSecret {
+            kind: SecretKind::Subscriber,
+            name: id.to_string(),
+            organisation,
+            id: id.as_uuid(),
+        }
     }));
     Ok(())
 }

@@ -66,7 +66,10 @@ pub(super) async fn load_from_postgres(urls: &str) -> Result<Vec<StoredKey>, Bac
 /// Returns the kind of the first key that the database needs but `keys` doesn't contain.
 pub(super) fn find_missing(keys: &Keys, stored_keys: &[StoredKey]) -> Option<KeyKind> {
     let available_fingerprints = keys.all_fingerprints();
-    stored_keys.iter().find(|key| !available_fingerprints.contains(&key.fingerprint)).map(|key| key.kind)
+    stored_keys
+        .iter()
+        .find(|key| !available_fingerprints.contains(&key.fingerprint))
+        .map(|key| key.kind)
 }
 
 /// Chooses the query for the tables that exist. Older schemas only have `key_fingerprints`.

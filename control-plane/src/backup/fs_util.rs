@@ -59,7 +59,11 @@ pub(super) fn ensure_free_space(path: &Path, required_bytes: u64) -> Result<(), 
     let disk = statvfs(dir).map_err(|error| io_error(dir)(error.into()))?;
     let free_bytes = disk.f_bavail.saturating_mul(disk.f_frsize);
     if free_bytes < required_bytes {
-        return Err(BackupError::InsufficientSpace { dir: dir.to_owned(), needed: required_bytes, free: free_bytes });
+        return Err(BackupError::InsufficientSpace {
+            dir: dir.to_owned(),
+            needed: required_bytes,
+            free: free_bytes,
+        });
     }
     Ok(())
 }
@@ -150,11 +154,12 @@ pub(super) fn install_database(
     archive_path: &Path,
 ) -> Result<(), BackupError> {
     if old_path.exists() {
-        let archive_result = fs::hard_link(old_path, archive_path).or_else(|error| match error.kind() {
-            io::ErrorKind::AlreadyExists => Err(error),
-            // Fall back to a rename, because not all filesystems support hard links.
-            _ => fs::rename(old_path, archive_path),
-        });
+        let archive_result =
+            fs::hard_link(old_path, archive_path).or_else(|error| match error.kind() {
+                io::ErrorKind::AlreadyExists => Err(error),
+                // Fall back to a rename, because not all filesystems support hard links.
+                _ => fs::rename(old_path, archive_path),
+            });
         archive_result.map_err(io_error(archive_path))?;
     }
 

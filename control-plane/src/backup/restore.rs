@@ -86,8 +86,8 @@ fn key_files_to_write(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, 
         }
 
         let configured_seeds = keys::read_seeds(settings, kind);
-        let configured_seeds =
-            configured_seeds.map_err(|error| BackupError::Rejected(telemetry::error_chain(&error)))?;
+        let configured_seeds = configured_seeds
+            .map_err(|error| BackupError::Rejected(telemetry::error_chain(&error)))?;
         // One match is enough, because the backup may contain keys that have since been retired and
         // removed from the configuration.
         if !seeds.iter().any(|seed| configured_seeds.contains(seed)) {

@@ -56,8 +56,11 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<RotationOutcome,
 
     let mut tx = store.begin().await?;
     lock_out_control_planes(&mut tx, lock_probe.as_ref()).await?;
-    let secrets =
-        reencrypt_all(&mut tx, &Reencryptor { old_keys: &keys, new_keys: &next_key.apply_to(&keys) }).await?;
+    let secrets = reencrypt_all(
+        &mut tx,
+        &Reencryptor { old_keys: &keys, new_keys: &next_key.apply_to(&keys) },
+    )
+    .await?;
     let mut outcome = RotationOutcome { secrets, pending_key_file: None };
     let now = tx.now().await?;
     key_fingerprints::replace(&mut tx, KeyKind::Wrapping, &next_key.fingerprint(), now).await?;

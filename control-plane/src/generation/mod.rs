@@ -40,15 +40,19 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
         organisations::primary_id(&mut tx).await?.context("nobody has registered")?;
     let end = tx.now().await?;
     let planned_monitors = PlannedMonitor::load_all(&mut tx, organisation_id, &plan, end).await?;
-    let create_file = |path| File::create_new(path).with_context(|| Path::display(path).to_string());
+    let create_file =
+        |path| File::create_new(path).with_context(|| Path::display(path).to_string());
     let mut log = log.map(create_file).transpose()?;
     generated::backdate_regions(&mut tx, organisation_id, plan.start(end)).await?;
     tx.commit().await?;
 
     let cores = std::thread::available_parallelism()?.get();
     let log_checks = log.is_some();
-    let pack = |planned_monitor| tokio::task::spawn_blocking(move || packing::pack(planned_monitor, log_checks));
-    let mut packed_monitors = futures_util::stream::iter(planned_monitors).map(pack).buffered(cores);
+    let pack = |planned_monitor| {
+        tokio::task::spawn_blocking(move || packing::pack(planned_monitor, log_checks))
+    };
+    let mut packed_monitors =
+        futures_util::stream::iter(planned_monitors).map(pack).buffered(cores);
     let mut check_count = 0;
     while let Some(monitor) = packed_monitors.next().await {
         let monitor = monitor?;

@@ -3,7 +3,7 @@
 use super::subject::PlannedMonitor;
 use hyperverge_control_core::latency::{Baseline, DetectorConfig, Slowdown};
 use hyperverge_control_core::results::NewResult;
-use hyperverge_control_core::series::{UTC_DAY_LENGTH, DaySegment, StoredCheck, epoch_day};
+use hyperverge_control_core::series::{DaySegment, StoredCheck, UTC_DAY_LENGTH, epoch_day};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::segments::PackedDay;
 use hyperverge_protocol::monitor::Kind;
@@ -56,7 +56,9 @@ pub(super) fn pack(monitor: PlannedMonitor, log_checks: bool) -> PackedMonitor {
             let checks = generator.generate_checks(plan, &(from..until), &mut rng);
             count += checks.len();
             slowdowns.extend(
-                checks.iter().filter_map(|check| baseline.observe(&check.row, Some(&detector_config))),
+                checks
+                    .iter()
+                    .filter_map(|check| baseline.observe(&check.row, Some(&detector_config))),
             );
             for StoredCheck { row, .. } in checks.iter().filter(|_| log_checks) {
                 let name = &plan.name;

@@ -62,7 +62,9 @@ impl PlannedMonitor {
                 revisions: history::load_revisions(tx, organisation_id, monitor_id, end).await?,
                 series: Vec::new(),
             };
-            let result = planned_monitor.backdate_revisions().and_then(|()| planned_monitor.add_series(&agents));
+            let result = planned_monitor
+                .backdate_revisions()
+                .and_then(|()| planned_monitor.add_series(&agents));
             result.with_context(|| format!("monitor {}", plan.name))?;
             planned_monitors.push(planned_monitor);
         }
@@ -100,7 +102,8 @@ impl PlannedMonitor {
         // Stop one interval before the current time, so that the agent runs its first real check
         // immediately.
         let checks_end_at = self.range.end - interval(latest_spec);
-        let end_times = self.revisions.iter().skip(1).map(|next| next.created_at).chain([checks_end_at]);
+        let end_times =
+            self.revisions.iter().skip(1).map(|next| next.created_at).chain([checks_end_at]);
         let revisions: Vec<_> = self.revisions.iter().zip(end_times).collect();
         let region_count = u32::try_from(self.plan.regions.len())?;
         for (region, rank) in self.plan.regions.keys().zip(0..) {
@@ -135,8 +138,10 @@ impl PlannedMonitor {
         ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
 
         let configured_regions = spec.regions.iter().map(String::as_str);
-        let regions =
-            Vec::from_iter(voting_region_names(configured_regions, agents.keys().map(String::as_str)));
+        let regions = Vec::from_iter(voting_region_names(
+            configured_regions,
+            agents.keys().map(String::as_str),
+        ));
         let regions_match = regions.iter().eq(self.plan.regions.keys());
         ensure!(regions_match, "`regions` must list exactly its regions: {}", regions.join(", "));
         Ok(())

@@ -23,7 +23,8 @@ pub(super) async fn write(tx: &mut Tx, monitor: &PlannedMonitor) -> Result<()> {
     let PlannedMonitor { organisation_id, monitor_id, ref range, .. } = *monitor;
     let mut changes = vec![(range.start, Some(Verdict::Up))];
     if let Some(outage) = monitor.plan.outage {
-        let (spec, verdict_history) = compute_verdicts(tx, monitor, outage.range(range.end)).await?;
+        let (spec, verdict_history) =
+            compute_verdicts(tx, monitor, outage.range(range.end)).await?;
         // Skip the first change, which only repeats the verdict from before the outage.
         changes.extend(verdict_history.changes.into_iter().skip(1));
         for outage in &verdict_history.outages {
@@ -71,19 +72,30 @@ async fn add_incident(
     outage: &Outage,
 ) -> Result<()> {
     let organisation_id = monitor.organisation_id;
-    let (ended_at, outcome) = outage.ended_at.zip(outage.outcome).context("its outage is too long")?;
+    let (ended_at, outcome) =
+        outage.ended_at.zip(outage.outcome).context("its outage is too long")?;
     // Delay the incident's times by the required number of consecutive failures or successes. A
     // real incident changes state on the last of those checks, whereas the outage history uses the
     // first.
     let detection_delay = |checks: u32| interval(spec) * (i64::from(checks) - 1) + RESULT_DELAY;
-    let all_down_at = outage.worst_evaluation.regions.iter().filter_map(|region| region.since).max();
-    let opened_at = all_down_at.unwrap_or(outage.started_at) + detection_delay(spec.policy.fail_after);
-    let resolved_at = outage.all_up_at.unwrap_or(ended_at) + detection_delay(spec.policy.recover_after);
+    let all_down_at =
+        outage.worst_evaluation.regions.iter().filter_map(|region| region.since).max();
+    let opened_at =
+        all_down_at.unwrap_or(outage.started_at) + detection_delay(spec.policy.fail_after);
+    let resolved_at =
+        outage.all_up_at.unwrap_or(ended_at) + detection_delay(spec.policy.recover_after);
 
     let span = outage.started_at..ended_at;
-    let detected_outage = MissedOutage { spec, span, worst_evaluation: &outage.worst_evaluation, delay: None, outcome };
-    let (input, mut opening_change, resolving_change) = backfill_incident(&detected_outage, TimeDelta::ZERO, opened_at)
-        .context("its outage opens no incident")?;
+    let detected_outage = MissedOutage {
+        spec,
+        span,
+        worst_evaluation: &outage.worst_evaluation,
+        delay: None,
+        outcome,
+    };
+    let (input, mut opening_change, resolving_change) =
+        backfill_incident(&detected_outage, TimeDelta::ZERO, opened_at)
+            .context("its outage opens no incident")?;
     opening_change.reasons = vec![outage.worst_evaluation.describe_votes()];
 
     let mut incident = None;

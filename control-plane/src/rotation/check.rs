@@ -33,7 +33,8 @@ pub async fn check_keys(
             .extend(keys::load_fingerprints(settings, kind, signs_assignments).unwrap_or_default());
     }
 
-    let missing_keys = required_keys.iter().filter(|key| !available_fingerprints.contains(&key.fingerprint));
+    let missing_keys =
+        required_keys.iter().filter(|key| !available_fingerprints.contains(&key.fingerprint));
     let mut missing_kinds: Vec<&str> = missing_keys.map(|key| key.kind.name()).collect();
     missing_kinds.dedup();
     ensure!(

@@ -23,9 +23,12 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
 
         for next_key in keys_in_state(&known_keys, kind, KeyState::Next) {
             notes.push(format!("\nThe next {kind} key is used once every control plane has it."));
-            let processes_without_key =
-                running_processes.iter().filter(|holder| !holder.held.contains(&next_key.fingerprint));
-            notes.extend(processes_without_key.map(|holder| format!("  {} lacks it", holder.process)));
+            let processes_without_key = running_processes
+                .iter()
+                .filter(|holder| !holder.held.contains(&next_key.fingerprint));
+            notes.extend(
+                processes_without_key.map(|holder| format!("  {} lacks it", holder.process)),
+            );
         }
 
         let has_old_key = keys_in_state(&known_keys, kind, KeyState::Old).next().is_some();

@@ -126,7 +126,8 @@ async fn wait_for_processes(store: &Store, kind: KeyKind) -> Result<Vec<String>,
 
         lagging_processes.retain(|holder| !holder.in_use.contains(&latest_key.fingerprint));
         if lagging_processes.is_empty() || start.elapsed() > KEY_PROPAGATION_TIMEOUT {
-            if lagging_processes.iter().any(|holder| !holder.held.contains(&latest_key.fingerprint)) {
+            if lagging_processes.iter().any(|holder| !holder.held.contains(&latest_key.fingerprint))
+            {
                 lagging_processes.retain(|holder| !holder.held.contains(&latest_key.fingerprint));
             }
             return Ok(lagging_processes.into_iter().map(|holder| holder.process).collect());

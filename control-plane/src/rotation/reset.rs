@@ -39,7 +39,9 @@ pub(super) async fn reset(
             let old_keys = base_keys.with_keys(kind, seed, &local_seeds);
             let new_keys = base_keys.with_keys(kind, seed, &[]);
             unreadable_secrets =
-                reencrypt_all(&mut tx, &Reencryptor { old_keys: &old_keys, new_keys: &new_keys }).await?.unreadable_secrets;
+                reencrypt_all(&mut tx, &Reencryptor { old_keys: &old_keys, new_keys: &new_keys })
+                    .await?
+                    .unreadable_secrets;
             remove_unrecoverable_secrets(&mut tx, &unreadable_secrets).await?;
         }
         key_fingerprints::replace(&mut tx, kind, &kind.fingerprint(&seed), now).await?;
@@ -90,7 +92,9 @@ fn read_local_seeds(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, Key
 /// isn't lost.
 fn ensure_no_pending_rotation(settings: &Settings, known_keys: &[KnownKey]) -> anyhow::Result<()> {
     let staged_key = StagedWrappingKey::find(settings).ok().flatten();
-    match staged_key.filter(|staged_key| known_keys.iter().any(|key| key.fingerprint == staged_key.fingerprint())) {
+    match staged_key.filter(|staged_key| {
+        known_keys.iter().any(|key| key.fingerprint == staged_key.fingerprint())
+    }) {
         Some(staged_key) => anyhow::bail!(
             "the wrapping key is in {}; put it in its place first",
             staged_key.path().display()
@@ -108,10 +112,14 @@ fn choose_replacement(
     let find_seed = |key: &KnownKey| {
         local_seeds.iter().find(|candidate| kind.fingerprint(candidate) == key.fingerprint)
     };
-    let required_keys = || known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
+    let required_keys =
+        || known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
     required_keys().any(|key| find_seed(key).is_none()).then(|| {
         let latest_available_seed = required_keys().filter_map(find_seed).next_back();
-        latest_available_seed.or(local_seeds.last()).copied().unwrap_or_else(|| clock::rng().random())
+        latest_available_seed
+            .or(local_seeds.last())
+            .copied()
+            .unwrap_or_else(|| clock::rng().random())
     })
 }
 
@@ -131,7 +139,7 @@ async fn remove_unrecoverable_secrets(
                 status_subscribers::remove(tx, organisation, SubscriberId::from_uuid(id)).await?,
             ),
             SecretKind::RefreshToken => {
-                drop(tx.execute(CLEAR_REFRESH_TOKEN_SQL, params![organisation, id]).await?)
+                tx.execute(CLEAR_REFRESH_TOKEN_SQL, params![organisation, id]).await?;
             }
             _ => {}
         }

@@ -27,7 +27,11 @@ pub(super) async fn retire(
     ensure!(
         lagging_processes.is_empty() && !has_key_in_state(KeyState::Next) && !key_was_added,
         "not every control plane uses the new {kind} key yet: {}",
-        if lagging_processes.is_empty() { "start one that has it".to_owned() } else { lagging_processes.join(", ") }
+        if lagging_processes.is_empty() {
+            "start one that has it".to_owned()
+        } else {
+            lagging_processes.join(", ")
+        }
     );
     if !has_key_in_state(KeyState::Old) {
         return Ok(vec![format!(
@@ -84,8 +88,11 @@ async fn reencrypt_secrets(
     known_keys: &[KnownKey],
 ) -> anyhow::Result<Vec<String>> {
     let old_keys = keys::load(settings, false, OnMissingKey::Fail)?;
-    old_keys.reconcile(None, known_keys)
+    old_keys
+        .reconcile(None, known_keys)
         .map_err(|missing| KeyMismatch::for_missing_key(missing, &old_keys))?;
     let new_keys = old_keys.with_keys(KeyKind::Wrapping, old_keys.wrapping_key(), &[]);
-    Ok(reencrypt_all(tx, &Reencryptor { old_keys: &old_keys, new_keys: &new_keys }).await?.to_lines())
+    Ok(reencrypt_all(tx, &Reencryptor { old_keys: &old_keys, new_keys: &new_keys })
+        .await?
+        .to_lines())
 }

@@ -36,8 +36,8 @@ impl ConnectionLimiter {
     pub(super) async fn acquire(self: &Arc<Self>) -> ConnectionSlot {
         loop {
             let idle_notification = self.became_idle.notified();
-            tokio::pin!(woken);
-            woken.as_mut().enable();
+            tokio::pin!(idle_notification);
+            idle_notification.as_mut().enable();
             if let Ok(permit) = self.permits.clone().try_acquire_owned() {
                 return ConnectionSlot::new(self.clone(), permit);
             }
@@ -47,7 +47,7 @@ impl ConnectionLimiter {
                 Ok(permit) = self.permits.clone().acquire_owned() => {
                     return ConnectionSlot::new(self.clone(), permit);
                 }
-                () = woken => {}
+                () = idle_notification => {}
             }
         }
     }

@@ -99,7 +99,8 @@ pub async fn resume(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
 /// changed.
 pub async fn revoke(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
     let now = tx.now().await?;
-    let revoked_count = api_tokens::revoke_all_for_user(tx, user.organisation, user.id, now).await?;
+    let revoked_count =
+        api_tokens::revoke_all_for_user(tx, user.organisation, user.id, now).await?;
     Ok(suspend(tx, user).await? || revoked_count > 0)
 }
 

@@ -33,7 +33,8 @@ pub fn encrypt_config(
 /// secrets substituted.
 pub fn encrypt_resolved_config(
     keys: &Keys,
-    organisation_id: OrganisationId, channel_id: ChannelId,
+    organisation_id: OrganisationId,
+    channel_id: ChannelId,
     config: &ChannelConfig,
     resolved_config: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
@@ -47,7 +48,10 @@ pub fn encrypt_resolved_config(
     };
 
     let context = config_encryption_context(organisation_id, channel_id);
-    Ok((redacted_config, Some(keys.encrypt(context.as_bytes(), &json.map_err(config_column_error)?))))
+    Ok((
+        redacted_config,
+        Some(keys.encrypt(context.as_bytes(), &json.map_err(config_column_error)?)),
+    ))
 }
 
 /// Returns the configuration as the user wrote it, including inline secrets.

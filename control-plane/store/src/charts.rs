@@ -6,7 +6,7 @@ use super::{StoreError, Tx, segments};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::duration;
 use hyperverge_control_core::series::{
-    Chart, ChartPoint, UTC_DAY_LENGTH, DaySummary, DurationBucket, QUARTERS_PER_DAY, epoch_day,
+    Chart, ChartPoint, DaySummary, DurationBucket, QUARTERS_PER_DAY, UTC_DAY_LENGTH, epoch_day,
 };
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::ops::Range;
@@ -73,7 +73,8 @@ pub async fn load_totals(
 /// checks that succeeded or failed.
 pub async fn count_checks(
     tx: &mut Tx,
-    organisation_id: OrganisationId, monitor_id: MonitorId,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     range: &Range<Timestamp>,
     now: Timestamp,
 ) -> Result<(u64, u64), StoreError> {
@@ -118,8 +119,7 @@ pub async fn load_last_day_medians(
             }
         }
         for row in
-            &results::load_timings(tx, series.id, &(start..=end - Micros::MICROSECOND))
-                .await?
+            &results::load_timings(tx, series.id, &(start..=end - Micros::MICROSECOND)).await?
         {
             add_result(&mut combined_chart, row);
             add_result(&mut region_chart, row);

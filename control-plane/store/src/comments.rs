@@ -54,7 +54,8 @@ pub async fn list_page(
 ) -> Result<Vec<Comment>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_comments
         WHERE organisation_id = $1 AND incident_id = $2 AND number > $3 ORDER BY number LIMIT $4";
-    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, after_number, limit]).await?;
+    let rows =
+        tx.fetch_all(SQL, params![organisation_id, incident_id, after_number, limit]).await?;
     rows.iter().map(comment_from_row).collect()
 }
 

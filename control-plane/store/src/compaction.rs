@@ -11,7 +11,7 @@ use super::{StoreError, Tx};
 use crate::history::MIN_UNIX_TIME;
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::series::{UTC_DAY_LENGTH, StoredCheck, epoch_day};
+use hyperverge_control_core::series::{StoredCheck, UTC_DAY_LENGTH, epoch_day};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use std::collections::BTreeMap;
 
@@ -114,7 +114,8 @@ pub async fn write(tx: &mut Tx, packed: PackedChecks, now: Timestamp) -> Result<
     const MARK_COMPACTED: &str = "UPDATE series SET compacted_at = $2 WHERE id = $1";
 
     if let Some((first_due_at, last_due_at)) = packed.range {
-        let deleted_count = tx.execute(DELETE, params![packed.series_id, first_due_at, last_due_at]).await?;
+        let deleted_count =
+            tx.execute(DELETE, params![packed.series_id, first_due_at, last_due_at]).await?;
         if deleted_count != packed.check_count as u64 {
             return Err(StoreError::Conflict);
         }
@@ -209,7 +210,8 @@ pub async fn pack_legacy(
     let (organisation_id, monitor_id, region_id) = series_key;
     let series_id = series::find_id(tx, organisation_id, monitor_id, region_id).await?;
     let result_count = checks.len() as u64;
-    let (boot_relative_checks, timestamped_checks) = checks.into_iter().partition(StoredCheck::is_undated);
+    let (boot_relative_checks, timestamped_checks) =
+        checks.into_iter().partition(StoredCheck::is_undated);
     let days = merge_with_segments(tx, series_id.unwrap_or(-1), timestamped_checks).await?;
     Ok(Some(PackedLegacyResults {
         series_key,

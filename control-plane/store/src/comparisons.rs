@@ -19,7 +19,8 @@ use std::collections::BTreeMap;
 /// Enables or disables cross-region comparison for a monitor.
 pub async fn set_enabled(
     tx: &mut Tx,
-    organisation_id: OrganisationId, monitor_id: MonitorId,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     enabled: bool,
 ) -> Result<(), StoreError> {
     const UPSERT: &str = "INSERT INTO comparisons (organisation_id, monitor_id, look_at)

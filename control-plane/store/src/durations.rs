@@ -40,11 +40,12 @@ pub async fn load_histograms(
 
     let mut histograms = Vec::new();
     for batch in queries.chunks(SUMMARY_BATCH_SIZE) {
-        let queries_json = encode_json_rows(batch.iter().enumerate().map(|(index, (series, range))| {
-            let start = range.start.to_micros();
-            let end = range.end.to_micros();
-            json!({ "place": index, "series": series, "from_us": start, "until_us": end })
-        }));
+        let queries_json =
+            encode_json_rows(batch.iter().enumerate().map(|(index, (series, range))| {
+                let start = range.start.to_micros();
+                let end = range.end.to_micros();
+                json!({ "place": index, "series": series, "from_us": start, "until_us": end })
+            }));
         let mut batch_histograms = load_compacted_histograms(tx, batch, &queries_json).await?;
         for row in tx.fetch_all(select_uncompacted, params![queries_json]).await? {
             let index = row.get::<i64>("place")? as usize;

@@ -132,8 +132,11 @@ pub async fn load_states(
     let api_downtimes = presence::downtime_periods(tx, Role::Api, since, now).await?;
     for job in jobs.values_mut() {
         let last_activity_at = job.last_activity_at();
-        job.downtimes =
-            api_downtimes.iter().filter(|downtime| downtime.end > last_activity_at).cloned().collect();
+        job.downtimes = api_downtimes
+            .iter()
+            .filter(|downtime| downtime.end > last_activity_at)
+            .cloned()
+            .collect();
     }
     Ok(jobs)
 }

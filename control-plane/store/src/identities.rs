@@ -137,7 +137,8 @@ pub async fn claim_due(
 /// Deletes a user's SSO identity. Returns whether it existed.
 pub async fn delete(
     tx: &mut Tx,
-    organisation: OrganisationId, user: UserId,
+    organisation: OrganisationId,
+    user: UserId,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM identities WHERE organisation_id = $1 AND user_id = $2";
     Ok(tx.execute(SQL, params![organisation, user]).await? == 1)
@@ -149,7 +150,8 @@ pub async fn delete(
 /// leaves the group.
 pub async fn mark_role_set_by_admin(
     tx: &mut Tx,
-    organisation: OrganisationId, user: UserId,
+    organisation: OrganisationId,
+    user: UserId,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE identities SET role_source = 'admin'
         WHERE organisation_id = $1 AND user_id = $2 AND role_source = 'default'";

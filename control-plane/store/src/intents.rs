@@ -9,7 +9,9 @@ use crate::{from_row, params};
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{MAX_NOTIFICATION_DELAY, PostponedNotification, ProcessedNotification};
+use hyperverge_control_core::paging::{
+    MAX_NOTIFICATION_DELAY, PostponedNotification, ProcessedNotification,
+};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -149,12 +151,21 @@ pub async fn load_next_batch(
         ORDER BY quiet, due_at LIMIT $3";
 
     let read_id = |row: &Row| row.get::<IncidentId>("incident_id");
-    let values =
-        params![organisation_id, now, now + MAX_NOTIFICATION_DELAY, include_resolutions, limits.max_urgent];
+    let values = params![
+        organisation_id,
+        now,
+        now + MAX_NOTIFICATION_DELAY,
+        include_resolutions,
+        limits.max_urgent
+    ];
     let mut ids = tx.fetch_as(SELECT_URGENT, values, read_id).await?;
     ids.extend(
-        tx.fetch_as(SELECT_NON_URGENT, params![organisation_id, now, limits.max_non_urgent], read_id)
-            .await?,
+        tx.fetch_as(
+            SELECT_NON_URGENT,
+            params![organisation_id, now, limits.max_non_urgent],
+            read_id,
+        )
+        .await?,
     );
     list_pending_for_incidents(tx, organisation_id, ids).await
 }

@@ -30,7 +30,11 @@ impl KeyMismatch {
         let expected_fingerprint = missing_key.fingerprint.clone();
         match missing_key.state {
             KeyState::Old => Self::MissingOldKey { name, known: expected_fingerprint },
-            _ => Self::WrongKey { name, ours: keys.current_fingerprint(missing_key.kind), known: expected_fingerprint },
+            _ => Self::WrongKey {
+                name,
+                ours: keys.current_fingerprint(missing_key.kind),
+                known: expected_fingerprint,
+            },
         }
     }
 }

@@ -76,7 +76,8 @@ pub async fn list_page(
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
     let matches =
-        list_names(tx, organisation, filter, after_name, usize::try_from(limit).unwrap_or(0)).await?;
+        list_names(tx, organisation, filter, after_name, usize::try_from(limit).unwrap_or(0))
+            .await?;
     monitors::get_many(tx, organisation, matches.into_iter().map(|(id, _)| id).collect()).await
 }
 

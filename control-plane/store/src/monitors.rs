@@ -264,7 +264,9 @@ async fn find_referencing(
     let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{referenced_name}\"%")]).await?;
     let mut names = Vec::new();
     for row in &rows {
-        if get_references(&specs::redacted_from_row(row)?).iter().any(|name| name == referenced_name)
+        if get_references(&specs::redacted_from_row(row)?)
+            .iter()
+            .any(|name| name == referenced_name)
         {
             names.push((row.get("id")?, row.get("name")?));
         }
@@ -322,7 +324,9 @@ pub async fn replace(
 
     // Redact before comparing, because the stored specification is redacted too.
     let redacted_spec = hyperverge_control_core::secrets::redact(spec);
-    if get(tx, organisation, id).await?.is_some_and(|stored_monitor| !stored_monitor.spec.has_same_target(&redacted_spec))
+    if get(tx, organisation, id)
+        .await?
+        .is_some_and(|stored_monitor| !stored_monitor.spec.has_same_target(&redacted_spec))
     {
         tx.execute(SET_TARGET_REVISION, params![organisation, id, revision]).await?;
         let series = super::series::list_for_monitor(tx, organisation, id, None).await?;

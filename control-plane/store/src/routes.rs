@@ -55,9 +55,10 @@ pub async fn referencing_channel(
     organisation_id: OrganisationId,
     channel: &str,
 ) -> Result<Vec<(RouteId, String)>, StoreError> {
-    let matching_routes = load_stored_routes(tx, organisation_id).await?.into_iter().filter(|row| {
-        row.route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
-    });
+    let matching_routes =
+        load_stored_routes(tx, organisation_id).await?.into_iter().filter(|row| {
+            row.route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
+        });
     Ok(matching_routes.map(|row| (row.id, row.route.name)).collect())
 }
 

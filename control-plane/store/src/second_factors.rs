@@ -20,8 +20,8 @@ pub async fn set_secret(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET sealed_factor = $3, factor_step = NULL
         WHERE organisation_id = $1 AND id = $2";
-    let ciphertext =
-        keys.encrypt(factor_encryption_context(organisation, user).as_bytes(), totp_secret.as_bytes());
+    let ciphertext = keys
+        .encrypt(factor_encryption_context(organisation, user).as_bytes(), totp_secret.as_bytes());
     tx.execute(SQL, params![organisation, user, ciphertext]).await.map(drop)
 }
 

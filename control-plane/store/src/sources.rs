@@ -31,7 +31,8 @@ pub async fn set_owner(
     tx: &mut Tx,
     organisation: OrganisationId,
     (kind, ids): (&str, &[impl Id]),
-    owner: &Owner, paths: &[String],
+    owner: &Owner,
+    paths: &[String],
 ) -> Result<(), StoreError> {
     if ids.is_empty() {
         return Ok(());
@@ -58,7 +59,8 @@ pub async fn find_unchanged<I: Id + Column>(
     tx: &mut Tx,
     organisation: OrganisationId,
     (kind, ids): (&str, Vec<I>),
-    owner: &Owner, paths: &[String],
+    owner: &Owner,
+    paths: &[String],
 ) -> Result<Vec<I>, StoreError> {
     let sql = crate::among!(tx, "SELECT resource_id FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND source = $4 AND paths = $6
@@ -148,7 +150,8 @@ pub async fn rename(
 pub async fn delete(
     tx: &mut Tx,
     organisation: OrganisationId,
-    kind: &str, ids: Vec<impl Id>,
+    kind: &str,
+    ids: Vec<impl Id>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "DELETE FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");

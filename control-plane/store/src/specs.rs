@@ -25,7 +25,8 @@ pub(super) struct EncodedSpec {
 pub(super) async fn encode(
     tx: &mut Tx,
     keys: &Keys,
-    organisation: OrganisationId, monitor: MonitorId,
+    organisation: OrganisationId,
+    monitor: MonitorId,
     spec: &MonitorSpec,
 ) -> Result<EncodedSpec, StoreError> {
     let redacted_spec = secrets::redact(spec);

@@ -170,7 +170,11 @@ pub async fn needs_trust_evaluation(
                     AND r.organisation_id = $1 AND r.streak_began IS NOT NULL AND r.failures > 0
                 GROUP BY a.agent_id HAVING COUNT(*) >= $3)";
 
-    let values =
-        params![organisation_id, cause, min_failing_monitors, crate::limits::MASS_FAILURE_THRESHOLD];
+    let values = params![
+        organisation_id,
+        cause,
+        min_failing_monitors,
+        crate::limits::MASS_FAILURE_THRESHOLD
+    ];
     Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }

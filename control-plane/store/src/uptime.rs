@@ -58,9 +58,14 @@ pub async fn load_changes(
 
     let mut changes_by_monitor: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
     for (since, stored_verdict, monitor_id) in rows {
-        changes_by_monitor.entry(monitor_id).or_default().push((since, parse_verdict(&stored_verdict)?));
+        changes_by_monitor
+            .entry(monitor_id)
+            .or_default()
+            .push((since, parse_verdict(&stored_verdict)?));
     }
-    changes_by_monitor.values_mut().for_each(|changes| changes.sort_unstable_by_key(|(since, _)| *since));
+    changes_by_monitor
+        .values_mut()
+        .for_each(|changes| changes.sort_unstable_by_key(|(since, _)| *since));
     Ok(changes_by_monitor)
 }
 

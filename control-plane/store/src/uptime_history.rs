@@ -38,7 +38,8 @@ pub async fn load(
     let corrections =
         manual_corrections::list_for_monitors(tx, organisation, ids.to_vec(), range).await?;
     let label_corrections = corrections.iter().filter(|(.., labels)| !labels.is_empty());
-    let earliest_start = label_corrections.clone().map(|(_, correction, _)| correction.time.start).min();
+    let earliest_start =
+        label_corrections.clone().map(|(_, correction, _)| correction.time.start).min();
     let name_histories = match earliest_start {
         Some(since) => {
             let ids = label_corrections.map(|(id, ..)| *id).collect();
@@ -104,7 +105,8 @@ pub async fn specs_before(
         " GROUP BY monitor_id) n CROSS JOIN monitor_revisions r
         WHERE r.organisation_id = $1 AND r.monitor_id = n.monitor_id AND r.revision = n.revision");
     let rows = tx.fetch_all(sql, params![organisation, until, ids.to_vec()]).await?;
-    let parsed_specs = rows.iter().filter_map(|row| Some((row, specs::redacted_from_row(row).ok()?)));
+    let parsed_specs =
+        rows.iter().filter_map(|row| Some((row, specs::redacted_from_row(row).ok()?)));
     parsed_specs.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
 }
 

@@ -47,8 +47,11 @@ async fn restore_resends_pending_alert_only_if_monitor_is_still_down() {
         fixture.set_failing_regions(&[unqueued_monitor], &[0, 1]).await;
 
         let cleanup = simulate_restore(&fixture).await;
-        let unsent_subjects: Vec<_> =
-            cleanup.unsent_messages.iter().map(|notification| notification.subject.as_str()).collect();
+        let unsent_subjects: Vec<_> = cleanup
+            .unsent_messages
+            .iter()
+            .map(|notification| notification.subject.as_str())
+            .collect();
         assert_eq!((cleanup.unsent_count, unsent_subjects), (2, vec!["sent", "soon"]));
         assert_eq!(cleanup.unsent_messages[0].destination, Some(("hook".into(), String::new())));
         assert_eq!(cleanup.unsent_messages[1].destination, None);
@@ -165,7 +168,8 @@ async fn restore_lists_pending_status_updates_and_reports_without_sending_them()
 
         let mut unsent_messages = simulate_restore(&fixture).await.unsent_messages;
         unsent_messages.dedup_by_key(|entry| entry.kind.clone());
-        let unsent_summaries: Vec<_> = unsent_messages.iter().map(|entry| (&*entry.kind, &*entry.subject)).collect();
+        let unsent_summaries: Vec<_> =
+            unsent_messages.iter().map(|entry| (&*entry.kind, &*entry.subject)).collect();
         assert_eq!(unsent_summaries, [("update", "Cards fail"), ("report", "acme")]);
         assert!(fixture.begin().await.fetch_all(PENDING_SQL, params![]).await.unwrap().is_empty());
     })

@@ -32,7 +32,8 @@ async fn every_route_enforces_roles_and_tenant_isolation() {
         }
 
         if !signs_caller_out(&case) {
-            let (response, resource_id) = fixture.run_case(&case, &fixture.other_org_owner_token).await;
+            let (response, resource_id) =
+                fixture.run_case(&case, &fixture.other_org_owner_token).await;
             let expected = match case.path {
                 path if path.contains('{') => 404,
                 // The post refers to a status page that belongs to a different organisation.

@@ -443,8 +443,11 @@ pub(crate) fn signs_caller_out(case: &RouteCase) -> bool {
 
 async fn create_invalid_tokens(app: &TestApp, admin_token: &str) -> [String; 2] {
     let create_token = async || {
-        let created =
-            app.post("/api/v1/api-tokens", admin_token, api_token_body()).await.assert_status(201).json();
+        let created = app
+            .post("/api/v1/api-tokens", admin_token, api_token_body())
+            .await
+            .assert_status(201)
+            .json();
         (created["id"].as_str().unwrap().to_owned(), created["token"].as_str().unwrap().to_owned())
     };
     let revoked_token = create_token().await;
@@ -520,8 +523,11 @@ impl TenancyFixture {
             "status-pages" => ("/api/v1/status-pages", status_page_body()),
             "status-posts" => ("/api/v1/status-posts", status_post_body()),
             "dead-letters" => {
-                let created_channel =
-                    self.app.post("/api/v1/channels", &self.admin_token, channel_body()).await.json();
+                let created_channel = self
+                    .app
+                    .post("/api/v1/channels", &self.admin_token, channel_body())
+                    .await
+                    .json();
                 let channel = created_channel["id"].as_str().unwrap();
                 return insert_dead_letter(&self.app, self.organisation, channel).await.to_string();
             }
@@ -558,7 +564,8 @@ impl TenancyFixture {
             }
             _ => return String::new(),
         };
-        let created_resource = self.app.post(path, &self.admin_token, body).await.assert_status(201).json();
+        let created_resource =
+            self.app.post(path, &self.admin_token, body).await.assert_status(201).json();
         created_resource["id"].as_str().unwrap().to_owned()
     }
 

@@ -30,7 +30,8 @@ async fn printed_postgres_commands_dump_and_restore_database() {
     let password = url::Url::parse(&source_url).unwrap().password().unwrap().to_owned();
     let installation = TestInstallation::new();
     let database = [("HYPERVERGE_DATABASE__URL", source_url.as_str()), PASSPHRASE_ENV];
-    let create_args = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
+    let create_args =
+        ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
     assert_eq!(installation.run(&create_args, &database, "a good long password\n").code, Some(0));
     installation.generate_keys(&source_url).await;
 

@@ -87,7 +87,10 @@ impl LeakDetector {
         let is_error = !response.status.is_success();
         let leaked_response =
             Some(response.text.as_str()).filter(|text| is_error && text.contains(self.secret));
-        let leaks = leaked_log_line.into_iter().chain(leaked_response).map(|text| format!("{request}\n  {text}"));
+        let leaks = leaked_log_line
+            .into_iter()
+            .chain(leaked_response)
+            .map(|text| format!("{request}\n  {text}"));
         self.leaks.lock().unwrap().extend(leaks);
     }
 

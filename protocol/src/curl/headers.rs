@@ -33,7 +33,8 @@ impl Headers {
     /// Adds a header. Repeated headers are joined, because a monitor stores one value per name.
     pub(super) fn add(&mut self, name: &str, value: &str) {
         let separator = if name.eq_ignore_ascii_case("cookie") { "; " } else { ", " };
-        let existing_header = self.explicit.iter_mut().find(|(key, _)| key.eq_ignore_ascii_case(name));
+        let existing_header =
+            self.explicit.iter_mut().find(|(key, _)| key.eq_ignore_ascii_case(name));
         match existing_header {
             Some((_, Some(current_value))) => current_value.extend([separator, value]),
             Some((_, unset_value)) => *unset_value = Some(value.to_owned()),

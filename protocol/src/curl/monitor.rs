@@ -114,7 +114,10 @@ fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
     let Request { body, headers, omissions, .. } = request;
     if body.is_incomplete || body.is_upload {
         monitor.enabled = false;
-        record_omission(omissions, "data without which the request is wrong. The monitor is paused");
+        record_omission(
+            omissions,
+            "data without which the request is wrong. The monitor is paused",
+        );
     }
     if body.is_json {
         headers.set_default("Accept", "application/json");
@@ -153,7 +156,10 @@ fn set_limits(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
         let clamped_timeout = requested_timeout.clamp(TIMEOUT_MIN, TIMEOUT_MAX);
         let timeout = Span::from_millis((clamped_timeout.as_secs_f64() * 1000.0).round() as u64);
         if clamped_timeout != requested_timeout {
-            record_omission(&mut request.omissions, format!("`--max-time`: it is {timeout} instead"));
+            record_omission(
+                &mut request.omissions,
+                format!("`--max-time`: it is {timeout} instead"),
+            );
         }
         monitor.timeout = Some(timeout);
     }

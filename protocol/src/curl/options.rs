@@ -75,8 +75,10 @@ fn parse_short_options<'a>(
 ) -> Result<(), CurlError> {
     for (index, letter) in letters.char_indices().take(MAX_ARGUMENTS + 1) {
         let (short_option, value) = letters[index..].split_at(letter.len_utf8());
-        let name =
-            SHORT_OPTIONS.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short_option);
+        let name = SHORT_OPTIONS
+            .split(' ')
+            .find_map(|pair| pair.strip_prefix(letter))
+            .unwrap_or(short_option);
         if list_contains(OPTIONS_WITH_VALUE, name) && !value.is_empty() {
             arguments.push(Argument { name, value });
             break;

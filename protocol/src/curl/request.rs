@@ -108,7 +108,10 @@ impl<'a> Request<'a> {
 
     fn record_unsupported_option(&mut self, name: &str) {
         let hyphens = if name.chars().count() == 1 { "-" } else { "--" };
-        record_omission(&mut self.omissions, format!("the option `{hyphens}{}`", redact_path(name)));
+        record_omission(
+            &mut self.omissions,
+            format!("the option `{hyphens}{}`", redact_path(name)),
+        );
     }
 }
 

@@ -98,7 +98,11 @@ fn data_options_set_method_body_and_content_type() {
 #[test]
 fn curl_body_read_from_file_yields_paused_monitor() {
     let paused_fields = json!({ "/enabled": false, "/http/method": "POST", "/http/body": null });
-    assert_converts("curl a.example -d @a.json", paused_fields.clone(), &["the file of `--data`", "data"]);
+    assert_converts(
+        "curl a.example -d @a.json",
+        paused_fields.clone(),
+        &["the file of `--data`", "data"],
+    );
     assert_converts("curl a.example -F a=@b.png", paused_fields, &["the option `--form`", "data"]);
     let warnings = ["the file of `--cookie`", "the file of `--header`", "the file of `--config`"];
     let fields = json!({ "/enabled": true, "/http/headers": {} });
@@ -151,7 +155,11 @@ fn curl_connection_options_are_converted_within_monitor_limits() {
 
     let clamped_fields = json!({ "/http/redirects": 10, "/timeout": "1m" });
     let warnings = ["the option `--retry`", "`--max-redirs`", "`--max-time`"];
-    assert_converts("curl -L --max-redirs -1 -m 600 --retry 3 a.example", clamped_fields, &warnings);
+    assert_converts(
+        "curl -L --max-redirs -1 -m 600 --retry 3 a.example",
+        clamped_fields,
+        &warnings,
+    );
 }
 
 #[test]

@@ -323,7 +323,9 @@ impl RecordParser {
                 number.map(parameter_name).ok_or(RecordDataError::Shape(self.record_type))?;
             let quoted_value = token.text.ends_with('=').then(|| self.tokens.next()).flatten();
             let value = match quoted_value {
-                Some(quoted_value) => String::from_utf8_lossy(&quoted_value.into_bytes()?).into_owned(),
+                Some(quoted_value) => {
+                    String::from_utf8_lossy(&quoted_value.into_bytes()?).into_owned()
+                }
                 None => value.to_owned(),
             };
             parameters.push((name, value));

@@ -122,8 +122,10 @@ fn embedded_ipv4_addresses(ipv6: Ipv6Addr) -> impl Iterator<Item = Ipv4Addr> {
     let ipv4_at = |shift: u32| Ipv4Addr::from_bits(low32(bits >> shift));
     let is_in_network = |network: Cidr| network.contains(IpAddr::V6(ipv6));
     let is_isatap = matches!((bits >> 32) as u32, 0x0000_5efe | 0x0200_5efe);
-    let embeds_in_low_bits =
-        ipv6.to_ipv4_mapped().is_some() || is_in_network(IPV4_COMPATIBLE) || is_in_network(NAT64) || is_isatap;
+    let embeds_in_low_bits = ipv6.to_ipv4_mapped().is_some()
+        || is_in_network(IPV4_COMPATIBLE)
+        || is_in_network(NAT64)
+        || is_isatap;
     let is_local_nat64 = is_in_network(NAT64_LOCAL);
 
     // RFC 6052 splits the IPv4 address around a zero octet. The position depends on the operator's

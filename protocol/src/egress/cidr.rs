@@ -197,7 +197,11 @@ mod tests {
             ("::ffff:172.16.0.1", true),
             ("::ac10:1", false),
         ] {
-            assert_eq!(net.contains(address.parse().expect("an address")), is_contained, "{address}");
+            assert_eq!(
+                net.contains(address.parse().expect("an address")),
+                is_contained,
+                "{address}"
+            );
         }
         let all_ipv6: Cidr = "::/0".parse().expect("a network");
         assert!(all_ipv6.contains("2001:db8::1".parse().expect("an address")));

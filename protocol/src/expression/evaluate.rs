@@ -114,7 +114,11 @@ impl<'a> Evaluator<'a, '_> {
             Err(error) if !error.is_recoverable() => return Err(error),
             _ => {}
         }
-        if self.eval_bool(&operands[1])? == expected { Ok(true) } else { first_result.map(|_| false) }
+        if self.eval_bool(&operands[1])? == expected {
+            Ok(true)
+        } else {
+            first_result.map(|_| false)
+        }
     }
 
     fn eval_map(&mut self, entries: &'a [(Node, Node)]) -> Result<Value<'a>, Error> {
@@ -258,7 +262,9 @@ impl<'a> Evaluator<'a, '_> {
         let matches_predicate =
             loop_node.predicate.as_ref().map_or(Ok(true), |predicate| self.eval_bool(predicate))?;
         match &loop_node.transform {
-            Some(transform) if matches_predicate => Ok((matches_predicate, Some(self.eval(transform)?))),
+            Some(transform) if matches_predicate => {
+                Ok((matches_predicate, Some(self.eval(transform)?)))
+            }
             _ => Ok((matches_predicate, None)),
         }
     }

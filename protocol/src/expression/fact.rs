@@ -338,7 +338,9 @@ impl<'a> Facts<'a> {
             Fact::Cipher => tls.map(|tls| borrowed_text(&tls.cipher)),
             Fact::Rcode => dns.map(|dns| borrowed_text(&dns.rcode)),
             Fact::Answers => dns.map(|dns| Value::List(List::Strings(&dns.answers))),
-            Fact::Texts => dns.map(|dns| Value::List(List::Strings(&self.dns_texts(dns).joined_answers))),
+            Fact::Texts => {
+                dns.map(|dns| Value::List(List::Strings(&self.dns_texts(dns).joined_answers)))
+            }
             Fact::TextParts => {
                 let Some(dns) = dns else { return Ok(None) };
                 let parts = &self.dns_texts(dns).parts;

@@ -312,7 +312,9 @@ impl Expression {
 
 /// Converts the parser's first error into a single-line syntax error.
 fn syntax_error(errors: cel::ParseErrors) -> CompileError {
-    let Some(first_error) = errors.errors.first() else { return CompileError::Syntax(String::new()) };
+    let Some(first_error) = errors.errors.first() else {
+        return CompileError::Syntax(String::new());
+    };
     let (line, column) = first_error.pos;
     CompileError::Syntax(format!(
         " (line {line}, column {column}: {})",

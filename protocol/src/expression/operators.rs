@@ -119,7 +119,11 @@ fn elements<'a>(list: &List<'a>) -> impl Iterator<Item = Value<'a>> {
 
 /// Tests two values for equality. Values of different types compare as unequal rather than causing
 /// an error.
-pub(super) fn values_equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> Result<bool, Error> {
+pub(super) fn values_equal(
+    left: &Value<'_>,
+    right: &Value<'_>,
+    facts: &Facts<'_>,
+) -> Result<bool, Error> {
     facts.consume_steps(1)?;
     Ok(match (left, right) {
         (Value::Null, Value::Null) => true,

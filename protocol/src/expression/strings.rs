@@ -14,7 +14,8 @@ pub(super) fn split<'a>(
     if separator.is_empty() {
         return Err(Error::InvalidOperand { name: "split", type_name: "an empty separator" });
     }
-    let parts = text.split(separator).map(|part| facts.consume_steps(4).map(|()| Value::text(part)));
+    let parts =
+        text.split(separator).map(|part| facts.consume_steps(4).map(|()| Value::text(part)));
     Ok(Value::list(parts.collect::<Result<_, _>>()?))
 }
 

@@ -79,7 +79,9 @@ impl FailureMessage {
     #[must_use]
     pub fn quoting(mut self, data: &str) -> Self {
         let separator = [": ", " ("].iter().filter_map(|separator| data.find(separator)).min();
-        if let (UntrustedParts::FromOffset(start), Some(separator)) = (&mut self.metadata.untrusted_parts, separator) {
+        if let (UntrustedParts::FromOffset(start), Some(separator)) =
+            (&mut self.metadata.untrusted_parts, separator)
+        {
             *start = self.text.find(data).map_or(0, |offset| offset + separator).min(*start);
         }
         self
@@ -119,7 +121,9 @@ impl FailureMessage {
     pub fn prepend(mut self, prefix: &str) -> Self {
         self.text.insert_str(0, prefix);
         match &mut self.metadata.untrusted_parts {
-            parts @ UntrustedParts::AssertionValues(_) => parts.map_offsets(|offset| offset + prefix.len()),
+            parts @ UntrustedParts::AssertionValues(_) => {
+                parts.map_offsets(|offset| offset + prefix.len())
+            }
             parts => *parts = UntrustedParts::FromOffset(prefix.len()),
         }
         self

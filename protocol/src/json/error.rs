@@ -81,7 +81,8 @@ impl de::Error for DeserializeError {
         if message.starts_with("must ") {
             return Self::new(message);
         }
-        let known_error = EXTERNAL_ERROR_MESSAGES.iter().find(|(prefix, _)| message.starts_with(prefix));
+        let known_error =
+            EXTERNAL_ERROR_MESSAGES.iter().find(|(prefix, _)| message.starts_with(prefix));
         Self::new(known_error.map_or("must be valid", |(_, replacement)| replacement))
     }
 
@@ -107,7 +108,11 @@ impl de::Error for DeserializeError {
     }
 
     fn unknown_field(name: &str, known_fields: &'static [&'static str]) -> Self {
-        Self::for_field(FieldErrorKind::Unknown, name, unknown::unknown_field_message(name, known_fields))
+        Self::for_field(
+            FieldErrorKind::Unknown,
+            name,
+            unknown::unknown_field_message(name, known_fields),
+        )
     }
 
     fn missing_field(name: &'static str) -> Self {

@@ -187,7 +187,9 @@ fn repair(document: &mut Node, error: &DeserializeError) -> bool {
     loop {
         let Some((last_segment, parent_path)) = path.split_last() else { return false };
         match document.get_mut(&path) {
-            Some(Node::Placeholder(placeholder_index)) if reader::has_next_placeholder(*placeholder_index) => {
+            Some(Node::Placeholder(placeholder_index))
+                if reader::has_next_placeholder(*placeholder_index) =>
+            {
                 *placeholder_index += 1
             }
             // No placeholder value is valid here, so repair the parent instead.

@@ -98,9 +98,8 @@ impl<'de> Deserializer<'de> for NodeDeserializer<'de> {
             Node::Object(fields) => {
                 visitor.visit_map(ObjectAccess { parent: self, fields, next_index: 0 })
             }
-            Node::Placeholder(placeholder_index) => {
-                visitor.visit_borrowed_str(PLACEHOLDER_STRINGS.get(*placeholder_index).unwrap_or(&""))
-            }
+            Node::Placeholder(placeholder_index) => visitor
+                .visit_borrowed_str(PLACEHOLDER_STRINGS.get(*placeholder_index).unwrap_or(&"")),
         }
     }
 

@@ -32,7 +32,8 @@ pub(super) fn unknown_field_message(name: &str, known_fields: &[&str]) -> String
     const MESSAGE_PREFIX: &str = "is not a known field";
     let normalised_name = normalise_name(name);
     let is_applicable = |hint: &str| known_fields.contains(&hint.split('.').next().unwrap_or(hint));
-    let synonym = SYNONYMS.iter().find(|(alias, hint)| *alias == normalised_name && is_applicable(hint));
+    let synonym =
+        SYNONYMS.iter().find(|(alias, hint)| *alias == normalised_name && is_applicable(hint));
 
     match synonym.map(|(_, hint)| *hint).or_else(|| closest_match(name, known_fields)) {
         Some(hint) => format!("{MESSAGE_PREFIX}; did you mean `{hint}`?"),

@@ -21,7 +21,9 @@ const MIN_TRUNCATED_REPLY_CHARS: usize = 190;
 
 /// Returns `message` with possible secrets redacted, or `None` if nothing needs redacting.
 pub fn redact_cut_message(message: &str) -> Option<String> {
-    redact_flow_values(message).or_else(|| redact_login_reply(message)).filter(|redacted_message| redacted_message != message)
+    redact_flow_values(message)
+        .or_else(|| redact_login_reply(message))
+        .filter(|redacted_message| redacted_message != message)
 }
 
 fn redact_flow_values(message: &str) -> Option<String> {
@@ -33,9 +35,13 @@ fn redact_flow_values(message: &str) -> Option<String> {
 }
 
 fn redact_login_reply(message: &str) -> Option<String> {
-    let start = REPLY_PREFIXES.iter().filter_map(|prefix| Some(message.find(prefix)? + prefix.len())).min()?;
+    let start = REPLY_PREFIXES
+        .iter()
+        .filter_map(|prefix| Some(message.find(prefix)? + prefix.len()))
+        .min()?;
     let (prefix, reply) = message.split_at(start);
-    let is_truncated = reply.chars().count() >= MIN_TRUNCATED_REPLY_CHARS && !reply.ends_with(ELLIPSIS);
+    let is_truncated =
+        reply.chars().count() >= MIN_TRUNCATED_REPLY_CHARS && !reply.ends_with(ELLIPSIS);
     is_truncated.then(|| format!("{prefix}{MARKER}"))
 }
 
@@ -56,7 +62,11 @@ mod tests {
         ] {
             let expected = expected.map(|values| message(&values.replace('#', MARKER)));
             assert_eq!(redact_cut_message(&message(values)), expected);
-            assert_eq!(expected.and_then(|redacted_message| redact_cut_message(&redacted_message)), None, "{values}");
+            assert_eq!(
+                expected.and_then(|redacted_message| redact_cut_message(&redacted_message)),
+                None,
+                "{values}"
+            );
         }
         assert_eq!(redact_cut_message("`a == b` is false: a is \"a long text…\""), None);
     }

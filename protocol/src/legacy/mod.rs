@@ -49,7 +49,9 @@ pub fn summary(reason: &str, message: &str, max_chars: usize) -> Option<String> 
     }
     let value = [("answered ", "answers "), ("took ", "takes ")]
         .iter()
-        .find_map(|(past_tense, present_tense)| Some(format!("{present_tense}{}", value.strip_prefix(past_tense)?)))
+        .find_map(|(past_tense, present_tense)| {
+            Some(format!("{present_tense}{}", value.strip_prefix(past_tense)?))
+        })
         .unwrap_or_else(|| value.to_owned());
 
     // Example message: `took 950 ms, expected at most 500ms; mostly connecting (880 ms)`

@@ -29,11 +29,13 @@ pub fn replace_values(
     let mut preceding_text = parts.next()?;
     let mut output = format!("{expression}{VALUES_SEPARATOR}{preceding_text}");
     for part in parts {
-        let truncation_end = part.find(&format!("{ELLIPSIS}\"")).map(|offset| offset + ELLIPSIS.len());
+        let truncation_end =
+            part.find(&format!("{ELLIPSIS}\"")).map(|offset| offset + ELLIPSIS.len());
         let end = truncation_end.or_else(|| part.find("\", ")).or_else(|| part.rfind('"'));
         let (text, rest) = part.split_at(end.unwrap_or(part.len()));
         let path = preceding_text.rsplit(", ").next().unwrap_or(preceding_text);
-        let value = AssertionValue { path, text, is_cut: truncation_end.is_some() || end.is_none() };
+        let value =
+            AssertionValue { path, text, is_cut: truncation_end.is_some() || end.is_none() };
         output.extend([STRING_VALUE_PREFIX, &replacement_for(value), rest]);
         preceding_text = rest;
     }

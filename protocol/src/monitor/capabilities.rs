@@ -123,7 +123,8 @@ impl MonitorSpec {
     fn flow_requires_apis_v1(&self) -> bool {
         let mut captured_names = BTreeSet::new();
         self.flow.steps.iter().any(|step| {
-            let uses_built_in_placeholder = step.placeholders().any(|name| !captured_names.contains(name));
+            let uses_built_in_placeholder =
+                step.placeholders().any(|name| !captured_names.contains(name));
             captured_names.extend(step.take.keys().map(String::as_str));
             uses_built_in_placeholder
                 || step.url.is_some()

@@ -45,7 +45,10 @@ impl ResponseHeader {
     pub fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
         let kept_headers =
             Self::bounded(&mut headers.iter().map(|header| Self::new(&header.name, &header.value)));
-        kept_headers.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
+        kept_headers
+            .into_iter()
+            .map(|Self { name, value }| wire::AnswerHeader { name, value })
+            .collect()
     }
 
     /// Converts headers from the wire format, enforcing the limits.
@@ -65,10 +68,14 @@ mod tests {
     #[test]
     fn headers_are_limited_by_count_and_size() {
         let short_header = ResponseHeader::new("via", "1.1 edge");
-        assert_eq!(ResponseHeader::to_wire(&vec![short_header.clone(); 100]).len(), MAX_STORED_HEADERS);
+        assert_eq!(
+            ResponseHeader::to_wire(&vec![short_header.clone(); 100]).len(),
+            MAX_STORED_HEADERS
+        );
 
         let long_header = ResponseHeader { name: "link".into(), value: "\u{e4}".repeat(5_000) };
-        let encoded = ResponseHeader::to_wire(&[vec![long_header; 20], vec![short_header.clone()]].concat());
+        let encoded =
+            ResponseHeader::to_wire(&[vec![long_header; 20], vec![short_header.clone()]].concat());
         let bytes: usize =
             encoded.iter().map(|header| header.name.len() + header.value.len()).sum();
         assert!(

@@ -44,7 +44,9 @@ pub(super) fn redact_credentials(message: FailureMessage) -> (String, FailureDet
     let FailureMessage { mut text, mut metadata } = message.truncated();
     match metadata.untrusted_parts {
         UntrustedParts::Anywhere => text = redact_whole_text(&text),
-        UntrustedParts::FromOffset(start) => text.replace_range(start.., &redact_prose(&text[start..])),
+        UntrustedParts::FromOffset(start) => {
+            text.replace_range(start.., &redact_prose(&text[start..]))
+        }
         UntrustedParts::AssertionValues(values) => {
             // Iterate in reverse, so that a replacement doesn't shift the remaining ranges.
             for QuotedValue { path, range } in values.into_iter().rev() {

@@ -29,7 +29,8 @@ pub(super) fn redact_jwts(text: &str) -> String {
     let is_jwt_char = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     let mut output = String::new();
     let mut rest = text;
-    while let Some((preceding_text, tail)) = rest.find(JWT_PREFIX).map(|index| rest.split_at(index)) {
+    while let Some((preceding_text, tail)) = rest.find(JWT_PREFIX).map(|index| rest.split_at(index))
+    {
         let token;
         (token, rest) = tail.split_at(tail.find(|c| !is_jwt_char(c)).unwrap_or(tail.len()));
         output.extend([preceding_text, if token.len() < MIN_JWT_BYTES { token } else { MASK }]);

@@ -98,7 +98,11 @@ fn secret_prefix_len(body: &str, span: &Span) -> usize {
     }
 
     let preceding_text = preceding_text.trim_end_matches(|c: char| !c.is_alphanumeric());
-    let name = preceding_text.rsplit([' ', '"', '\n', '<', '>']).next().unwrap_or(preceding_text).to_lowercase();
+    let name = preceding_text
+        .rsplit([' ', '"', '\n', '<', '>'])
+        .next()
+        .unwrap_or(preceding_text)
+        .to_lowercase();
     let is_sentence = value.trim().contains(' ') && !value.contains('=') && !name.contains("pass");
     let is_explanation =
         is_sentence || ERROR_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));

@@ -58,7 +58,8 @@ impl CostBound {
     /// Returns the maximum validation depth, or `None` if `input_bytes` of JSON could exceed the
     /// step budget.
     pub(super) fn depth_if_within_budget(self, input_bytes: usize) -> Option<usize> {
-        (self.steps_per_byte.saturating_mul(input_bytes as u64) <= MAX_SCHEMA_STEPS).then_some(self.depth)
+        (self.steps_per_byte.saturating_mul(input_bytes as u64) <= MAX_SCHEMA_STEPS)
+            .then_some(self.depth)
     }
 }
 
@@ -138,8 +139,9 @@ impl SchemaGraph {
 
         // Take the maximum, because each byte belongs to only one of: the value itself, a property
         // or an item.
-        let max_cost =
-            (node.base_steps + node.text_steps).max(property_cost).max(total_cost(&node.per_item_schemas)?);
+        let max_cost = (node.base_steps + node.text_steps)
+            .max(property_cost)
+            .max(total_cost(&node.per_item_schemas)?);
         let steps_per_byte = max_cost.checked_add(total_cost(&node.same_value_schemas)?)?;
         cache[index] = Some(CostBound { steps_per_byte, depth: max_depth + 1 });
         cache[index]
@@ -261,7 +263,9 @@ impl StepCounter {
             return None;
         }
 
-        node.same_value_schemas.iter().try_for_each(|child| self.visit(graph, *child, value, depth + 1))?;
+        node.same_value_schemas
+            .iter()
+            .try_for_each(|child| self.visit(graph, *child, value, depth + 1))?;
         for (name, field) in value.as_object().into_iter().flatten() {
             self.steps += node.text_steps + string_cost(name);
             let property_schema = node.properties.get(name).or(node.additional_properties.as_ref());
@@ -288,7 +292,9 @@ mod tests {
         let schemas = [
             json!({}),
             apply_twice(apply_twice(pattern_schema.clone())),
-            apply_twice(json!({ "items": apply_twice(json!({ "items": {}, "contains": apply_twice(json!({})) })) })),
+            apply_twice(
+                json!({ "items": apply_twice(json!({ "items": {}, "contains": apply_twice(json!({})) })) }),
+            ),
             json!({ "properties": { "a": apply_twice(pattern_schema.clone()) }, "additionalProperties": {} }),
             json!({ "patternProperties": { "": apply_twice(pattern_schema.clone()), "a{9}": pattern_schema } }),
         ];

@@ -43,7 +43,9 @@ pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
                         (subschema, format!("{pointer}/{keyword}/{name}"))
                     })),
                 _ if is_listed(LEAF_KEYWORDS, keyword) || keyword.starts_with("x-") => {}
-                _ => drop(pointers_by_keyword.entry(keyword.as_str()).or_insert_with(|| pointer.clone())),
+                _ => drop(
+                    pointers_by_keyword.entry(keyword.as_str()).or_insert_with(|| pointer.clone()),
+                ),
             }
         }
     }
@@ -62,8 +64,8 @@ fn format_warning(keyword: &str, pointer: &str) -> String {
         .iter()
         .flat_map(|keywords| keywords.split(' '))
         .collect();
-    let hint =
-        crate::json::closest_match(&name, &known_keywords).map(|word| format!("; did you mean `{word}`?"));
+    let hint = crate::json::closest_match(&name, &known_keywords)
+        .map(|word| format!("; did you mean `{word}`?"));
     let hint = hint.unwrap_or_default();
     format!("has the unknown keyword `{name}` at {pointer}, which checks nothing{hint}")
 }

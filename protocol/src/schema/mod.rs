@@ -127,7 +127,12 @@ impl Schema {
     }
 
     /// Like [`Self::validate_with_budget`], but returns a structured error.
-    pub fn verify(&self, instance: &Value, source_len: usize, max_steps: u64) -> Result<(), Observed> {
+    pub fn verify(
+        &self,
+        instance: &Value,
+        source_len: usize,
+        max_steps: u64,
+    ) -> Result<(), Observed> {
         let depth = self.cost_bound.and_then(|bound| bound.depth_if_within_budget(source_len));
         let Some(depth) = depth.or_else(|| self.graph.validation_depth(instance, max_steps)) else {
             let problem = format!("is too large for the schema: given up after {max_steps} steps");

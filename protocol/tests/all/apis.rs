@@ -150,8 +150,9 @@ fn schema_validation_cost_is_bounded() {
     }
 
     let nested_array = (0..120).fold(json!(1), |inner, _| json!([inner]));
-    let result =
-        Schema::compile(&json!({ "items": ref_twice("#".to_owned()) })).unwrap().validate(&nested_array);
+    let result = Schema::compile(&json!({ "items": ref_twice("#".to_owned()) }))
+        .unwrap()
+        .validate(&nested_array);
     assert!(result.unwrap_err().contains("too large for the schema"));
     assert_eq!(
         Schema::compile(&json!({ "items": { "$ref": "#" } })).unwrap().validate(&nested_array),

@@ -319,7 +319,8 @@ fn policy_deserialises_from_toml() {
     let parsed: EgressPolicy =
         toml::from_str("allow = [\"10.0.0.0/8\", \"::1\"]").expect("a policy");
     assert_eq!(parsed, policy(&["10.0.0.0/8", "::1"]));
-    let policy_with_host_bits: EgressPolicy = toml::from_str("allow = [\"10.0.0.1/8\"]").expect("a policy");
+    let policy_with_host_bits: EgressPolicy =
+        toml::from_str("allow = [\"10.0.0.1/8\"]").expect("a policy");
     assert_eq!(policy_with_host_bits, policy(&["10.0.0.0/8"]));
     let error = toml::from_str::<EgressPolicy>("allow = [\"10.0.0.1/33\"]").expect_err("too long");
     assert!(error.message().contains("must have a prefix length of at most 32"), "{error}");

@@ -279,7 +279,8 @@ fn signed_payloads_match_golden_files() {
     assert_agent_frame("agent_result_batch", agent_frame::Body::ResultBatch(batch));
 
     let encoded_assignments = assignment_set().encode_to_vec().into();
-    let signed_assignments = envelope::seal(Purpose::AssignmentSet, encoded_assignments, &signing_key());
+    let signed_assignments =
+        envelope::seal(Purpose::AssignmentSet, encoded_assignments, &signing_key());
     let manifest = SetManifest { envelope: Some(signed_assignments) };
     assert_control_frame("control_set_manifest", control_frame::Body::SetManifest(manifest));
 

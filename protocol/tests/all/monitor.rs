@@ -140,8 +140,12 @@ fn deserialisation_errors_include_field_path() {
 #[test]
 fn malformed_json_reports_syntax_error() {
     let first_error = |text: &[u8]| MonitorSpec::from_json(text).expect_err("refused").remove(0);
-    let duplicate_key_error = first_error(br#"{"name": "a", "name": "b", "target": "https://example.com"}"#);
-    assert_eq!((duplicate_key_error.field.as_str(), duplicate_key_error.rule.as_str()), ("name", "must be given once"));
+    let duplicate_key_error =
+        first_error(br#"{"name": "a", "name": "b", "target": "https://example.com"}"#);
+    assert_eq!(
+        (duplicate_key_error.field.as_str(), duplicate_key_error.rule.as_str()),
+        ("name", "must be given once")
+    );
 
     let deeply_nested = [b"{\"labels\":".to_vec(), vec![b'['; 100_000]].concat();
     for (text, expected) in [
@@ -334,7 +338,8 @@ fn invalid_name_regions_labels_and_policy_are_rejected() {
 #[test]
 fn framing_headers_and_header_injection_are_rejected() {
     for name in ["Host", "host"] {
-        let message = "must not be set: put the name in target, and the server in network.addresses";
+        let message =
+            "must not be set: put the name in target, and the server in network.addresses";
         assert_rejected(
             "http/headers",
             json!({ name: "x" }),
@@ -672,7 +677,10 @@ fn errors_never_quote_invalid_values() {
         for problem in validation_errors(&spec_with(pointer, value.clone())) {
             let (_, message) = problem.split_once(' ').expect("a field and its rule");
             let leaks_secret = message.contains("s3cret");
-            assert!(!leaks_secret && message.starts_with("must "), "{pointer} = {value}: {problem:?}");
+            assert!(
+                !leaks_secret && message.starts_with("must "),
+                "{pointer} = {value}: {problem:?}"
+            );
         }
     }
 }

@@ -72,9 +72,14 @@ fn certificates_and_keys_must_be_valid_pem() {
     }
 
     let message = "must hold 1 to 64 certificates in PEM form";
-    for invalid_pem in ["", "nonsense", KEY, &CERTIFICATE.replace("AAAA", "A"), &CERTIFICATE.repeat(65)]
+    for invalid_pem in
+        ["", "nonsense", KEY, &CERTIFICATE.replace("AAAA", "A"), &CERTIFICATE.repeat(65)]
     {
-        assert_rejected("tls", json!({ "tls": { "ca": invalid_pem } }), &format!("tls.ca {message}"));
+        assert_rejected(
+            "tls",
+            json!({ "tls": { "ca": invalid_pem } }),
+            &format!("tls.ca {message}"),
+        );
         let pair = json!({ "certificate": invalid_pem, "key": KEY });
         assert_rejected("tls", json!({ "tls": pair }), &format!("tls.certificate {message}"));
     }
@@ -88,7 +93,9 @@ fn certificates_and_keys_must_be_valid_pem() {
     let message =
         "tls.key must be a private key in PEM form, without a password, of at most 65536 bytes";
     let encrypted_key = KEY.replace("PRIVATE", "ENCRYPTED PRIVATE");
-    for invalid_key in ["", CERTIFICATE, &encrypted_key, &KEY.repeat(2), &format!("{oversized_pem}{KEY}")] {
+    for invalid_key in
+        ["", CERTIFICATE, &encrypted_key, &KEY.repeat(2), &format!("{oversized_pem}{KEY}")]
+    {
         assert_rejected(
             "tls",
             json!({ "tls": { "certificate": CERTIFICATE, "key": invalid_key } }),

@@ -17,7 +17,10 @@ fn failure_rate_accepts_percentages_or_boolean() {
     let stored_rate = |value| rate(value).unwrap()["policy"]["failure_rate"].clone();
     assert_eq!([json!(false), json!(" Off ")].map(stored_rate), [false, false]);
     assert_eq!([json!(true), json!({})].map(stored_rate), [Value::Null, Value::Null]);
-    assert_eq!(stored_rate(json!({ "degraded": "10 %" })), json!({ "degraded": "10%", "down": "50%" }));
+    assert_eq!(
+        stored_rate(json!({ "degraded": "10 %" })),
+        json!({ "degraded": "10%", "down": "50%" })
+    );
 
     for (value, expected) in [
         (json!({ "degraded": 0.1 }), "whole percent"),

@@ -125,8 +125,9 @@ fn process_batch(reports: &[SlotReport]) -> usize {
         let Some(row) = counter.into_row() else { continue };
         let down_state =
             StateRow { state: hyperverge_control_core::correlation::RegionState::Down, ..row };
-        changes +=
-            usize::from(plan_incident("shop", evaluate_votes([Some(down_state), None, None])).is_some());
+        changes += usize::from(
+            plan_incident("shop", evaluate_votes([Some(down_state), None, None])).is_some(),
+        );
     }
     changes
 }
@@ -140,9 +141,14 @@ fn bench_results(criterion: &mut Criterion) {
         .iter_mut()
         .step_by(100)
         .for_each(|report| *report = check_report(0, Outcome::Fail));
-    assert_eq!((process_batch(&all_successes), process_batch(&with_failures)), (0, RESULT_COUNT / 100));
+    assert_eq!(
+        (process_batch(&all_successes), process_batch(&with_failures)),
+        (0, RESULT_COUNT / 100)
+    );
 
-    group.bench_function("no_change", |bencher| bencher.iter(|| process_batch(black_box(&all_successes))));
+    group.bench_function("no_change", |bencher| {
+        bencher.iter(|| process_batch(black_box(&all_successes)))
+    });
     group.bench_function("one_in_a_hundred", |bencher| {
         bencher.iter(|| process_batch(black_box(&with_failures)))
     });

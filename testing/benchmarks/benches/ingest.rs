@@ -262,8 +262,8 @@ impl Fixture {
             let monitor_count = self.monitors.len();
             let first_failing = slot.unsigned_abs() as usize * changes_per_batch % monitor_count;
             let failing_monitors = first_failing..first_failing + changes_per_batch;
-            let envelope =
-                self.next_batch(0, 0..monitor_count, slot, |index| failing_monitors.contains(&index));
+            let envelope = self
+                .next_batch(0, 0..monitor_count, slot, |index| failing_monitors.contains(&index));
             total += self.submit(&[envelope]).await;
         }
         total
@@ -297,7 +297,10 @@ impl Fixture {
             let start = clock::monotonic();
             let submissions = self.agents.iter().zip(&envelopes).map(async |(agent, envelope)| {
                 let outcome = self.ingest.submit(&agent.source, envelope).await.unwrap();
-                assert_eq!((outcome.stored_rows, outcome.rejected_rows), (ROWS_PER_BATCH as u32, 0));
+                assert_eq!(
+                    (outcome.stored_rows, outcome.rejected_rows),
+                    (ROWS_PER_BATCH as u32, 0)
+                );
             });
             futures_util::future::join_all(submissions).await;
             total += start.elapsed();

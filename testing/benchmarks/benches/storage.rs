@@ -17,7 +17,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
-use hyperverge_control_core::series::{UTC_DAY_LENGTH, DaySegment, StoredCheck, epoch_day};
+use hyperverge_control_core::series::{DaySegment, StoredCheck, UTC_DAY_LENGTH, epoch_day};
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::uptime::Timeline;
 use hyperverge_control_store::results::{self, Origin};

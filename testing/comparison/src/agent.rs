@@ -179,7 +179,8 @@ impl AgentRun {
     pub(crate) fn missed_by_reason(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
         for gap in &self.results.gaps {
-            *counts.entry(gap.reason.as_str_name()).or_default() += self.count_missed_in_window(gap);
+            *counts.entry(gap.reason.as_str_name()).or_default() +=
+                self.count_missed_in_window(gap);
         }
         counts
     }

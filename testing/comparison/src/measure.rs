@@ -67,7 +67,8 @@ pub(crate) async fn sample_process(
         seconds: (end_sample.0 - start_sample.0).as_secs_f64(),
         cpu_secs: end_sample.1 - start_sample.1,
         requests: (end_sample.2.requests - start_sample.2.requests).saturating_sub(1),
-        connections: (end_sample.2.accepted_connections - start_sample.2.accepted_connections).saturating_sub(1),
+        connections: (end_sample.2.accepted_connections - start_sample.2.accepted_connections)
+            .saturating_sub(1),
         echo_requests: end_sample.3 - start_sample.3,
     })
 }

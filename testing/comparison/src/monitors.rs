@@ -68,7 +68,8 @@ impl Workload {
                 .collect(),
             assignment_keys: Vec::new(),
         };
-        let signed_envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
+        let signed_envelope =
+            envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
 
         let mut bodies =
             vec![control_frame::Body::SetManifest(SetManifest { envelope: Some(signed_envelope) })];

@@ -102,7 +102,8 @@ impl Nginx {
 
         let line = text.lines().skip_while(|line| !line.starts_with("server accepts")).nth(1);
         let mut numbers = line.unwrap_or_default().split_whitespace().map(str::parse::<u64>);
-        let mut next_number = || numbers.next().and_then(Result::ok).context("a strange status page");
+        let mut next_number =
+            || numbers.next().and_then(Result::ok).context("a strange status page");
         let accepted_connections = next_number()?;
         let _handled = next_number()?;
         Ok(Counters { accepted_connections, requests: next_number()? })

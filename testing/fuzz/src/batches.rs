@@ -15,7 +15,8 @@ const NOW: Timestamp = Timestamp::from_millis(100_000);
 pub(crate) fn target() -> Target {
     let slots = Slots::new(Timestamp::UNIX_EPOCH, TimeDelta::from_secs(1));
     let last_slot = None;
-    let assigned_slots = AssignedSlots { monitor_id: ID, revision: 1, slots, first_slot: 0, last_slot };
+    let assigned_slots =
+        AssignedSlots { monitor_id: ID, revision: 1, slots, first_slot: 0, last_slot };
     let confirmation_request = ConfirmationOrder {
         monitor_id: ID,
         revision: 1,
@@ -39,7 +40,8 @@ pub(crate) fn target() -> Target {
             accepted_count +=
                 missed.iter().filter(|range| validator.validate_missed(range).is_ok()).count();
             for accepted_row in rows.iter().filter_map(|row| validator.validate_row(row).ok()) {
-                let details = wire::Details::decode(&accepted_row.row.details.unwrap_or_default()[..]);
+                let details =
+                    wire::Details::decode(&accepted_row.row.details.unwrap_or_default()[..]);
                 drop(serde_json::to_string(&Details::from_wire(&details.expect("stored details"))));
                 accepted_count += 1;
             }

@@ -14,8 +14,9 @@ pub(crate) fn target() -> Target {
         rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let key = PrivateKeyDer::try_from(certified_key.signing_key.serialize_der()).expect("its key");
     let key = ring::sign::any_supported_type(&key).expect("a usable key");
-    let monitors = [json!({ "ca": certified_key.cert.pem() }), json!({ "verify": false }), json!({})]
-        .map(|tls| json!({ "kind": "tls", "target": "SERVER", "tls": tls }));
+    let monitors =
+        [json!({ "ca": certified_key.cert.pem() }), json!({ "verify": false }), json!({})]
+            .map(|tls| json!({ "kind": "tls", "target": "SERVER", "tls": tls }));
     let (checks, listener) = listen(&monitors);
 
     let run = move |input: &[u8]| {

@@ -67,7 +67,8 @@ fn postgres() -> Target {
 
 fn line_protocols() -> Target {
     let [with_login, _] = login_variants("redis");
-    let anonymous_monitors = ["redis", "smtp", "imap"].map(|kind| json!({ "kind": kind, "target": "SERVER" }));
+    let anonymous_monitors =
+        ["redis", "smtp", "imap"].map(|kind| json!({ "kind": kind, "target": "SERVER" }));
     let seeds = vec![
         seed(0, &[b"+OK\r\n", b"+PONG\r\n"]),
         seed(1, &[b"-NOAUTH Authentication required.\r\n"]),

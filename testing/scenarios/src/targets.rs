@@ -139,7 +139,8 @@ pub fn start_ntp_server(ip: IpAddr) -> Result<SocketAddr> {
 /// Starts a TLS server for `name`. Returns its address and the PEM certificate to trust.
 pub fn start_tls_server(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> {
     let certified_key = rcgen::generate_simple_self_signed(vec![name.to_owned()])?;
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der()));
+    let key =
+        PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der()));
     let config = ServerConfig::builder()
         .with_no_client_auth()
         .with_single_cert(vec![certified_key.cert.der().clone()], key)

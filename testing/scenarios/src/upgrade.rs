@@ -49,7 +49,10 @@ pub async fn upgrade(released_dir: &Path, format: u8) -> Result<()> {
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     check_results(&testbed, &database, "released agents on today's control plane").await?;
     let missed_slots = database.missed_slots().await?;
-    ensure!(missed_slots.is_empty(), "agents ran all the time, but slots were missed: {missed_slots:?}");
+    ensure!(
+        missed_slots.is_empty(),
+        "agents ran all the time, but slots were missed: {missed_slots:?}"
+    );
     ensure_same_incidents(&testbed, &incidents).await?;
     check_outage_and_recovery(&testbed).await?;
 
@@ -90,7 +93,10 @@ async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result
     testbed.control_plane.start().await?;
     let differences = api_snapshot::find_differences(&testbed.client, &recorded_responses).await?;
     ensure!(differences.is_empty(), "today's API answers differ:\n{}", differences.join("\n"));
-    print_line(&format!("today's control plane gives the same {} answers", recorded_responses.len()));
+    print_line(&format!(
+        "today's control plane gives the same {} answers",
+        recorded_responses.len()
+    ));
     testbed.control_plane.terminate().await?;
 
     // Sleep for a fixed time to simulate a control plane outage. There is no event to wait for.
@@ -148,6 +154,9 @@ async fn incident_states(testbed: &Testbed) -> Result<IncidentStates> {
 /// Checks that no incident has opened, resolved or lost its acknowledgement.
 async fn ensure_same_incidents(testbed: &Testbed, expected_states: &IncidentStates) -> Result<()> {
     let actual_states = incident_states(testbed).await?;
-    ensure!(actual_states == *expected_states, "the upgrade changed the incidents from {expected_states:#?} to {actual_states:#?}");
+    ensure!(
+        actual_states == *expected_states,
+        "the upgrade changed the incidents from {expected_states:#?} to {actual_states:#?}"
+    );
     Ok(())
 }

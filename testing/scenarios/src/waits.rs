@@ -70,8 +70,9 @@ impl Testbed {
                 let elapsed = Duration::try_from(latest.duration_since(start)).unwrap_or_default();
                 elapsed_by_region.insert(item.region, elapsed);
             }
-            let is_done =
-                |region: &&str| elapsed_by_region.get(*region).is_some_and(|elapsed| *elapsed >= duration);
+            let is_done = |region: &&str| {
+                elapsed_by_region.get(*region).is_some_and(|elapsed| *elapsed >= duration)
+            };
             Ok(if regions.iter().all(is_done) {
                 PollStatus::Ready(())
             } else {
@@ -97,7 +98,8 @@ impl Testbed {
     ) -> Result<Incident> {
         let fetch = async || self.client.incidents().await;
         poll_api_until(description, timeout, fetch, |incidents| {
-            let latest_incident = incidents.into_iter().find(|incident| incident.subject.id == monitor);
+            let latest_incident =
+                incidents.into_iter().find(|incident| incident.subject.id == monitor);
             Ok(match latest_incident {
                 Some(incident) if predicate(&incident) => PollStatus::Ready(incident),
                 other => PollStatus::Pending(format!("{other:?}")),

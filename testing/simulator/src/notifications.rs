@@ -27,7 +27,8 @@ pub fn render_page(scenario: &Scenario) -> String {
         let channels =
             sent.channels.iter().map(|channel| world.topology.channels[*channel].as_str());
         let channels: Vec<&str> = channels.collect();
-        let outgoing = build_message(notice, opening_notices.get(&notice.incident_id), &channels, now);
+        let outgoing =
+            build_message(notice, opening_notices.get(&notice.incident_id), &channels, now);
 
         let timestamp = format_utc(Timestamp::from_millis(now));
         let recipients = channels.join(", ");

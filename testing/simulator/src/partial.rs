@@ -41,7 +41,8 @@ impl FailureRateStats {
     fn add(&mut self, report: &Report) {
         let Some(fault) = report.faults.first() else { return };
         let is_resolution = |kind: &str| kind == "resolved";
-        let sent_during_fault = || report.notifications.iter().filter(|page| page.at_ms < fault.until_ms);
+        let sent_during_fault =
+            || report.notifications.iter().filter(|page| page.at_ms < fault.until_ms);
         self.runs += 1;
         self.delays_ms.extend(sent_during_fault().next().map(|page| page.at_ms - fault.from_ms));
         self.delays_ms.sort_unstable();
@@ -50,7 +51,8 @@ impl FailureRateStats {
         {
             self.noisy_seeds.push(report.seed);
         }
-        if !report.ok || !report.notifications.last().is_some_and(|page| is_resolution(&page.kind)) {
+        if !report.ok || !report.notifications.last().is_some_and(|page| is_resolution(&page.kind))
+        {
             self.failed_seeds.push(report.seed);
         }
     }

@@ -26,15 +26,19 @@ pub fn merge_address_results(mut checks: Vec<(IpAddr, Observation)>) -> Observat
     let expires_s =
         checks.iter().filter_map(|(_, observation)| observation.certificate_expires_s).min();
 
-    let worst_observation = checks.into_iter().map(|(_, observation)| observation).min_by_key(|observation| {
-        let duration = (observation.outcome != Outcome::Fail).then(|| observation.phases.total());
-        let expires_s = observation.certificate_expires_s.unwrap_or(i64::MAX);
-        (std::cmp::Reverse(observation.outcome), expires_s, std::cmp::Reverse(duration))
-    });
+    let worst_observation =
+        checks.into_iter().map(|(_, observation)| observation).min_by_key(|observation| {
+            let duration =
+                (observation.outcome != Outcome::Fail).then(|| observation.phases.total());
+            let expires_s = observation.certificate_expires_s.unwrap_or(i64::MAX);
+            (std::cmp::Reverse(observation.outcome), expires_s, std::cmp::Reverse(duration))
+        });
     let no_address_failure =
         || Observation::new(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
-    let mut merged =
-        Observation { certificate_expires_s: expires_s, ..worst_observation.unwrap_or_else(no_address_failure) };
+    let mut merged = Observation {
+        certificate_expires_s: expires_s,
+        ..worst_observation.unwrap_or_else(no_address_failure)
+    };
     if failed.is_empty() || total == 1 {
         return merged;
     }
@@ -57,8 +61,11 @@ pub fn merge_address_results(mut checks: Vec<(IpAddr, Observation)>) -> Observat
 }
 
 fn format_addresses(failed_addresses: &[FailedAddress]) -> String {
-    let names: Vec<&str> =
-        failed_addresses.iter().take(MAX_LISTED_ADDRESSES).map(|failure| failure.address.as_str()).collect();
+    let names: Vec<&str> = failed_addresses
+        .iter()
+        .take(MAX_LISTED_ADDRESSES)
+        .map(|failure| failure.address.as_str())
+        .collect();
     match failed_addresses.len().saturating_sub(MAX_LISTED_ADDRESSES) {
         0 => names.join(", "),
         omitted => format!("{} and {omitted} more", names.join(", ")),

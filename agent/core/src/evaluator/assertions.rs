@@ -56,7 +56,8 @@ impl Assertions {
     pub(super) fn required_inputs(&self) -> ResponseUsage {
         let named_expressions =
             self.measurements.iter().chain(&self.extractions).map(|(_, expression)| expression);
-        let expressions = self.expressions.iter().chain(named_expressions).chain(self.until_condition.as_deref());
+        let expressions =
+            self.expressions.iter().chain(named_expressions).chain(self.until_condition.as_deref());
         expressions.map(Expression::response_usage).fold(
             ResponseUsage::default(),
             |combined, inputs| ResponseUsage {

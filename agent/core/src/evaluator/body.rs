@@ -121,8 +121,9 @@ impl BodyRules {
             (None, Some(index)) => format!("what `assert[{index}]` forbids"),
             (None, None) => return Ok(()),
         };
-        let message =
-            format!("the body was cut off, and its rest may contain {forbidden_description}{RAISE_LIMIT_HINT}");
+        let message = format!(
+            "the body was cut off, and its rest may contain {forbidden_description}{RAISE_LIMIT_HINT}"
+        );
         Err(Violation::degraded(
             Reason::BodyTooLarge,
             FailureMessage::trusted(message).quoting(&forbidden_description),
@@ -226,7 +227,8 @@ impl<'a> BodyReader<'a> {
     fn process_decoded(&mut self, text: &[u8]) {
         let len = self.buffer_limit.saturating_sub(self.buffer.len()).min(text.len());
         self.buffer.extend_from_slice(&text[..len]);
-        for search in [&mut self.required_search, &mut self.forbidden_search].into_iter().flatten() {
+        for search in [&mut self.required_search, &mut self.forbidden_search].into_iter().flatten()
+        {
             search.push(text);
         }
     }

@@ -181,7 +181,10 @@ impl DnsRules {
         match self.authority.iter().find(|expected| !response.authority.contains(expected)) {
             Some(missing) => {
                 let actual_text = format_records(response.authority);
-                fail(format!("expected {missing} in the authority section, found {actual_text}").into())
+                fail(
+                    format!("expected {missing} in the authority section, found {actual_text}")
+                        .into(),
+                )
             }
             None => Ok(()),
         }

@@ -114,7 +114,10 @@ mod tests {
         let mismatch_error = evaluate(pattern, values(2)).expect_err("no match");
         assert_eq!(mismatch_error.message, "the header x does not match its expected pattern");
         let step_limit_error = evaluate(pattern, values(1_000)).expect_err("no match");
-        assert_eq!(step_limit_error.message, "the header x takes too many steps to match with its pattern");
+        assert_eq!(
+            step_limit_error.message,
+            "the header x takes too many steps to match with its pattern"
+        );
         let mut short_values = vec!["some text".to_owned(); 900];
         short_values.push("ok".to_owned());
         assert_eq!(evaluate("^ok$", short_values), Ok(()));

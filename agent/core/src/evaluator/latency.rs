@@ -31,7 +31,9 @@ impl LatencyRules {
     }
 
     pub(super) fn check_required(&self, observation: &Observation) -> Result<(), Violation> {
-        self.fail_limits.check(observation).map_err(|message| Violation::fail(Reason::Latency, message))
+        self.fail_limits
+            .check(observation)
+            .map_err(|message| Violation::fail(Reason::Latency, message))
     }
 
     pub(super) fn check_warnings(&self, observation: &Observation) -> Result<(), Violation> {

@@ -196,7 +196,12 @@ impl Evaluator {
                 Err(failure) => result = Err(failure),
             }
         }
-        Evaluation { result, is_pending, extracted_values, measurements: assertions.measure(&facts) }
+        Evaluation {
+            result,
+            is_pending,
+            extracted_values,
+            measurements: assertions.measure(&facts),
+        }
     }
 
     /// Evaluates a response. `now_ms` is in milliseconds since the Unix epoch.

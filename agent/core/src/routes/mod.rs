@@ -164,7 +164,11 @@ impl Routes {
 
     /// Schedules attempts in groups: QUIC, then WebSocket, then penalised routes. Each group gets a
     /// head start on the next.
-    fn stagger_attempts<'a>(&self, routes: impl Iterator<Item = &'a Route>, now_ms: i64) -> Vec<Attempt> {
+    fn stagger_attempts<'a>(
+        &self,
+        routes: impl Iterator<Item = &'a Route>,
+        now_ms: i64,
+    ) -> Vec<Attempt> {
         let group = |route: &Route| (self.is_avoided(route, now_ms), route.is_websocket());
         let mut routes: Vec<&Route> = routes.collect();
         routes.sort_by_key(|route| group(route));

@@ -198,10 +198,16 @@ impl AdmissionControl {
     /// Returns the first queue position, and whether its monitor is slow. Slow monitors are skipped
     /// if they have used up their share of the concurrency limit.
     fn front(&self) -> Option<(u64, bool)> {
-        let first_fast =
-            self.ready_queue.fast.first_key_value().map(|(queue_position, _)| (*queue_position, false));
-        let first_slow =
-            self.ready_queue.slow.first_key_value().map(|(queue_position, _)| (*queue_position, true));
+        let first_fast = self
+            .ready_queue
+            .fast
+            .first_key_value()
+            .map(|(queue_position, _)| (*queue_position, false));
+        let first_slow = self
+            .ready_queue
+            .slow
+            .first_key_value()
+            .map(|(queue_position, _)| (*queue_position, true));
         let first_slow_allowed =
             if self.slow_in_flight < self.slow_quota() { first_slow } else { None };
         [first_fast, first_slow_allowed].into_iter().flatten().min()

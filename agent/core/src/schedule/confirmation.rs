@@ -152,7 +152,8 @@ impl Confirmations {
         }
 
         let entry_index = entry.ok_or(ConfirmationError::NotHeld)?;
-        let existing_index = self.active_rounds.iter().position(|active| active.round.monitor == round.monitor);
+        let existing_index =
+            self.active_rounds.iter().position(|active| active.round.monitor == round.monitor);
         let other_count = self.active_rounds.len() - usize::from(existing_index.is_some());
         if other_count >= MAX_ACTIVE_CONFIRMATIONS
             || self.seen_requests.len() >= MAX_SEEN_CONFIRMATIONS
@@ -240,7 +241,8 @@ impl Confirmations {
         succeeded: bool,
         now_ms: i64,
     ) {
-        let Some(round_index) = self.active_rounds.iter().position(|active| active.round.id == check.id)
+        let Some(round_index) =
+            self.active_rounds.iter().position(|active| active.round.id == check.id)
         else {
             return;
         };
@@ -255,8 +257,10 @@ impl Confirmations {
 
     /// Returns the earliest time after `after_ms` at which a check may start.
     pub(super) fn next_wakeup_after(&self, after_ms: Option<i64>) -> Option<i64> {
-        let times =
-            self.active_rounds.iter().flat_map(|active| [active.next_check_ms, active.overlap_allowed_at_ms]);
+        let times = self
+            .active_rounds
+            .iter()
+            .flat_map(|active| [active.next_check_ms, active.overlap_allowed_at_ms]);
         times.flatten().filter(|next| after_ms.is_none_or(|after| *next > after)).min()
     }
 }

@@ -88,9 +88,10 @@ impl<C> Entry<C> {
         target_index: usize,
         reported_through_ms: Option<i64>,
     ) -> Self {
-        let first_unreported_slot = reported_through_ms.map(|through_ms| assignment.slot_at(through_ms) + 1);
-        let next_slot =
-            first_unreported_slot.map_or(assignment.first_slot, |slot| slot.max(assignment.first_slot));
+        let first_unreported_slot =
+            reported_through_ms.map(|through_ms| assignment.slot_at(through_ms) + 1);
+        let next_slot = first_unreported_slot
+            .map_or(assignment.first_slot, |slot| slot.max(assignment.first_slot));
         Self {
             assignment,
             next_slot,
@@ -162,7 +163,12 @@ impl<C> Entry<C> {
         has_next.then(|| self.assignment.due_ms(self.next_slot))
     }
 
-    pub(super) fn missed_range(&self, first_slot: i64, last_slot: i64, reason: MissedReason) -> MissedRange {
+    pub(super) fn missed_range(
+        &self,
+        first_slot: i64,
+        last_slot: i64,
+        reason: MissedReason,
+    ) -> MissedRange {
         let AssignedMonitor { monitor, revision, .. } = self.assignment;
         MissedRange { monitor, revision, first_slot, last_slot, reason }
     }
@@ -207,7 +213,8 @@ impl<C> Entry<C> {
             Queue::Overdue => self.in_overdue_queue = false,
         }
         let matches_queue = |waiting: &WaitingSlot| waiting.is_overdue == (queue == Queue::Overdue);
-        let startable_slot = self.waiting_slot.filter(|waiting| self.in_flight == 0 && matches_queue(waiting));
+        let startable_slot =
+            self.waiting_slot.filter(|waiting| self.in_flight == 0 && matches_queue(waiting));
         if startable_slot.is_some() && queue == Queue::Ready {
             self.queue_position = None;
         }

@@ -230,8 +230,8 @@ impl<C: Clone> Schedule<C> {
 
         self.admission.on_check_finished(running_check.target_index, running_check.is_slow);
         if let Some(entry_index) = running_check.entry_index {
-            let is_slow =
-                now.boot_ms.saturating_sub(running_check.started_boot_ms) >= SLOW_CHECK_THRESHOLD_MS;
+            let is_slow = now.boot_ms.saturating_sub(running_check.started_boot_ms)
+                >= SLOW_CHECK_THRESHOLD_MS;
             self.entries[entry_index].on_check_finished(
                 running_check.started_boot_ms,
                 is_slow,
@@ -304,7 +304,10 @@ impl<C: Clone> Schedule<C> {
         // Confirmation checks that were already due need no timer: they start when another check
         // finishes.
         let next_confirmation_ms = self.confirmations.next_wakeup_after(self.last_tick_ms);
-        [next_due_ms, wait_deadline, next_overdue_ms, next_confirmation_ms].into_iter().flatten().min()
+        [next_due_ms, wait_deadline, next_overdue_ms, next_confirmation_ms]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Returns the latest time, up to `now_ms`, through which every due check has finished or been
@@ -369,7 +372,8 @@ impl<C: Clone> Schedule<C> {
         for round_index in 0..self.confirmations.active_rounds().len() {
             let active_round = self.confirmations.active_rounds()[round_index];
             let entry = &self.entries[active_round.entry_index];
-            if !active_round.is_due(now.control_ms) || entry.in_flight >= MAX_IN_FLIGHT_PER_MONITOR {
+            if !active_round.is_due(now.control_ms) || entry.in_flight >= MAX_IN_FLIGHT_PER_MONITOR
+            {
                 continue;
             }
             // Only overlap with a running check if that check appears to be hanging.
@@ -387,7 +391,8 @@ impl<C: Clone> Schedule<C> {
                     self.launch(
                         active_round.entry_index,
                         ticket,
-                        slot, now.control_ms,
+                        slot,
+                        now.control_ms,
                         Some(check),
                         now,
                     );
@@ -408,7 +413,8 @@ impl<C: Clone> Schedule<C> {
         &mut self,
         entry_index: usize,
         ticket: Ticket,
-        slot: i64, due_ms: i64,
+        slot: i64,
+        due_ms: i64,
         confirmation: Option<ConfirmationCheck>,
         now: Now,
     ) {

@@ -82,7 +82,9 @@ impl<C: Clone> Schedule<C> {
             Some(entry) if entry.assignment.is_same_series(&assignment) => {
                 // The monitor may have been unassigned and then reassigned before its last check
                 // ran. Report any skipped checks as missed.
-                let last_skipped_slot = entry.last_slot.map(|last_skipped_slot| last_skipped_slot.min(assignment.first_slot - 1));
+                let last_skipped_slot = entry
+                    .last_slot
+                    .map(|last_skipped_slot| last_skipped_slot.min(assignment.first_slot - 1));
                 if let Some(last) = last_skipped_slot.filter(|last| entry.next_slot <= *last) {
                     let missed = entry.missed_range(entry.next_slot, last, MissedReason::Stopped);
                     self.effects.push_back(Effect::Missed(missed));
@@ -162,7 +164,9 @@ impl<C: Clone> Schedule<C> {
             // Stop checking an unassigned monitor earlier, because the agent or revision that takes
             // over can now start earlier too.
             entry.last_slot = entry.last_slot.map(|last| last.min(latest_due_slot));
-            if let Some(waiting) = entry.waiting_slot.take_if(|waiting| waiting.slot > latest_due_slot) {
+            if let Some(waiting) =
+                entry.waiting_slot.take_if(|waiting| waiting.slot > latest_due_slot)
+            {
                 self.outstanding_checks.remove(&(waiting.due_ms, waiting.ticket));
             }
             let series = entry.assignment.series_key();
@@ -191,7 +195,8 @@ impl ResumeState {
 
     /// Forgets that a monitor revision's checks after number `slot` were already reported.
     fn forget_after(&mut self, (monitor, revision): SeriesKey, slot: i64) {
-        let later_range = (monitor, revision, slot.saturating_add(1))..=(monitor, revision, i64::MAX);
+        let later_range =
+            (monitor, revision, slot.saturating_add(1))..=(monitor, revision, i64::MAX);
         let future_slots: Vec<_> = self.reported_slots.range(later_range).copied().collect();
         for key in future_slots {
             self.reported_slots.remove(&key);

@@ -32,7 +32,8 @@ impl<C: Clone> Schedule<C> {
                 .take_while(|(due, _)| has_distant_next_slot(*due, now_ms))
                 .count();
             let divisor = i64::try_from(infrequent_count).unwrap_or(i64::MAX).max(1);
-            self.overdue_spacing_ms = (CATCH_UP_WINDOW_MS / divisor).clamp(1, DEFAULT_OVERDUE_SPACING_MS);
+            self.overdue_spacing_ms =
+                (CATCH_UP_WINDOW_MS / divisor).clamp(1, DEFAULT_OVERDUE_SPACING_MS);
         }
     }
 
@@ -44,9 +45,15 @@ impl<C: Clone> Schedule<C> {
         let reason =
             if std::mem::take(&mut entry.was_inactive) { MissedReason::Stopped } else { reason };
         let latest_due_slot = entry.assignment.slot_at(now_ms);
-        let first_due_slot = std::mem::replace(&mut entry.next_slot, latest_due_slot.saturating_add(1));
+        let first_due_slot =
+            std::mem::replace(&mut entry.next_slot, latest_due_slot.saturating_add(1));
         let final_slot = entry.last_slot.unwrap_or(i64::MAX);
-        self.report_missed_range(entry_index, first_due_slot, final_slot.min(latest_due_slot - 1), reason);
+        self.report_missed_range(
+            entry_index,
+            first_due_slot,
+            final_slot.min(latest_due_slot - 1),
+            reason,
+        );
         self.schedule_next_slot(entry_index);
 
         let entry = &self.entries[entry_index];
@@ -60,8 +67,14 @@ impl<C: Clone> Schedule<C> {
         let is_overdue = now_ms.saturating_sub(due_ms) > LATE_THRESHOLD_MS;
         let overdue_reason = is_overdue.then_some(reason);
         let deadline_ms = now_ms.saturating_add(MAX_SLOT_WAIT_MS);
-        let waiting_slot =
-            WaitingSlot { slot: latest_due_slot, due_ms, ticket, is_overdue, overdue_reason, deadline_ms };
+        let waiting_slot = WaitingSlot {
+            slot: latest_due_slot,
+            due_ms,
+            ticket,
+            is_overdue,
+            overdue_reason,
+            deadline_ms,
+        };
         self.entries[entry_index].waiting_slot = Some(waiting_slot);
         self.outstanding_checks.insert((due_ms, ticket));
         self.wait_deadlines.push_back((deadline_ms, entry_index, ticket));
@@ -94,7 +107,8 @@ impl<C: Clone> Schedule<C> {
             self.resume_state.reported_slots.range(key(first)..=key(last)).copied().collect();
         for reported_key in already_reported {
             if first < reported_key.2 {
-                let missed = self.entries[entry_index].missed_range(first, reported_key.2 - 1, reason);
+                let missed =
+                    self.entries[entry_index].missed_range(first, reported_key.2 - 1, reason);
                 self.effects.push_back(Effect::Missed(missed));
             }
             first = reported_key.2 + 1;
@@ -123,7 +137,11 @@ impl<C: Clone> Schedule<C> {
         waiting_slot: WaitingSlot,
         reason: MissedReason,
     ) -> MissedRange {
-        entry.missed_range(waiting_slot.slot, waiting_slot.slot, waiting_slot.overdue_reason.unwrap_or(reason))
+        entry.missed_range(
+            waiting_slot.slot,
+            waiting_slot.slot,
+            waiting_slot.overdue_reason.unwrap_or(reason),
+        )
     }
 
     /// Reports waiting checks that are past their deadline as missed. Each monitor keeps its queue
@@ -190,8 +208,11 @@ impl<C: Clone> Schedule<C> {
                 entry.waiting_slot = Some(WaitingSlot { is_overdue: false, ..waiting });
                 self.enqueue(entry_index);
                 let is_infrequent = has_distant_next_slot(next_ms, now_ms);
-                self.next_overdue_start_ms +=
-                    if is_infrequent { self.overdue_spacing_ms } else { DEFAULT_OVERDUE_SPACING_MS };
+                self.next_overdue_start_ms += if is_infrequent {
+                    self.overdue_spacing_ms
+                } else {
+                    DEFAULT_OVERDUE_SPACING_MS
+                };
             }
         }
     }

@@ -193,7 +193,10 @@ mod tests {
             ("select name from users", "name"),
         ] {
             let found_secrets = secrets_in(body);
-            assert!(!found_secrets.iter().any(|candidate| candidate == non_secret), "{body}: {found_secrets:?}");
+            assert!(
+                !found_secrets.iter().any(|candidate| candidate == non_secret),
+                "{body}: {found_secrets:?}"
+            );
         }
     }
 }

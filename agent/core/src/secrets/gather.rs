@@ -324,7 +324,10 @@ mod tests {
             (json!({"target": "https://example.com/v1/checkout"}), "checkout"),
         ] {
             let found_secrets = secrets_in(spec.clone());
-            assert!(!found_secrets.iter().any(|candidate| candidate == non_secret), "{spec}: {found_secrets:?}");
+            assert!(
+                !found_secrets.iter().any(|candidate| candidate == non_secret),
+                "{spec}: {found_secrets:?}"
+            );
         }
     }
 }

@@ -105,7 +105,8 @@ mod tests {
     use super::*;
 
     fn sanitise(headers: &[(&str, &str)]) -> Vec<String> {
-        let to_owned_pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
+        let to_owned_pair =
+            |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
         let sanitised = sanitise_headers(&headers.iter().map(to_owned_pair).collect::<Vec<_>>());
         sanitised.into_iter().map(|header| format!("{}: {}", header.name, header.value)).collect()
     }

@@ -46,7 +46,9 @@ pub(super) fn repair_truncated(text: &str) -> Option<String> {
             _ => {}
         }
     }
-    let repaired: String =
-        text[..tokens[last_comma].start].chars().chain(closing_brackets.iter().rev().copied()).collect();
+    let repaired: String = text[..tokens[last_comma].start]
+        .chars()
+        .chain(closing_brackets.iter().rev().copied())
+        .collect();
     (!closing_brackets.is_empty() && is_valid(&repaired)).then_some(repaired)
 }

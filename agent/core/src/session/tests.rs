@@ -104,7 +104,8 @@ fn sequence_mismatch_resends_from_expected_number() {
 fn busy_rejection_honours_retry_after() {
     let mut session = Session::new([1, 2], []);
     establish(&mut session, 0);
-    let busy_rejection = Refusal { retry_after_ms: 700, ..rejection(RefusalCode::Busy, Lane::Live, 1) };
+    let busy_rejection =
+        Refusal { retry_after_ms: 700, ..rejection(RefusalCode::Busy, Lane::Live, 1) };
     session.handle_rejection(&busy_rejection, 100);
     assert_eq!(drain_effects(&mut session, 799), []);
     assert_eq!(session.next_wakeup(100), Some(800));
@@ -242,7 +243,8 @@ impl Simulation {
         match step {
             Step::Seal(live) => {
                 let lane = if live { Lane::Live } else { Lane::Backlog };
-                let number = self.sealed_batches.iter().filter(|(l, _)| *l == lane).count() as u64 + 1;
+                let number =
+                    self.sealed_batches.iter().filter(|(l, _)| *l == lane).count() as u64 + 1;
                 self.sealed_batches.insert((lane, number));
                 self.session.enqueue_batch(lane, number);
             }
@@ -300,7 +302,10 @@ impl Simulation {
                     self.session.handle_heartbeat_reply(&reply(self.now, 4))
                 }
                 Effect::Acknowledged { lane, number, .. } => {
-                    assert!(self.stored_batches.contains(&(lane, number)), "forgot what is not stored");
+                    assert!(
+                        self.stored_batches.contains(&(lane, number)),
+                        "forgot what is not stored"
+                    );
                     assert!(self.acked_batches.insert((lane, number)), "forgot twice");
                 }
                 Effect::Disconnect(_) => {

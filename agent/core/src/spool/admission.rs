@@ -52,7 +52,9 @@ impl Spool {
     fn oldest_unacked_ms(&self) -> Option<i64> {
         Lane::ALL
             .into_iter()
-            .filter_map(|lane| self.lane(lane).unacked.values().find(|batch| batch.sealed_at_ms > 0))
+            .filter_map(|lane| {
+                self.lane(lane).unacked.values().find(|batch| batch.sealed_at_ms > 0)
+            })
             .map(|batch| batch.sealed_at_ms)
             .min()
     }

@@ -173,7 +173,9 @@ impl Spool {
             .segments
             .iter()
             .find(|(id, segment)| {
-                **id != current_segment && segment.unacked_count == 0 && segment.max_due_ms <= Some(complete_through_ms)
+                **id != current_segment
+                    && segment.unacked_count == 0
+                    && segment.max_due_ms <= Some(complete_through_ms)
             })
             .map(|(id, segment)| (*id, segment.bytes))?;
 

@@ -131,7 +131,9 @@ async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>
     let output = timed!(TIMEOUT, |deadline, observation| {
         probe.send(context, &check, None, &mut session, &mut deadline, &mut observation).await
     });
-    output.result.map(|()| (output.observation.status.unwrap_or_default(), session.take_response().body))
+    output
+        .result
+        .map(|()| (output.observation.status.unwrap_or_default(), session.take_response().body))
 }
 
 /// Parses a token response. Errors never quote the body, which may echo the client secret.

@@ -108,7 +108,8 @@ impl AuthSession<'_> {
         else {
             return Ok(false);
         };
-        let Some(new_token) = client.replace_rejected_token(context, sent_token, deadline).await? else {
+        let Some(new_token) = client.replace_rejected_token(context, sent_token, deadline).await?
+        else {
             return Ok(false);
         };
         self.rejected_token = self.token.replace(new_token);

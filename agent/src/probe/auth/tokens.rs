@@ -130,7 +130,9 @@ impl TokenClient {
             let context = context.clone();
             tokio::spawn(async move {
                 let fetch_result = client.server.fetch(&context).await;
-                client.state.send_modify(|state| state.handle_fetched(fetch_result, clock::boot_ms()));
+                client
+                    .state
+                    .send_modify(|state| state.handle_fetched(fetch_result, clock::boot_ms()));
             });
         }
         token

@@ -1,6 +1,8 @@
 //! The IMAP client (RFC 9051), for `kind: imap`.
 
-use super::{Client, Dialogue, find_line, has_received_greeting, login_rejected, unexpected_response};
+use super::{
+    Client, Dialogue, find_line, has_received_greeting, login_rejected, unexpected_response,
+};
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;

@@ -30,7 +30,9 @@ use super::failure::Failure;
 use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::Observation;
-use response::{find_line, has_received_greeting, login_rejected, unexpected_response, unsupported};
+use response::{
+    find_line, has_received_greeting, login_rejected, unexpected_response, unsupported,
+};
 use server::Server;
 use std::fmt::Debug;
 

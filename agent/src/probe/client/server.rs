@@ -34,7 +34,8 @@ impl Server {
     pub(super) fn new(
         context: &ProbeContext,
         spec: &MonitorSpec,
-        address: &str, default_port: u16,
+        address: &str,
+        default_port: u16,
         security: Security,
         starttls: Option<StartTls>,
     ) -> Result<Self, Failure> {
@@ -65,7 +66,8 @@ impl Server {
         let display_name = &self.target.display_name;
         let mut conn = if let Some(tunnel) = &self.tunnel {
             // Box this large future, since most checks don't use a proxy.
-            let open_future = Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, observation));
+            let open_future =
+                Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, observation));
             Conversation::from_tunnel(open_future.await?, display_name)
         } else {
             Conversation::new(

@@ -1,7 +1,8 @@
 //! The SMTP client (RFC 5321, RFC 4954), for `kind: smtp`.
 
 use super::{
-    Client, Dialogue, find_line, has_received_greeting, login_rejected, unexpected_response, unsupported,
+    Client, Dialogue, find_line, has_received_greeting, login_rejected, unexpected_response,
+    unsupported,
 };
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
@@ -114,7 +115,11 @@ mod tests {
         assert_eq!(parse_reply_line("250 HELP"), Some((250, "250 HELP".to_owned())));
         assert_eq!(parse_reply_line("250"), Some((250, "250".to_owned())));
         for invalid_line in ["", "SSH-2.0-x", "2é0"] {
-            assert_eq!(parse_reply_line(invalid_line).map(|reply| reply.0), Some(0), "{invalid_line}");
+            assert_eq!(
+                parse_reply_line(invalid_line).map(|reply| reply.0),
+                Some(0),
+                "{invalid_line}"
+            );
         }
     }
 }

@@ -71,9 +71,8 @@ impl Reply {
         let authority = message.authorities.iter().filter(|record| {
             matches!(record.data, RData::NS(_) | RData::SOA(_)) && record.dns_class == DNSClass::IN
         });
-        let mut authority: Vec<String> = authority
-            .filter_map(|record| Some(self::convert_rdata(&record.data)?.to_string()))
-            .collect();
+        let mut authority: Vec<String> =
+            authority.filter_map(|record| Some(convert_rdata(&record.data)?.to_string())).collect();
         authority.sort_unstable();
         authority.dedup();
 
@@ -385,7 +384,8 @@ mod tests {
     fn corrupt_dns_response_is_rejected_as_malformed() {
         let question = question(monitor::RecordType::A);
         let request = question.with_random_id();
-        let valid_response = encode_response(&request, vec![a_record("www.example.test.", 1)], |_| {});
+        let valid_response =
+            encode_response(&request, vec![a_record("www.example.test.", 1)], |_| {});
         let read = |bytes: &[u8]| Reply::parse(bytes, &request, &question);
         assert!(read(&valid_response).is_ok());
         let patched = |offset: usize, bytes: &[u8]| {

@@ -165,8 +165,14 @@ impl DnsProbe {
                 let port = server.port;
                 let tcp_stream =
                     dial(context, &self.route, destination, port, deadline, observation).await?;
-                stream::send_query(question, tcp_stream, &server.display_name, deadline, observation)
-                    .await
+                stream::send_query(
+                    question,
+                    tcp_stream,
+                    &server.display_name,
+                    deadline,
+                    observation,
+                )
+                .await
             }
             (Server::Custom(server), DnsTransport::Tls) => {
                 let stream = self.connect_tls(context, server, deadline, observation).await?;
@@ -207,7 +213,8 @@ impl DnsProbe {
         let tls = self.tls.as_ref().ok_or_else(missing_transport)?;
         let destination = &server.destination;
         let port = server.port;
-        let tcp_stream = dial(context, &self.route, destination, port, deadline, observation).await?;
+        let tcp_stream =
+            dial(context, &self.route, destination, port, deadline, observation).await?;
         let verified_stream = handshake_tls(
             &tls.new_handshake(&server.server_name),
             &server.display_name,

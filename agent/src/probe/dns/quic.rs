@@ -82,7 +82,8 @@ pub(super) async fn send_query(
     })?;
 
     let start = clock::monotonic();
-    let read_result = deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
+    let read_result =
+        deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
     add_duration(&mut observation.phases.transfer, elapsed_since(start));
     read_result?.map_err(|error| {
         error.to_failure(display_name, Reason::ResetTransfer, "in the middle of its answer")

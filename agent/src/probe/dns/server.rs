@@ -23,10 +23,7 @@ pub struct NameServers {
 impl NameServers {
     /// Reads the name servers from `resolv.conf`. Their responses are recorded in `health`.
     pub fn from_system(health: NameServerHealth) -> Self {
-        Self {
-            servers: WatchedFile::new(&[Path::new(RESOLV_CONF)], read_resolv_conf),
-            health,
-        }
+        Self { servers: WatchedFile::new(&[Path::new(RESOLV_CONF)], read_resolv_conf), health }
     }
 
     /// Uses a fixed list of servers instead of `resolv.conf`.

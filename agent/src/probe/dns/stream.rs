@@ -57,9 +57,10 @@ pub(super) async fn send_query(
         Ok(Ok(_)) => {}
     }
 
-    let read_result = deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
+    let read_result =
+        deadline.run_phase(Phase::Transfer, read_rest(&mut stream, &mut response)).await;
     let last_byte_at = match read_result {
-        Ok(Ok(())) => self::last_arrival(&stream, first_byte_at),
+        Ok(Ok(())) => last_arrival(&stream, first_byte_at),
         _ => clock::monotonic(),
     };
     add_duration(

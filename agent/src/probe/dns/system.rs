@@ -52,17 +52,16 @@ impl DnsProbe {
         let start_ms = clock::boot_ms();
         let health_check = any_server_responds(&servers, deadline.expires_at(), self.timeout);
         let lookup = self.query_any(question, &servers, deadline, observation);
-        let reply =
-            match name_servers.health.run_with_health_check(lookup, health_check).await {
-                Ok(reply) => reply,
-                Err(failure)
-                    if failure.reason == Reason::DnsTimeout
-                        && name_servers.health.is_stale(start_ms) =>
-                {
-                    return Err(own_servers::unresponsive_failure());
-                }
-                Err(failure) => return Err(reclassify_connect_failure(failure)),
-            };
+        let reply = match name_servers.health.run_with_health_check(lookup, health_check).await {
+            Ok(reply) => reply,
+            Err(failure)
+                if failure.reason == Reason::DnsTimeout
+                    && name_servers.health.is_stale(start_ms) =>
+            {
+                return Err(own_servers::unresponsive_failure());
+            }
+            Err(failure) => return Err(reclassify_connect_failure(failure)),
+        };
 
         let code = reply.facts.rcode.as_str();
         if HEALTHY_RCODES.contains(&code) {
@@ -120,7 +119,8 @@ async fn any_server_responds(servers: &[SocketAddr], end: Instant, timeout: Span
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, timeout, timer);
             let mut scratch_observation = Observation::new(Outcome::Ok, None, "");
-            match udp::send_query(question, *server, &mut deadline, &mut scratch_observation).await {
+            match udp::send_query(question, *server, &mut deadline, &mut scratch_observation).await
+            {
                 // A truncated response (`None`) also shows that the server is working.
                 Ok(reply) if reply.as_ref().is_none_or(|reply| reply.facts.rcode == NOERROR) => {
                     Ok(())

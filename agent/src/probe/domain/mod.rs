@@ -94,7 +94,9 @@ impl DomainProbe {
         match fetch::get_body(context, check, &request_spec, deadline, observation).await {
             Ok(body) => match serde_json::from_slice::<Registration>(&body) {
                 Ok(registration) if registration.is_domain_object() => Ok(registration),
-                Ok(Registration { error_code: Some(NOT_FOUND), .. }) => Err(not_registered_failure()),
+                Ok(Registration { error_code: Some(NOT_FOUND), .. }) => {
+                    Err(not_registered_failure())
+                }
                 _ => Err(not_rdap_failure()),
             },
             // An HTML 404 page means that the server doesn't serve RDAP at this path, not that the

@@ -94,7 +94,8 @@ impl BootstrapFile {
             let Some(server) = servers.iter().min_by_key(|url| !url.starts_with("https:")) else {
                 continue;
             };
-            servers_by_tld.extend(tlds.iter().map(|tld| (tld.to_ascii_lowercase(), server.clone())));
+            servers_by_tld
+                .extend(tlds.iter().map(|tld| (tld.to_ascii_lowercase(), server.clone())));
         }
         servers_by_tld
     }

@@ -153,7 +153,8 @@ impl Step {
                     if std::mem::take(&mut session.is_pending) || is_not_ready(&failure) =>
                 {
                     tries += 1;
-                    let attempt_result = (observation, Err(failure.with_context(Context::Retries { tries })));
+                    let attempt_result =
+                        (observation, Err(failure.with_context(Context::Retries { tries })));
                     if remaining <= self.spec.pause() {
                         return attempt_result;
                     }

@@ -133,7 +133,11 @@ mod tests {
             ("http://a.example.com/", "=1", "http://a.example.com/", false),
         ] {
             let header = cookie_header(&jar_with(origin_url, &[cookie]), request_url);
-            assert_eq!(header, if is_sent { "s=1" } else { "" }, "{origin_url} {cookie} {request_url}");
+            assert_eq!(
+                header,
+                if is_sent { "s=1" } else { "" },
+                "{origin_url} {cookie} {request_url}"
+            );
         }
     }
 
@@ -146,8 +150,12 @@ mod tests {
         assert_eq!(cookies, ["s=3", "t=2"]);
 
         let configured = HeaderValue::from_static("mine=0");
-        let combined_header = jar.header(&url("http://a.test/"), Some(&configured)).expect("cookies");
-        assert!(combined_header.to_str().expect("text").starts_with("mine=0; "), "{combined_header:?}");
+        let combined_header =
+            jar.header(&url("http://a.test/"), Some(&configured)).expect("cookies");
+        assert!(
+            combined_header.to_str().expect("text").starts_with("mine=0; "),
+            "{combined_header:?}"
+        );
     }
 
     #[test]

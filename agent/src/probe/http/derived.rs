@@ -2,7 +2,7 @@
 
 use crate::probe::tls;
 use hyperverge_protocol::egress::parse_url;
-use hyperverge_protocol::monitor::{HttpOptions, Kind, MonitorSpec};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::probes::websocket::as_http;
 
 /// Returns a plain HTTP monitor for `url` that inherits the connection settings of `spec`.

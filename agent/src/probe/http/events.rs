@@ -42,7 +42,8 @@ impl HttpProbe {
                     return self.handle_stream_timeout(
                         failure,
                         decoder,
-                        context, metadata,
+                        context,
+                        metadata,
                         observation,
                     );
                 }
@@ -88,7 +89,8 @@ impl HttpProbe {
         &self,
         timeout: Failure,
         decoder: &mut BodyDecoder<'_>,
-        context: &ProbeContext, metadata: ResponseData<'_>,
+        context: &ProbeContext,
+        metadata: ResponseData<'_>,
         observation: &Observation,
     ) -> Result<(), Failure> {
         let reader = decoder.reader();

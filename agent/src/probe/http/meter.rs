@@ -307,8 +307,14 @@ mod tests {
         let headers_started = ScanState::InHeaders { just_started: true };
         let headers_continued = ScanState::InHeaders { just_started: false };
         for (reads, expected) in [
-            (&["HTTP/1.1 200 OK\r\n", "A: b\r\n\r\n"][..], &[headers_started, ScanState::Inactive][..]),
-            (&["HTTP/1.1 100 Go\r\n\r\n", "HTTP/1.1 200"], &[ScanState::AfterInterim, headers_started]),
+            (
+                &["HTTP/1.1 200 OK\r\n", "A: b\r\n\r\n"][..],
+                &[headers_started, ScanState::Inactive][..],
+            ),
+            (
+                &["HTTP/1.1 100 Go\r\n\r\n", "HTTP/1.1 200"],
+                &[ScanState::AfterInterim, headers_started],
+            ),
             (&["HTTP/1.1 100 Go\r\n\r\nHTTP/1.1 2"], &[headers_started]),
             (
                 &["HTTP/1.1 103 E\nLink: x\n", "\n", "H"],

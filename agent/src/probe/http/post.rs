@@ -42,7 +42,8 @@ pub(in crate::probe) struct PostResponse {
 impl PostEndpoint {
     /// Creates an endpoint for `url`, which must have been validated by `parse_url`.
     pub(in crate::probe) fn new(url: Url, egress: &EgressPolicy) -> Result<Self, Failure> {
-        let invalid_url_failure = |message: &str| Failure::unsupported(Reason::UnsupportedSpec, message);
+        let invalid_url_failure =
+            |message: &str| Failure::unsupported(Reason::UnsupportedSpec, message);
         Target::new(url, egress).map(Self).map_err(|error| error.into_failure(invalid_url_failure))
     }
 

@@ -305,7 +305,9 @@ impl Proxy {
                 let user = user.as_bytes();
                 let password = password.as_bytes();
                 let lengths = u8::try_from(user.len()).ok().zip(u8::try_from(password.len()).ok());
-                let Some((user_len, password_len)) = lengths else { return Err(self.protocol_failure()) };
+                let Some((user_len, password_len)) = lengths else {
+                    return Err(self.protocol_failure());
+                };
                 let message = [&[1, user_len], user, &[password_len], password].concat();
                 if self.send_and_read(stream, &message).await? != [1, 0] {
                     return Err(self.failure("refused user and password"));

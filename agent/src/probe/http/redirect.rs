@@ -86,8 +86,13 @@ pub(super) fn parse<'a>(
         Failure::target(Reason::RedirectInvalid, message)
     };
     let decoded_location = decode_location(location.as_bytes());
-    let absolute_url = previous_hop.target.url.join(&decoded_location).map_err(|_| invalid_location("must be a URL"))?;
-    let url = parse_url(absolute_url.as_str()).map_err(|error| invalid_location(&error.to_string()))?;
+    let absolute_url = previous_hop
+        .target
+        .url
+        .join(&decoded_location)
+        .map_err(|_| invalid_location("must be a URL"))?;
+    let url =
+        parse_url(absolute_url.as_str()).map_err(|error| invalid_location(&error.to_string()))?;
 
     if previous_hop.target.url.scheme() == "https" && url.scheme() != "https" {
         let message = format!("{display_name} redirected from https to http");
@@ -135,16 +140,19 @@ impl Redirect<'_> {
             let message = format!("{display_name} redirected to a location that {problem}");
             Failure::target(Reason::RedirectInvalid, message)
         };
-        let target = Target::new(self.url, egress).map_err(|error| error.into_failure(invalid_location))?;
+        let target =
+            Target::new(self.url, egress).map_err(|error| error.into_failure(invalid_location))?;
         let previous_target = &self.previous_hop.target;
-        let may_resend_body = target.is_same_origin(previous_target) || target.is_https_upgrade_of(previous_target);
+        let may_resend_body =
+            target.is_same_origin(previous_target) || target.is_https_upgrade_of(previous_target);
         if !may_resend_body && self.include_body && self.has_body {
             return Err(invalid_location(
                 "must be of the same origin, or of its host over TLS, while the request carries a body",
             ));
         }
 
-        let is_cross_origin = self.previous_hop.is_cross_origin || !target.is_same_origin(previous_target);
+        let is_cross_origin =
+            self.previous_hop.is_cross_origin || !target.is_same_origin(previous_target);
         Ok(Hop {
             target: Arc::new(target),
             method: self.method,

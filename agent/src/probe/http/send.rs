@@ -128,7 +128,8 @@ impl HttpProbe {
                 ));
             }
 
-            let next_hop = next_redirect.into_hop(self.allowed_redirect_prefix.as_deref(), &context.0.egress)?;
+            let next_hop = next_redirect
+                .into_hop(self.allowed_redirect_prefix.as_deref(), &context.0.egress)?;
             session.jar.store_cookies(&hop.target.url, &head.headers);
             hop = next_hop;
             observation.redirects += 1;

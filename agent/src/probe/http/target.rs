@@ -47,8 +47,9 @@ impl TargetError {
 impl Target {
     /// Parses a target URL. `label` identifies the URL in error messages.
     pub(super) fn parse(context: &ProbeContext, text: &str, label: &str) -> Result<Self, Failure> {
-        let invalid_url_failure =
-            |message: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("{label} {message}"));
+        let invalid_url_failure = |message: &str| {
+            Failure::unsupported(Reason::UnsupportedSpec, format!("{label} {message}"))
+        };
         let url = parse_url(text).map_err(|error| invalid_url_failure(&error.to_string()))?;
         Self::new(url, &context.0.egress).map_err(|error| error.into_failure(invalid_url_failure))
     }

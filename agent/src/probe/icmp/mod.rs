@@ -57,9 +57,10 @@ impl Probe for IcmpProbe {
 
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
         let invalid_spec = |message: String| Failure::unsupported(Reason::UnsupportedSpec, message);
-        let endpoint =
-            parse_endpoint(&spec.target).map_err(|error| invalid_spec(format!("target {error}")))?;
-        let policy_failure = |violation: EgressViolation| Failure::policy(Reason::PolicyAddress, &violation);
+        let endpoint = parse_endpoint(&spec.target)
+            .map_err(|error| invalid_spec(format!("target {error}")))?;
+        let policy_failure =
+            |violation: EgressViolation| Failure::policy(Reason::PolicyAddress, &violation);
         Ok(Self {
             destination: context.0.egress.check_url_host(&endpoint.url).map_err(policy_failure)?,
             route: Route::new(&spec.network),
@@ -131,7 +132,8 @@ impl IcmpProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(PingRound, bool), Failure> {
-        let mut remaining_addresses = addresses.iter().copied().take(MAX_CONNECT_ADDRESSES).peekable();
+        let mut remaining_addresses =
+            addresses.iter().copied().take(MAX_CONNECT_ADDRESSES).peekable();
         let mut unanswered_rounds: Vec<PingRound> = Vec::new();
         let (round, all_sent) = loop {
             let mut round = match (
@@ -252,7 +254,11 @@ impl IcmpProbe {
         let start = clock::monotonic();
         for index in 1..u32::from(self.options.packets) {
             let send_at = Instant::from_std(start + self.options.spacing.0 * index);
-            if deadline.run_phase(Phase::Processing, tokio::time::sleep_until(send_at)).await.is_err() {
+            if deadline
+                .run_phase(Phase::Processing, tokio::time::sleep_until(send_at))
+                .await
+                .is_err()
+            {
                 return Ok(false);
             }
             round.send().map_err(|error| send_failure(round.address, &error))?;

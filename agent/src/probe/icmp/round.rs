@@ -37,7 +37,8 @@ struct CollectorState {
 impl ResponseCollector {
     /// Creates a collector that expects `request_count` responses by `deadline`.
     pub(super) fn new(request_count: usize, deadline: Instant) -> Self {
-        let state = CollectorState { responses: vec![None; request_count], pending_count: request_count };
+        let state =
+            CollectorState { responses: vec![None; request_count], pending_count: request_count };
         Self { state: Mutex::new(state), completion_signal: Notify::new(), deadline }
     }
 
@@ -209,9 +210,9 @@ mod tests {
         assert_eq!((stats.sent, stats.received, stats.loss_percent()), (5, 3, 40));
         assert_eq!((stats.min_us, stats.max_us), (Some(10_000), Some(30_000)));
         assert_eq!((stats.mean_us, stats.jitter_us), (Some(20_000), Some(15_000)));
-        let single_ping_stats = super::compute_stats(1, [ms(7)].into_iter());
+        let single_ping_stats = compute_stats(1, [ms(7)].into_iter());
         assert_eq!((single_ping_stats.mean_us, single_ping_stats.jitter_us), (Some(7_000), None));
-        assert_eq!(super::compute_stats(2, [].into_iter()).mean_us, None);
+        assert_eq!(compute_stats(2, [].into_iter()).mean_us, None);
     }
 
     #[test]

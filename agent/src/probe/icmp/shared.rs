@@ -238,11 +238,18 @@ impl PingSocket {
 
     /// Matches an echo reply to its request, ignoring duplicates. The reply must come from the
     /// request's destination (RFC 1122, section 3.2.2.6).
-    fn handle_reply(&self, token: Token, source_addr: Option<IpAddr>, received_at: Option<Instant>) {
+    fn handle_reply(
+        &self,
+        token: Token,
+        source_addr: Option<IpAddr>,
+        received_at: Option<Instant>,
+    ) {
         let matched_request = {
             let mut in_flight = lock(&self.in_flight);
             let request = in_flight.get(&token.serial);
-            if token.nonce != self.nonce || request.map(|request| request.destination) != source_addr {
+            if token.nonce != self.nonce
+                || request.map(|request| request.destination) != source_addr
+            {
                 return;
             }
             in_flight.remove(&token.serial)
@@ -260,7 +267,12 @@ impl PingSocket {
         }
     }
 
-    fn handle_error(&self, icmp_error: IcmpError, quoted_request: &QuotedRequest, sender: Option<IpAddr>) {
+    fn handle_error(
+        &self,
+        icmp_error: IcmpError,
+        quoted_request: &QuotedRequest,
+        sender: Option<IpAddr>,
+    ) {
         let matched_request = {
             let mut in_flight = lock(&self.in_flight);
             let serial = match quoted_request.token {
@@ -315,7 +327,8 @@ fn find_by_sequence(
     let max_serial = *in_flight.last_key_value()?.0;
     let sequence_period = u64::from(u16::MAX) + 1;
     let candidate = max_serial
-        - (max_serial.wrapping_sub(quoted_request.sequence.into()) % sequence_period).min(max_serial);
+        - (max_serial.wrapping_sub(quoted_request.sequence.into()) % sequence_period)
+            .min(max_serial);
     std::iter::successors(Some(candidate), |serial| serial.checked_sub(sequence_period))
         .take_while(|serial| *serial >= min_serial)
         .find(|serial| {

@@ -69,7 +69,8 @@ mod tests {
         let start = clock::monotonic();
         let later = start + MS * 30;
         for wall in [EPOCH + MS * 28, EPOCH + MS * 32, EPOCH - MS, EPOCH * 2] {
-            let converter_after_step = TimestampConverter::from_clocks((start, EPOCH)).advance_to((later, wall));
+            let converter_after_step =
+                TimestampConverter::from_clocks((start, EPOCH)).advance_to((later, wall));
             assert_eq!(converter_after_step.convert(Some(wall)), None, "{wall:?}");
             let next_batch = converter_after_step.advance_to((later + MS, wall + MS));
             assert_eq!(next_batch.convert(Some(wall)), Some(later), "{wall:?}");

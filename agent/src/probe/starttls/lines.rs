@@ -67,7 +67,8 @@ pub(super) async fn negotiate(
     let mut response_len = match read_response(script.greeting, conn, deadline).await? {
         ResponseStatus::Accepted(len) => len,
         ResponseStatus::Rejected(_) => {
-            let description = format!("did not greet as {} server does", with_indefinite_article(script.name));
+            let description =
+                format!("did not greet as {} server does", with_indefinite_article(script.name));
             return Err(negotiation_failure(conn, &description));
         }
     };

@@ -33,7 +33,8 @@ enum Matcher {
 impl Steps {
     pub(super) fn new(steps: &[Step]) -> Result<Self, FieldProblem> {
         let actions = steps.iter().enumerate().map(|(index, step)| {
-            let step_error = |message: String| FieldProblem::new(format!("tcp.steps[{index}]"), message);
+            let step_error =
+                |message: String| FieldProblem::new(format!("tcp.steps[{index}]"), message);
             let decode_hex = |digits: &str| {
                 hex::decode(digits).map_err(|_| step_error("must be hexadecimal digits".to_owned()))
             };
@@ -101,7 +102,8 @@ impl SearchThrottle {
     /// Returns `true` if a response of `len` bytes should be searched now, and if so records the
     /// search's `cost`.
     fn should_search(&mut self, len: usize, cost: usize) -> bool {
-        let is_search_due = self.total_cost < limits::SEARCH_STEP_BUDGET || len >= 2 * self.searched_len;
+        let is_search_due =
+            self.total_cost < limits::SEARCH_STEP_BUDGET || len >= 2 * self.searched_len;
         if is_search_due {
             self.total_cost = self.total_cost.saturating_add(cost);
             self.searched_len = len;

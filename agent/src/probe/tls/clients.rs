@@ -241,7 +241,8 @@ mod tests {
                 clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client")
             })
             .collect();
-        let cached_client = clients.client(&options_with_pin(0), true, alpn::NONE).expect("a client");
+        let cached_client =
+            clients.client(&options_with_pin(0), true, alpn::NONE).expect("a client");
         assert!(Arc::ptr_eq(&cached_client.shared, &live_clients[0].shared));
     }
 }

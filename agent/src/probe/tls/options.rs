@@ -63,7 +63,8 @@ fn protocol_versions(min_version: TlsVersion) -> &'static [&'static SupportedPro
 /// Builds the shared client configuration. Each handshake supplies its own server name and
 /// `HandshakeRecorder`.
 pub(super) fn build_config(
-    provider: &Arc<CryptoProvider>, time: &Arc<ControlTime>,
+    provider: &Arc<CryptoProvider>,
+    time: &Arc<ControlTime>,
     options: &TlsOptions,
     policy: &Arc<VerificationPolicy>,
     protocols: &[&str],
@@ -142,7 +143,8 @@ mod tests {
 
     #[test]
     fn invalid_tls_options_return_specific_errors() {
-        let self_signed_cert = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
+        let self_signed_cert =
+            rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
         let certificate = Some(self_signed_cert.cert.pem());
         let key = Some(self_signed_cert.signing_key.serialize_pem());
         let other_key = Some(KeyPair::generate().expect("a key").serialize_pem());

@@ -53,7 +53,8 @@ impl PathBuilder<'_> {
         let copy = certificate::clear_ca_flag(leaf).ok_or(Error::CaUsedAsEndEntity)?;
         let modified_bytes = certificate::tbs_bytes(&copy);
         let original_bytes = certificate::tbs_bytes(leaf);
-        let (modified_bytes, original_bytes) = modified_bytes.zip(original_bytes).ok_or(Error::CaUsedAsEndEntity)?;
+        let (modified_bytes, original_bytes) =
+            modified_bytes.zip(original_bytes).ok_or(Error::CaUsedAsEndEntity)?;
         let verifiers: Vec<SubstitutingVerifier<'_>> = self
             .algorithms
             .iter()

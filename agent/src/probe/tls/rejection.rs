@@ -284,8 +284,9 @@ impl<'a> Chain<'a> {
                     self.explain_untrusted()
                 }
                 _ => {
-                    let description =
-                        format!("came with one that {malformed_message}, or {malformed_message} itself");
+                    let description = format!(
+                        "came with one that {malformed_message}, or {malformed_message} itself"
+                    );
                     CertRejection::new(Reason::TlsHandshake, description)
                 }
             };
@@ -365,7 +366,8 @@ mod tests {
 
     #[test]
     fn unsupported_signature_algorithm_fails_check_unless_ca_is_private() {
-        let self_signed_cert = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
+        let self_signed_cert =
+            rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
         let leaf = self_signed_cert.cert.der();
         let error = E::UnsupportedSignatureAlgorithmContext {
             signature_algorithm_id: Vec::new(),

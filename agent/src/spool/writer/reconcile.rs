@@ -8,7 +8,11 @@ use hyperverge_agent_core::spool::ReconcileOutcome;
 use hyperverge_logging::{error, info, warn};
 
 impl Writer {
-    pub(super) fn reconcile(&mut self, expected_live: Option<u64>, expected_backlog: Option<u64>) -> Reconciliation {
+    pub(super) fn reconcile(
+        &mut self,
+        expected_live: Option<u64>,
+        expected_backlog: Option<u64>,
+    ) -> Reconciliation {
         let mut outcome = Reconciliation::default();
         for (lane, expected) in [(Lane::Live, expected_live), (Lane::Backlog, expected_backlog)] {
             let Some(expected) = expected else { continue };
@@ -56,7 +60,9 @@ impl Writer {
         let mut written_batches = Vec::new();
         for number in first..=last {
             match self.append_with_number(lane, number, &mut DraftBatch::default(), 0, None) {
-                Ok((entry, envelope)) => written_batches.push((entry, envelope, DraftBatch::default())),
+                Ok((entry, envelope)) => {
+                    written_batches.push((entry, envelope, DraftBatch::default()))
+                }
                 Err(error) => {
                     error!(%error, "cannot replace a lost batch with an empty one");
                     break;
@@ -67,7 +73,9 @@ impl Writer {
         if self.sync().is_err() {
             self.roll_back(checkpoint, &mut written_batches);
         }
-        outcome.replacements.extend(written_batches.iter().map(|(entry, _, _)| (lane, entry.number)));
+        outcome
+            .replacements
+            .extend(written_batches.iter().map(|(entry, _, _)| (lane, entry.number)));
         self.commit(written_batches);
     }
 }

@@ -78,11 +78,13 @@ impl Writer {
     ) -> Vec<DraftBatch> {
         self.truncate_to(checkpoint);
         let active = self.active_segment.as_ref().map(|active| active.id);
-        let synced_count = written_batches.partition_point(|(entry, ..)| Some(entry.segment) != active);
-        let unsynced_drafts = written_batches.drain(synced_count..).rev().map(|(entry, _, draft)| {
-            self.spool.roll_back(&entry);
-            draft
-        });
+        let synced_count =
+            written_batches.partition_point(|(entry, ..)| Some(entry.segment) != active);
+        let unsynced_drafts =
+            written_batches.drain(synced_count..).rev().map(|(entry, _, draft)| {
+                self.spool.roll_back(&entry);
+                draft
+            });
         unsynced_drafts.collect()
     }
 

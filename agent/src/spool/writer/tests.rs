@@ -35,7 +35,10 @@ fn rollback_across_segments_keeps_synced_batches() {
         (entry, envelope, draft())
     };
     let mut written_batches: Vec<_> = (0..5).map(append).collect();
-    assert_eq!((writer.roll_back(checkpoint, &mut written_batches).len(), written_batches.len()), (2, 3));
+    assert_eq!(
+        (writer.roll_back(checkpoint, &mut written_batches).len(), written_batches.len()),
+        (2, 3)
+    );
 
     assert!(writer.seal(request()).missed.is_empty());
     let recovered = recover::recover(&dir, GENEROUS_LIMITS).unwrap();

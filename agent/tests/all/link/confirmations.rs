@@ -138,7 +138,8 @@ async fn duplicate_confirmation_request_runs_once() {
     let agent_key = host.key();
     let signer = &server.assignment_key;
     let first_request = confirmation_frame(signer, &agent_key, confirmation_request(1, 1, 1));
-    let assignment_frames = server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down")]);
+    let assignment_frames =
+        server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down")]);
     server.state().initial_frames =
         [assignment_frames.clone(), vec![first_request.clone(), first_request.clone()]].concat();
     let agent = host.run();

@@ -360,7 +360,11 @@ pub(crate) fn confirmation_frame(
 }
 
 /// Returns a frame that requests a test run of an unsaved monitor.
-pub(crate) fn test_run_frame(signer: &SigningKey, agent: &SigningKey, request: TrialOrder) -> Vec<u8> {
+pub(crate) fn test_run_frame(
+    signer: &SigningKey,
+    agent: &SigningKey,
+    request: TrialOrder,
+) -> Vec<u8> {
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let request = TrialOrder { agent_id, ..request };
     encode_frame(control_frame::Body::Trial(signed_envelope(

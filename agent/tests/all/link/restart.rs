@@ -24,10 +24,13 @@ fn assert_all_slots_reported(state: &MockState, assignment: &Assignment) {
     for slot in assignment.first_slot..=last_slot {
         match rows.get(&slot) {
             Some(count) => assert_eq!(*count, 1, "slot {slot} has one row"),
-            None => assert!(missed_slots.contains(&slot), "slot {slot} is neither there nor missed"),
+            None => {
+                assert!(missed_slots.contains(&slot), "slot {slot} is neither there nor missed")
+            }
         }
     }
-    let double_reported: Vec<_> = missed_slots.iter().filter(|slot| rows.contains_key(slot)).collect();
+    let double_reported: Vec<_> =
+        missed_slots.iter().filter(|slot| rows.contains_key(slot)).collect();
     assert_eq!(double_reported, Vec::<&i64>::new(), "a slot with a row is not missed");
 }
 
@@ -171,15 +174,22 @@ async fn results_use_boot_clock_after_reboot_while_offline() {
     let (undated_batches, dated_batches): (Vec<_>, Vec<_>) =
         state.decoded_batches().into_iter().partition(|batch| batch.undated);
     assert!(
-        undated_batches.iter().all(|batch| batch.complete_through_ms.is_none() && batch.missed.is_empty())
+        undated_batches
+            .iter()
+            .all(|batch| batch.complete_through_ms.is_none() && batch.missed.is_empty())
     );
     let first_slot = monitor.first_slot;
     let due_times = |batches: &[ResultBatch]| -> Vec<i64> {
         batches.iter().flat_map(|batch| &batch.rows).map(|row| row.due_us / 1_000).collect()
     };
-    assert!(due_times(&undated_batches).iter().all(|due_ms| *due_ms < monitor.anchor_ms), "boot time");
     assert!(
-        due_times(&dated_batches).iter().all(|due_ms| *due_ms >= monitor.anchor_ms + first_slot * 1_000)
+        due_times(&undated_batches).iter().all(|due_ms| *due_ms < monitor.anchor_ms),
+        "boot time"
+    );
+    assert!(
+        due_times(&dated_batches)
+            .iter()
+            .all(|due_ms| *due_ms >= monitor.anchor_ms + first_slot * 1_000)
     );
 
     let mut stored_batches = state.stored_batches.clone();
@@ -209,7 +219,9 @@ async fn every_scheduled_check_is_accounted_for_after_repeated_crashes() {
 
     let mut process = host.spawn();
     let initial_count = server.state().batch_arrivals.len();
-    server.wait_until("the last round", |state| state.batch_arrivals.len() >= initial_count + 4).await;
+    server
+        .wait_until("the last round", |state| state.batch_arrivals.len() >= initial_count + 4)
+        .await;
     terminate(&mut process).await;
     let state = server.state();
     monitors.iter().for_each(|monitor| assert_all_slots_reported(&state, monitor));

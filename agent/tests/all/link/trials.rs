@@ -37,7 +37,11 @@ async fn unsaved_monitor_runs_once_without_storing_results() {
 
     let state = server.state();
     assert!(state.hellos[0].capabilities.contains(&"trial:1".to_owned()));
-    assert_eq!(state.test_run_results.len(), 1, "neither forged nor expired orders are carried out");
+    assert_eq!(
+        state.test_run_results.len(),
+        1,
+        "neither forged nor expired orders are carried out"
+    );
     assert_eq!(state.test_run_results[0].trial_id[..], 3u128.to_be_bytes());
     let row = ResultRow::decode(state.test_run_results[0].row.clone()).expect("a row");
     assert_eq!((row.reason.as_str(), row.slot), ("connect_refused", 0));

@@ -92,9 +92,12 @@ async fn corrupt_compressed_body_fails_check() {
         corrupted_body[middle] ^= 0xff;
         let truncated_body = body[..body.len() - 3].to_vec();
         let text = LINE.as_bytes().to_vec();
-        for (case, body) in
-            [("bent", corrupted_body), ("short", truncated_body), ("text", text), ("one", vec![0x78])]
-        {
+        for (case, body) in [
+            ("bent", corrupted_body),
+            ("short", truncated_body),
+            ("text", text),
+            ("one", vec![0x78]),
+        ] {
             let server = Server::with_response(encoded_response(coding, &body)).await;
             let observation = check(&server.url("/"), json!({})).await;
             // Formats without a checksum may decode corrupted data without an error.

@@ -64,15 +64,23 @@ async fn streaming_check_succeeds_as_soon_as_body_matches() {
         Reason::Body,
     );
 
-    let missing_text_result = check(&server.url("/"), stream_monitor(json!({ "body": "later" }), "2s")).await;
-    assert_eq!(missing_text_result.message, r#"after 2s of the stream, the body does not contain "later""#);
+    let missing_text_result =
+        check(&server.url("/"), stream_monitor(json!({ "body": "later" }), "2s")).await;
+    assert_eq!(
+        missing_text_result.message,
+        r#"after 2s of the stream, the body does not contain "later""#
+    );
     assert_failed(
         &check(&event_stream_server("").await.url("/"), stream_monitor(json!({}), "2s")).await,
         Reason::TimeoutTransfer,
     );
 
     let non_streaming_result = check(&server.url("/"), json!({ "timeout": "2s" })).await;
-    assert!(non_streaming_result.message.ends_with("set `http.stream`"), "{}", non_streaming_result.message);
+    assert!(
+        non_streaming_result.message.ends_with("set `http.stream`"),
+        "{}",
+        non_streaming_result.message
+    );
 }
 
 #[tokio::test]

@@ -345,7 +345,8 @@ async fn idle_connection_reports_timeout_not_reset() {
     ] {
         // QUIC uses the lower of the two peers' idle timeouts, so this also applies to the client.
         let mut transport = TransportConfig::default();
-        let idle_timeout = std::time::Duration::from_millis(300).try_into().expect("an idle timeout");
+        let idle_timeout =
+            std::time::Duration::from_millis(300).try_into().expect("an idle timeout");
         transport.max_idle_timeout(Some(idle_timeout));
         let server = start_doq_server_with(&ca, behaviour, transport);
         let address = server.local_addr().expect("its address");

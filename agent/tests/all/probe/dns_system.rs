@@ -47,11 +47,15 @@ async fn system_name_servers_are_tried_in_order() {
     let (closed_address, _socket) = closed_port();
     for transport in ["udp", "tcp"] {
         let overrides = json!({ "dns": { "transport": transport }, "timeout": "2s" });
-        let observation =
-            check_with(settings_with_name_servers(&[closed_address, server.address]), overrides.clone()).await;
+        let observation = check_with(
+            settings_with_name_servers(&[closed_address, server.address]),
+            overrides.clone(),
+        )
+        .await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(observation.address, Some(server.address));
-        let observation = check_with(settings_with_name_servers(&[closed_address]), overrides.clone()).await;
+        let observation =
+            check_with(settings_with_name_servers(&[closed_address]), overrides.clone()).await;
         assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
         let observation = check_with(settings_with_name_servers(&[]), overrides.clone()).await;
         assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
@@ -72,7 +76,8 @@ async fn system_name_servers_are_tried_in_order() {
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 
     let ipv6_only_options = json!({ "network": { "family": "ipv6" } });
-    let observation = check_with(settings_with_name_servers(&[server.address]), ipv6_only_options).await;
+    let observation =
+        check_with(settings_with_name_servers(&[server.address]), ipv6_only_options).await;
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
 }
 
@@ -99,10 +104,13 @@ async fn broken_system_resolver_is_reported_as_agent_error() {
         let broken_server = NameServer::udp(move |query: &[u8]| error_response(query, code)).await;
         let healthy_server = NameServer::udp(valid_udp_response).await;
         // A healthy second server must not hide that the responding server is broken.
-        for servers in [vec![broken_server.address], vec![broken_server.address, healthy_server.address]] {
+        for servers in
+            [vec![broken_server.address], vec![broken_server.address, healthy_server.address]]
+        {
             for expect in [json!({}), json!({ "rcode": [code_name(code)] })] {
                 let observation =
-                    check_with(settings_with_name_servers(&servers), json!({ "expect": expect })).await;
+                    check_with(settings_with_name_servers(&servers), json!({ "expect": expect }))
+                        .await;
                 assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
                 assert!(
                     observation.details.is_none() && observation.sample.is_empty(),
@@ -130,7 +138,10 @@ async fn dns_error_is_blamed_on_target_when_resolver_is_healthy() {
             }
         })
         .await;
-        assert_failed(&check_with(settings_with_name_servers(&[server.address]), json!({})).await, reason);
+        assert_failed(
+            &check_with(settings_with_name_servers(&[server.address]), json!({})).await,
+            reason,
+        );
         let overrides = json!({ "expect": { "rcode": [code_name(code)] } });
         assert_outcome(
             &check_with(settings_with_name_servers(&[server.address]), overrides).await,
@@ -146,7 +157,8 @@ async fn resolver_health_check_respects_monitor_timeout() {
         if is_root_query(query) { Vec::new() } else { error_response(query, ResponseCode::Refused) }
     })
     .await;
-    let check = check_with(settings_with_name_servers(&[server.address]), json!({ "timeout": "300ms" }));
+    let check =
+        check_with(settings_with_name_servers(&[server.address]), json!({ "timeout": "300ms" }));
     // The check must finish within one second, before the name server health query reaches its own
     // timeout.
     let observation = tokio::time::timeout(Duration::from_secs(1), check).await.expect("an end");
@@ -204,7 +216,8 @@ async fn dns_result_hides_addresses_denied_by_egress_policy() {
                 overrides["dns"] = json!({ "record": record_type, "transport": transport });
                 println!("{case} over {transport}: {overrides}");
                 assert_denied_without_leak(
-                    &check_with(settings_with_name_servers(&[server.address]), overrides.clone()).await,
+                    &check_with(settings_with_name_servers(&[server.address]), overrides.clone())
+                        .await,
                 );
                 overrides["invert"] = json!(true);
                 assert_denied_without_leak(

@@ -22,7 +22,8 @@ fn failures(observation: &Observation) -> Vec<(&str, &str)> {
 /// returns 502.
 async fn start_servers() -> (Server, String) {
     let healthy_server = Server::with_response(ok_response("")).await;
-    let broken_listener = TcpListener::bind(("127.0.0.3", healthy_server.address.port())).await.unwrap();
+    let broken_listener =
+        TcpListener::bind(("127.0.0.3", healthy_server.address.port())).await.unwrap();
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = broken_listener.accept().await {
             read_request(&mut stream).await;

@@ -52,7 +52,10 @@ async fn expected_header_must_be_present_and_match() {
 
     let wrong_value_result = check_headers(json!({ "x-cache": "^STALE" })).await;
     assert_failed(&wrong_value_result, Reason::Header);
-    assert_eq!(wrong_value_result.message, "the header x-cache does not match its expected pattern");
+    assert_eq!(
+        wrong_value_result.message,
+        "the header x-cache does not match its expected pattern"
+    );
 }
 
 #[tokio::test]

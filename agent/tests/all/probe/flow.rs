@@ -52,7 +52,8 @@ async fn flow_passes_cookies_and_values_between_steps() {
     let order_options =
         json!({ "assert": ["response.json().id == 7"], "take": { "id": "response.json().id" } });
     let observation =
-        run_after_login(&server, json!([step("order", "/orders/{{token}}?x=1", order_options)])).await;
+        run_after_login(&server, json!([step("order", "/orders/{{token}}?x=1", order_options)]))
+            .await;
     assert_outcome(&observation, Outcome::Ok, None);
     let details =
         serde_json::to_value(observation.details.as_ref().expect("details")).expect("JSON");
@@ -106,8 +107,20 @@ async fn assertion_messages_redact_received_secrets() {
         let overwrite_step =
             json!({ "name": "c", "path": "/", "take": { "token": "response.status" } });
         for (server, steps) in [
-            (&server, json!([extract_step(token_expression), assert_step(empty_token_assertion, json!({}))])),
-            (&server, json!([extract_step(token_expression), assert_step(padded_token_assertion, json!({}))])),
+            (
+                &server,
+                json!([
+                    extract_step(token_expression),
+                    assert_step(empty_token_assertion, json!({}))
+                ]),
+            ),
+            (
+                &server,
+                json!([
+                    extract_step(token_expression),
+                    assert_step(padded_token_assertion, json!({}))
+                ]),
+            ),
             (
                 &server,
                 json!([
@@ -117,7 +130,10 @@ async fn assertion_messages_redact_received_secrets() {
             ),
             (
                 &server,
-                json!([extract_step(token_expression), assert_step("response.json().end == \"\"", json!({}))]),
+                json!([
+                    extract_step(token_expression),
+                    assert_step("response.json().end == \"\"", json!({}))
+                ]),
             ),
             (
                 &server,
@@ -128,11 +144,18 @@ async fn assertion_messages_redact_received_secrets() {
             ),
             (
                 &server,
-                json!([extract_step(token_expression), overwrite_step, assert_step(empty_token_assertion, json!({}))]),
+                json!([
+                    extract_step(token_expression),
+                    overwrite_step,
+                    assert_step(empty_token_assertion, json!({}))
+                ]),
             ),
             (
                 &server,
-                json!([assert_step(empty_token_assertion, json!({ "a": "response.json().b", "token": token_expression }))]),
+                json!([assert_step(
+                    empty_token_assertion,
+                    json!({ "a": "response.json().b", "token": token_expression })
+                )]),
             ),
             (
                 &cookie_server,

@@ -85,7 +85,8 @@ async fn scripted_server(chunks: Vec<Vec<u8>>, after_send: AfterSend) -> Server 
                     let read_loop =
                         async { while reader.read(&mut request).await.is_ok_and(|n| n > 0) {} };
                     let repeated_chunk = chunks.last().expect("a piece").repeat(100);
-                    let write_loop = async { while writer.write_all(&repeated_chunk).await.is_ok() {} };
+                    let write_loop =
+                        async { while writer.write_all(&repeated_chunk).await.is_ok() {} };
                     tokio::join!(read_loop, write_loop);
                 }
             }

@@ -254,7 +254,8 @@ async fn endless_headers_fail_with_size_limit_error() {
 #[tokio::test]
 async fn endless_body_is_truncated_or_rejected() {
     let chunks = vec![HEADERS_200.to_vec(), encode_frame(0, &[b'x'; 8_192])];
-    let truncated_result = check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
+    let truncated_result =
+        check_script(chunks, AfterSend::Repeat, json!({ "timeout": "30s" })).await;
     assert_outcome(&truncated_result, Outcome::Ok, None);
     assert_eq!(truncated_result.body_bytes, 1024 * 1024);
 
@@ -331,8 +332,8 @@ async fn refused_quic_connection_reports_connect_refused() {
     let ca = TestCa::new();
     let tls = QuicServerConfig::try_from(ca.quic_config(&["good.test"])).expect("TLS");
     let bind_address = "127.0.0.1:0".parse().expect("an address");
-    let endpoint =
-        Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), bind_address).expect("a free port");
+    let endpoint = Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), bind_address)
+        .expect("a free port");
     let address = endpoint.local_addr().expect("its address");
     let server = tokio::spawn(async move {
         while let Some(incoming) = endpoint.accept().await {
@@ -356,8 +357,8 @@ async fn request_includes_content_length() {
         tls.alpn_protocols = vec![b"h3".to_vec()];
         let tls = QuicServerConfig::try_from(tls).expect("TLS");
         let bind_address = "127.0.0.1:0".parse().expect("an address");
-        let endpoint =
-            Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), bind_address).expect("a free port");
+        let endpoint = Endpoint::server(ServerConfig::with_crypto(Arc::new(tls)), bind_address)
+            .expect("a free port");
         let address = endpoint.local_addr().expect("its address");
 
         let server = tokio::spawn(async move {

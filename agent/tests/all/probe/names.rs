@@ -23,7 +23,9 @@ use tokio::sync::mpsc;
 fn test_zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>)> {
     let a_record = |text: &str| RData::A(A(text.parse().expect("an address")));
     let aaaa_record = |text: &str| RData::AAAA(AAAA(text.parse().expect("an address")));
-    let alias = |canonical_name: &str| RData::CNAME(CNAME(Name::from_ascii(canonical_name).expect("a name")));
+    let alias = |canonical_name: &str| {
+        RData::CNAME(CNAME(Name::from_ascii(canonical_name).expect("a name")))
+    };
 
     let text = name.to_ascii().to_ascii_lowercase();
     let (code, records) = match (text.trim_end_matches('.'), kind) {
@@ -38,7 +40,8 @@ fn test_zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>
         }
         ("alias.test", RecordType::A) => {
             let target = Name::from_ascii("inside.test.").expect("a name");
-            let records = vec![record(name, alias("inside.test.")), record(&target, a_record("10.0.0.1"))];
+            let records =
+                vec![record(name, alias("inside.test.")), record(&target, a_record("10.0.0.1"))];
             return Some((ResponseCode::NoError, records));
         }
         ("alias.test", _) => (ResponseCode::NoError, vec![alias("inside.test.")]),
@@ -156,8 +159,10 @@ async fn dns_failures_report_specific_reasons() {
 #[tokio::test]
 async fn unresponsive_system_resolver_is_reported_as_agent_error() {
     let silent_socket = UdpSocket::bind("127.0.0.1:0").await.expect("a free port");
-    let context =
-        context_with_server(silent_socket.local_addr().expect("its address"), ConnectionConfig::udp());
+    let context = context_with_server(
+        silent_socket.local_addr().expect("its address"),
+        ConnectionConfig::udp(),
+    );
     // `.invalid` is resolved locally, so this result must not mark the servers as healthy.
     assert_failed(&check_name(&context, "a.invalid", 80).await, Reason::DnsNxdomain);
     let observation = check_name(&context, "good.test", 80).await;

@@ -38,11 +38,14 @@ async fn counting_server() -> (Server, Arc<AtomicUsize>) {
 async fn private_addresses_are_denied_unless_allowlisted() {
     let (server, connections) = counting_server().await;
     let port = server.address.port();
-    let strict_context = context_with(ProbeSettings { egress: egress_policy(&[]), ..loopback_settings() });
+    let strict_context =
+        context_with(ProbeSettings { egress: egress_policy(&[]), ..loopback_settings() });
     for host in
         ["127.0.0.1", "127.1", "2130706433", "[::ffff:127.0.0.1]", "localhost", "a.localhost."]
     {
-        assert_denied(&check_with_context(&strict_context, &format!("http://{host}:{port}/")).await);
+        assert_denied(
+            &check_with_context(&strict_context, &format!("http://{host}:{port}/")).await,
+        );
     }
     assert_eq!(connections.load(SeqCst), 0);
 

@@ -384,10 +384,15 @@ async fn egress_policy_applies_to_proxy_and_target() {
     assert_denied(&check("http://far.test/", via_proxy("http", &proxy, json!({}))).await);
     assert_eq!(log.lock().expect("the log").len(), 1);
 
-    let strict_context = context_with(ProbeSettings { egress: egress_policy(&[]), ..loopback_settings() });
+    let strict_context =
+        context_with(ProbeSettings { egress: egress_policy(&[]), ..loopback_settings() });
     assert_denied(
-        &check_with_context(&strict_context, "http://far.test/", via_proxy("http", &proxy, json!({})))
-            .await,
+        &check_with_context(
+            &strict_context,
+            "http://far.test/",
+            via_proxy("http", &proxy, json!({})),
+        )
+        .await,
     );
 
     let proxy_by_name = json!({ "http": { "proxy": "http://inside.test:3128" } });

@@ -105,7 +105,8 @@ fn assert_blocked(observation: &Observation, case: &str) {
 #[tokio::test]
 async fn denied_hosts_are_blocked_as_targets() {
     let context = test_context();
-    let strict_context = context_with(ProbeSettings { egress: Default::default(), ..loopback_settings() });
+    let strict_context =
+        context_with(ProbeSettings { egress: Default::default(), ..loopback_settings() });
     let targets = DENIED_HOSTS.iter().map(|host| (&context, format!("http://{host}/")));
     let loopback = LOOPBACK_HOSTS.iter().map(|host| (&strict_context, format!("http://{host}/")));
     let invalid_urls = INVALID_URLS.iter().map(|text| (&context, (*text).to_owned()));

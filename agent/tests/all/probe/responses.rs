@@ -54,7 +54,8 @@ async fn missing_body_text_fails_check() {
     let observation = check(&server.url("/"), json!({ "expect": { "body": "all is well" } })).await;
     assert_failed(&observation, Reason::Body);
     assert_eq!(observation.sample, b"everything is broken");
-    let matching_result = check(&server.url("/"), json!({ "expect": { "body": "is broken" } })).await;
+    let matching_result =
+        check(&server.url("/"), json!({ "expect": { "body": "is broken" } })).await;
     assert_outcome(&matching_result, Outcome::Ok, None);
 }
 

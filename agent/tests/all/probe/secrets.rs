@@ -97,8 +97,10 @@ async fn truncated_secrets_in_assertion_messages_are_redacted() {
     .await;
 
     let assertion = r#"response.headers["x-echo"] + response.json().a + response.json().b == "b""#;
-    let (path, spec) =
-        monitor_with_secrets(json!({ "bearer": "bearer-s3cret-4" }), json!({ "assert": [assertion] }));
+    let (path, spec) = monitor_with_secrets(
+        json!({ "bearer": "bearer-s3cret-4" }),
+        json!({ "assert": [assertion] }),
+    );
     let observation = check(&server.url(&path), spec).await;
     assert_failed(&observation, Reason::Assertion);
     assert!(

@@ -153,5 +153,8 @@ async fn timed_out_check_reports_phase_times() {
     let processing_time = observation.phases.processing.expect("measured");
     let elapsed = started_at.elapsed();
     assert!(elapsed >= Duration::from_millis(200) && elapsed < TOLERANCE, "{elapsed:?}");
-    assert!(processing_time > Duration::from_millis(100) && processing_time <= elapsed, "{processing_time:?}");
+    assert!(
+        processing_time > Duration::from_millis(100) && processing_time <= elapsed,
+        "{processing_time:?}"
+    );
 }

@@ -79,14 +79,19 @@ async fn certificates_beyond_trust_anchor_are_ignored() {
 
     for extra_cert in [expired_root.der(), cross_signed.der()] {
         let server = serve(&trusted_root, &[extra_cert]).await;
-        let observation = check_https(&context, &server, with_min_chain_validity_days(7, json!({}))).await;
+        let observation =
+            check_https(&context, &server, with_min_chain_validity_days(7, json!({}))).await;
         assert_outcome(&observation, Outcome::Ok, None);
         assert_eq!(chain_expires_s(&observation), start_of_year(2090));
 
         // Without verification there is no trust anchor, so every issuer that the server sends
         // affects the chain's expiry.
-        let observation =
-            check_https(&context, &server, with_min_chain_validity_days(7, no_verify_options.clone())).await;
+        let observation = check_https(
+            &context,
+            &server,
+            with_min_chain_validity_days(7, no_verify_options.clone()),
+        )
+        .await;
         assert_failed(&observation, Reason::ChainDays);
         assert!(
             observation.message.contains("depends on that of \"Root X\", which"),
@@ -136,7 +141,8 @@ async fn expiring_intermediate_is_identified_in_message() {
         Outcome::Ok,
         None,
     );
-    let observation = check_https(&context, &server, with_min_chain_validity_days(370, json!({}))).await;
+    let observation =
+        check_https(&context, &server, with_min_chain_validity_days(370, json!({}))).await;
     assert_failed(&observation, Reason::ChainDays);
     let expected = "the certificate depends on that of \"Between\", which is good for 365 more days, \
                 expected at least 370";

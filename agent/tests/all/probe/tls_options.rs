@@ -40,12 +40,19 @@ async fn monitor_ca_replaces_default_roots() {
     let context = context_with_ca(&agent_ca);
     let custom_ca_options = json!({ "tls": { "ca": pem_string(monitor_ca.pem()) } });
     let server = https_server(monitor_ca.acceptor(&["good.test"]), ok_response("")).await;
-    assert_outcome(&check_https(&context, &server, custom_ca_options.clone()).await, Outcome::Ok, None);
+    assert_outcome(
+        &check_https(&context, &server, custom_ca_options.clone()).await,
+        Outcome::Ok,
+        None,
+    );
     assert_failed(&check_https(&context, &server, json!({})).await, Reason::TlsUnknownIssuer);
 
     let server = https_server(agent_ca.acceptor(&["good.test"]), ok_response("")).await;
     assert_outcome(&check_https(&context, &server, json!({})).await, Outcome::Ok, None);
-    assert_failed(&check_https(&context, &server, custom_ca_options).await, Reason::TlsUnknownIssuer);
+    assert_failed(
+        &check_https(&context, &server, custom_ca_options).await,
+        Reason::TlsUnknownIssuer,
+    );
 }
 
 #[tokio::test]
@@ -55,12 +62,17 @@ async fn self_signed_certificate_is_trusted_when_configured() {
         let (acceptor, pem) = self_signed_acceptor(leaf_params(&["good.test"]), is_ca);
         let server = https_server(acceptor, ok_response("")).await;
         let custom_ca_options = json!({ "tls": { "ca": pem } });
-        assert_outcome(&check_https(&context, &server, custom_ca_options.clone()).await, Outcome::Ok, None);
+        assert_outcome(
+            &check_https(&context, &server, custom_ca_options.clone()).await,
+            Outcome::Ok,
+            None,
+        );
         assert_failed(&check_https(&context, &server, json!({})).await, Reason::TlsSelfSigned);
 
         // The host name and validity period are still verified.
         let target = format!("https://{}/", server.address);
-        let observation = probe::run(&context, &monitor(&target, custom_ca_options), &check_id()).await;
+        let observation =
+            probe::run(&context, &monitor(&target, custom_ca_options), &check_id()).await;
         assert_failed(&observation, Reason::TlsWrongHost);
         assert!(
             observation.message.ends_with("is for another host: good.test"),
@@ -89,7 +101,11 @@ async fn certificate_pins_are_enforced_with_and_without_verification() {
         let with_pins =
             |pins: &[&str]| json!({ "tls": { "pins": pins }, "http": { "verify": verify } });
         let matching_pin_options = with_pins(&[&wrong_pin, &server_pin.to_uppercase()]);
-        assert_outcome(&check_https(&context, &server, matching_pin_options).await, Outcome::Ok, None);
+        assert_outcome(
+            &check_https(&context, &server, matching_pin_options).await,
+            Outcome::Ok,
+            None,
+        );
         let observation = check_https(&context, &server, with_pins(&[&wrong_pin])).await;
         assert_failed(&observation, Reason::TlsPin);
         assert_eq!(fingerprint(&observation), server_pin);

@@ -106,9 +106,10 @@ async fn repeatedly_rejected_oauth_token_is_renewed_only_once() {
     let context = test_context();
     let accepting_server = start_api(1).await;
     let rejecting_server = start_api(u32::MAX).await;
-    let [accepted_monitor, rejected_monitor] = [&accepting_server, &rejecting_server].map(|server| {
-        PreparedMonitor::new(&context, &monitor(&server.url("/"), json!({ "http": http })))
-    });
+    let [accepted_monitor, rejected_monitor] =
+        [&accepting_server, &rejecting_server].map(|server| {
+            PreparedMonitor::new(&context, &monitor(&server.url("/"), json!({ "http": http })))
+        });
     for _ in 0..5 {
         assert_outcome(&accepted_monitor.run(&context, &check_id()).await, Outcome::Ok, None);
         let observation = rejected_monitor.run(&context, &check_id()).await;

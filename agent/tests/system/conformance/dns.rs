@@ -92,7 +92,9 @@ fn expect_answers(answers: &[&str]) -> Value {
 /// Returns testers for one server's UDP, TCP, TLS and HTTPS transports.
 fn all_transports<'a>(
     context: &'a ProbeContext,
-    plain: SocketAddr, tls: SocketAddr, https: SocketAddr,
+    plain: SocketAddr,
+    tls: SocketAddr,
+    https: SocketAddr,
     server_name: &'static str,
 ) -> [DnsTester<'a>; 4] {
     [("udp", plain), ("tcp", plain), ("tls", tls), ("https", https)]
@@ -104,7 +106,9 @@ async fn dns_check_reads_all_record_types_over_all_transports() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
     let context = new_context(&ca, Vec::new());
-    for tester in all_transports(&context, bind.plaintext_addr, bind.tls_addr, bind.https_addr, BIND_NAME) {
+    for tester in
+        all_transports(&context, bind.plaintext_addr, bind.tls_addr, bind.https_addr, BIND_NAME)
+    {
         for (target, record, answers) in [
             ("www.example.test", "A", &["192.0.2.1", "192.0.2.2"][..]),
             ("WWW.Example.Test.", "AAAA", &["2001:DB8:0::1"]),
@@ -166,7 +170,9 @@ async fn truncated_response_retries_over_tcp() {
     let ca = TestCa::new();
     let bind = Bind::start(&ca);
     let context = new_context(&ca, Vec::new());
-    for tester in all_transports(&context, bind.plaintext_addr, bind.tls_addr, bind.https_addr, BIND_NAME) {
+    for tester in
+        all_transports(&context, bind.plaintext_addr, bind.tls_addr, bind.https_addr, BIND_NAME)
+    {
         let observation = tester.assert_succeeds("big.example.test", "TXT", json!({})).await;
         assert_eq!(dns_facts(&observation).answers.len(), BIG_TXT_RECORD_COUNT);
         assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
@@ -183,9 +189,13 @@ async fn answers_from_recursive_resolver_are_not_authoritative() {
     let bind = Bind::start(&ca);
     let unbound = Unbound::start(&ca, bind.plaintext_addr);
     let context = new_context(&ca, vec![unbound.plaintext_addr]);
-    for tester in
-        all_transports(&context, unbound.plaintext_addr, unbound.tls_addr, unbound.https_addr, UNBOUND_NAME)
-    {
+    for tester in all_transports(
+        &context,
+        unbound.plaintext_addr,
+        unbound.tls_addr,
+        unbound.https_addr,
+        UNBOUND_NAME,
+    ) {
         let overrides = json!({ "expect": { "answers": ["192.0.2.1"], "authoritative": false } });
         tester.assert_succeeds("alias.example.test", "A", overrides).await;
         tester.assert_fails("gone.example.test", json!({}), Reason::DnsNxdomain).await;
@@ -199,17 +209,27 @@ async fn answers_from_recursive_resolver_are_not_authoritative() {
     }
 
     let wrong_url = format!("https://{}/elsewhere", unbound.https_addr);
-    let tester =
-        all_transports(&context, unbound.plaintext_addr, unbound.tls_addr, unbound.https_addr, UNBOUND_NAME)[3];
+    let tester = all_transports(
+        &context,
+        unbound.plaintext_addr,
+        unbound.tls_addr,
+        unbound.https_addr,
+        UNBOUND_NAME,
+    )[3];
     let dns = json!({ "dns": { "server": wrong_url, "transport": "https" } });
     tester.assert_fails("www.example.test", dns, Reason::Status).await;
 
     // Query Unbound as the system resolver, which is exempt from the egress policy.
     let system_resolver = json!({ "dns": { "record": "MX" } });
-    let observation =
-        all_transports(&context, unbound.plaintext_addr, unbound.tls_addr, unbound.https_addr, UNBOUND_NAME)[0]
-            .assert_succeeds("example.test", "MX", system_resolver)
-            .await;
+    let observation = all_transports(
+        &context,
+        unbound.plaintext_addr,
+        unbound.tls_addr,
+        unbound.https_addr,
+        UNBOUND_NAME,
+    )[0]
+    .assert_succeeds("example.test", "MX", system_resolver)
+    .await;
     assert_eq!(
         dns_facts(&observation).answers,
         ["10 mail.example.test.", "20 backup.example.test."]
@@ -222,9 +242,13 @@ async fn dnsdist_errors_report_specific_failure_reasons() {
     let bind = Bind::start(&ca);
     let dnsdist = Dnsdist::start(&ca, bind.plaintext_addr);
     let context = new_context(&ca, Vec::new());
-    for tester in
-        all_transports(&context, dnsdist.plaintext_addr, dnsdist.tls_addr, dnsdist.https_addr, DNSDIST_NAME)
-    {
+    for tester in all_transports(
+        &context,
+        dnsdist.plaintext_addr,
+        dnsdist.tls_addr,
+        dnsdist.https_addr,
+        DNSDIST_NAME,
+    ) {
         tester
             .assert_succeeds("www.example.test", "A", expect_answers(&["192.0.2.1", "192.0.2.2"]))
             .await;
@@ -244,8 +268,13 @@ async fn dnsdist_errors_report_specific_failure_reasons() {
     }
 
     // On stream transports, dnsdist closes the connection when it drops a query.
-    let [udp, tcp, tls, _] =
-        all_transports(&context, dnsdist.plaintext_addr, dnsdist.tls_addr, dnsdist.https_addr, DNSDIST_NAME);
+    let [udp, tcp, tls, _] = all_transports(
+        &context,
+        dnsdist.plaintext_addr,
+        dnsdist.tls_addr,
+        dnsdist.https_addr,
+        DNSDIST_NAME,
+    );
     udp.assert_fails("drop.test", json!({ "timeout": "500ms" }), Reason::DnsTimeout).await;
     for tester in [tcp, tls] {
         tester.assert_fails("drop.test", json!({}), Reason::ResetProcessing).await;
@@ -298,13 +327,19 @@ async fn frozen_server_times_out_and_closed_port_refuses_connection() {
     }
 
     let closed_address = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
-    for tester in all_transports(&context, closed_address, closed_address, closed_address, BIND_NAME) {
+    for tester in
+        all_transports(&context, closed_address, closed_address, closed_address, BIND_NAME)
+    {
         tester.assert_fails("www.example.test", json!({}), Reason::ConnectRefused).await;
     }
 
     // QUIC times out instead, because the kernel doesn't report a closed port to an unconnected
     // socket.
-    let quic =
-        DnsTester { context: &context, server: closed_address, transport: "quic", server_name: DOQ_NAME };
+    let quic = DnsTester {
+        context: &context,
+        server: closed_address,
+        transport: "quic",
+        server_name: DOQ_NAME,
+    };
     quic.assert_fails("www.example.test", short_timeout(), Reason::TimeoutTls).await;
 }

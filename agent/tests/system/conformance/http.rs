@@ -49,7 +49,9 @@ fn version_cases(
 
 /// Asserts the behaviour that is expected from both nginx and Caddy in every HTTP version.
 async fn assert_conformance(site: &Site, supports_http3: bool) {
-    for (scheme, address, configured_version, negotiated_version) in version_cases(site, supports_http3) {
+    for (scheme, address, configured_version, negotiated_version) in
+        version_cases(site, supports_http3)
+    {
         let spec_with = |overrides: Value| {
             let mut spec = json!({ "http": { "version": configured_version } });
             for (key, value) in overrides.as_object().expect("an object") {
@@ -86,7 +88,8 @@ async fn assert_conformance(site: &Site, supports_http3: bool) {
 
         let observation = site.check(scheme, address, "/gone", spec_with(json!({}))).await;
         // Over HTTP/3, this version of Caddy returns 500 instead of aborting the request.
-        let abort_reason = if negotiated_version == "3" { Reason::Status } else { Reason::ResetProcessing };
+        let abort_reason =
+            if negotiated_version == "3" { Reason::Status } else { Reason::ResetProcessing };
         assert_failed(&observation, abort_reason);
         let observation = site.check(scheme, address, "/broken", spec_with(json!({}))).await;
         assert_failed(&observation, Reason::ResetTransfer);
@@ -110,7 +113,8 @@ async fn assert_conformance(site: &Site, supports_http3: bool) {
 
     let closed_address = SocketAddr::from(([127, 0, 0, 1], reserved_port()));
     for (scheme, configured_version) in [("http", "auto"), ("http", "2"), ("https", "2")] {
-        let observation = site.check(scheme, closed_address, "/", with_version(configured_version)).await;
+        let observation =
+            site.check(scheme, closed_address, "/", with_version(configured_version)).await;
         assert_failed(&observation, Reason::ConnectRefused);
     }
 }
@@ -146,8 +150,7 @@ async fn unsupported_http_version_fails_check() {
 async fn certificates_are_verified_for_all_http_versions() {
     let site = Site::caddy().await;
     for configured_version in ["1.1", "2", "3"] {
-        let wrong_name =
-            json!({ "http": { "version": configured_version }, "tls": { "server_name": "other.test" } });
+        let wrong_name = json!({ "http": { "version": configured_version }, "tls": { "server_name": "other.test" } });
         let observation = site.check("https", site.https_addr, "/", wrong_name).await;
         assert_failed(&observation, Reason::TlsWrongHost);
 
@@ -157,7 +160,8 @@ async fn certificates_are_verified_for_all_http_versions() {
         let observation = site.check("https", site.https_addr, "/", wrong_ca).await;
         assert_failed(&observation, Reason::TlsUnknownIssuer);
 
-        let observation = site.check("https", site.https_addr, "/", with_version(configured_version)).await;
+        let observation =
+            site.check("https", site.https_addr, "/", with_version(configured_version)).await;
         let tls =
             observation.details.as_ref().and_then(|details| details.tls.as_ref()).expect("facts");
         assert_eq!((tls.version.as_str(), tls.fingerprint.len()), ("1.3", 64), "{tls:?}");
@@ -185,7 +189,8 @@ async fn client_certificate_grants_access() {
         assert_outcome(&observation, Outcome::Ok, None);
 
         // Without a client certificate, nginx completes the handshake and then returns HTTP 400.
-        let observation = site.check("https", site.mtls_addr, "/", with_version(configured_version)).await;
+        let observation =
+            site.check("https", site.mtls_addr, "/", with_version(configured_version)).await;
         assert_failed(&observation, Reason::Status);
         assert_eq!(observation.status, Some(400));
     }
@@ -245,7 +250,11 @@ async fn identification_header_is_sent_unless_disabled() {
         let no_identification_options = json!({
             "http": { "identify": false }, "expect": { "body": format!("||{SITE_HOST}") },
         });
-        assert_outcome(&site.check(scheme, address, "/agent", no_identification_options).await, Outcome::Ok, None);
+        assert_outcome(
+            &site.check(scheme, address, "/agent", no_identification_options).await,
+            Outcome::Ok,
+            None,
+        );
     }
 }
 

@@ -96,7 +96,8 @@ async fn assert_hosts_reply() {
         // For IPv4, exceed the last link's MTU. For IPv6, stay below it, because path MTU discovery
         // always loses the first oversized packet.
         let size = if address.is_ipv4() { 1_472 } else { 1_200 };
-        let large_ping_result = check(target, json!({ "icmp": { "spacing": "10ms", "size": size } })).await;
+        let large_ping_result =
+            check(target, json!({ "icmp": { "spacing": "10ms", "size": size } })).await;
         assert_no_loss(&large_ping_result);
     }
 }

@@ -149,8 +149,12 @@ async fn database_probes_log_in_to_mariadb_postgres_and_redis() {
         let with_database = |database| json!({ "login": { "username": USER, "password": PASSWORD, "database": database } });
         let existing_database = if kind == "mysql" { "shop" } else { "postgres" };
         assert_eq!(check_reason(&context, kind, port, with_database(existing_database)).await, "");
-        let missing_database_error = check_reason(&context, kind, port, with_database("nowhere")).await;
-        assert!(missing_database_error.starts_with(&format!("{kind}_login ")), "{missing_database_error}");
+        let missing_database_error =
+            check_reason(&context, kind, port, with_database("nowhere")).await;
+        assert!(
+            missing_database_error.starts_with(&format!("{kind}_login ")),
+            "{missing_database_error}"
+        );
         let version_assertion = json!({ "assert": [format!("{kind}.version.matches(\"^1[0-9]\")")], "login": with_database(existing_database)["login"] });
         assert_eq!(check_reason(&context, kind, port, version_assertion).await, "");
     }

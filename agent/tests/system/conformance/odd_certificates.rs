@@ -107,7 +107,8 @@ async fn trusted_x509_v1_certificate_fails_hostname_verification() {
     let _server = start_openssl_server(dir, addr, &[]);
 
     for kind in ["tls", "http"] {
-        let observation = check(&unrelated_ca_context(), kind, addr, custom_ca_options.clone()).await;
+        let observation =
+            check(&unrelated_ca_context(), kind, addr, custom_ca_options.clone()).await;
         assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsWrongHost));
         assert!(observation.message.ends_with("names no host"), "{observation:?}");
         // Unless the monitor trusts it, the certificate is rejected as self-signed.

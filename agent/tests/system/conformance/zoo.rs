@@ -232,9 +232,13 @@ async fn invalid_certificates_report_specific_reasons() {
 
             // With verification disabled, the check succeeds and reports the same certificate.
             let section = if kind == "tls" { "tls" } else { "http" };
-            let unverified_result = pki.check(kind, addr, json!({ section: { "verify": false } })).await;
+            let unverified_result =
+                pki.check(kind, addr, json!({ section: { "verify": false } })).await;
             assert_outcome(&unverified_result, Outcome::Ok, None);
-            assert_eq!(tls_facts(&unverified_result).fingerprint, tls_facts(&observation).fingerprint);
+            assert_eq!(
+                tls_facts(&unverified_result).fingerprint,
+                tls_facts(&observation).fingerprint
+            );
         }
     }
 }
@@ -423,7 +427,8 @@ async fn private_ca_with_p521_key_is_accepted() {
         // The CA also works when it is configured on the monitor.
         let custom_ca_options = json!({ "tls": { "ca": ca_pem } });
         assert_outcome(
-            &check(&context_with_root(TestPki::new().root.pem()), "tls", addr, custom_ca_options).await,
+            &check(&context_with_root(TestPki::new().root.pem()), "tls", addr, custom_ca_options)
+                .await,
             Outcome::Ok,
             None,
         );

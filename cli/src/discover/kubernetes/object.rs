@@ -112,7 +112,9 @@ impl<S: Spec> Item<S> {
         let object = Object { kind: S::KIND, namespace, name, annotations };
 
         let mut seen_hosts = BTreeSet::new();
-        for exposed_host in exposed_hosts.iter().filter(|exposed_host| seen_hosts.insert(&exposed_host.host)) {
+        for exposed_host in
+            exposed_hosts.iter().filter(|exposed_host| seen_hosts.insert(&exposed_host.host))
+        {
             let origin = format!("{title} ({})", exposed_host.host);
             if exposed_host.host.contains('*') {
                 listing.notes.push(format!("{origin}: a wildcard has no address to check"));

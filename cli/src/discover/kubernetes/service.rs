@@ -47,7 +47,8 @@ impl Spec for Service {
         vec![ExposedHost {
             host: format!("{}.{}.svc", metadata.name, metadata.namespace),
             scheme: selected_port.and_then(Port::scheme).unwrap_or(default_scheme),
-            port: selected_port.map_or_else(|| metadata.port_or(None), |service_port| Ok(Some(service_port.port))),
+            port: selected_port
+                .map_or_else(|| metadata.port_or(None), |service_port| Ok(Some(service_port.port))),
             path: "/".to_owned(),
         }]
     }

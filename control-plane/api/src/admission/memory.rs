@@ -40,10 +40,14 @@ impl RequestMemory {
     pub(crate) fn reserve(&self, additional: usize) -> Result<(), Problem> {
         let Reservation { api, organisation, bytes } = &*self.0;
         let mut bytes = lock(bytes);
-        let bytes_to_reserve = self.0.charged_bytes(*bytes + additional) - self.0.charged_bytes(*bytes);
+        let bytes_to_reserve =
+            self.0.charged_bytes(*bytes + additional) - self.0.charged_bytes(*bytes);
         if bytes_to_reserve > 0 {
-            let result =
-                lock(&api.admission.memory).try_reserve(*organisation, bytes_to_reserve, self.0.quota());
+            let result = lock(&api.admission.memory).try_reserve(
+                *organisation,
+                bytes_to_reserve,
+                self.0.quota(),
+            );
             result.map_err(|_| {
                 rate_limit_error(&api.shared.metrics, RequestLimit::Memory, RETRY_AFTER)
             })?;

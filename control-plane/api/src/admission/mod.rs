@@ -101,7 +101,8 @@ pub(super) async fn admit(
     let response = next.run(Request::from_parts(parts, body)).await;
     drop(memory);
 
-    if matches!(mode, RateLimitMode::UnknownPingKeys) && response.status() == StatusCode::NOT_FOUND {
+    if matches!(mode, RateLimitMode::UnknownPingKeys) && response.status() == StatusCode::NOT_FOUND
+    {
         check_address_rate_limit(&api, network)?;
     }
     Ok(response)

@@ -71,7 +71,9 @@ fn merge_enum_alternatives(alternatives: &mut OneOf) {
         _ => None,
     };
     let all_values: Vec<_> = alternatives.items.iter().filter_map(enum_values).flatten().collect();
-    let Some(first_enum_index) = alternatives.items.iter().position(|item| enum_values(item).is_some()) else {
+    let Some(first_enum_index) =
+        alternatives.items.iter().position(|item| enum_values(item).is_some())
+    else {
         return;
     };
 

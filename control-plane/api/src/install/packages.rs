@@ -68,9 +68,9 @@ fn load_package(dir: &Path, name: &str, cached_packages: &[Package]) -> io::Resu
     let metadata = std::fs::metadata(&path)?;
     let size = metadata.len();
     let modified_at = metadata.modified()?;
-    let unchanged_package = cached_packages
-        .iter()
-        .find(|package| (&package.path, package.size, package.modified_at) == (&path, size, modified_at));
+    let unchanged_package = cached_packages.iter().find(|package| {
+        (&package.path, package.size, package.modified_at) == (&path, size, modified_at)
+    });
     if let Some(package) = unchanged_package {
         return Ok(package.clone());
     }

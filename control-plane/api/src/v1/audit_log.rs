@@ -102,8 +102,9 @@ async fn list(
     let before_id = page.cursor_id()?.unwrap_or(AuditEntryId::max());
     let filter = build_filter(query.actor, query.kind, query.subject, query.from, query.to);
     let mut tx = api.shared.store.read().await?;
-    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before_id, page.fetch_limit()?)
-        .await?;
+    let rows =
+        audit::list_page(&mut tx, caller.organisation, &filter, before_id, page.fetch_limit()?)
+            .await?;
     Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
 
@@ -142,7 +143,8 @@ async fn export(
                 let entries =
                     audit::list_page(&mut tx, caller.organisation, &filter, before_id, page_size)
                         .await?;
-                let next_state = entries.last().map(|last_entry| (last_entry.id, remaining_entries - page_size));
+                let next_state =
+                    entries.last().map(|last_entry| (last_entry.id, remaining_entries - page_size));
                 let text: String =
                     entries.into_iter().map(|entry| format_entry(&entry.into())).collect();
                 Ok::<_, StoreError>(next_state.map(|state| (text, state)))
@@ -185,7 +187,8 @@ fn build_filter(
     actor: Option<String>,
     kind: Option<String>,
     subject: Option<String>,
-    from: Option<ApiTimestamp>, to: Option<ApiTimestamp>,
+    from: Option<ApiTimestamp>,
+    to: Option<ApiTimestamp>,
 ) -> Filter {
     let from = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from);
     let to = to.map_or(Timestamp::MAX, Timestamp::from);

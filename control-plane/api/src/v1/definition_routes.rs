@@ -66,7 +66,7 @@ macro_rules! definition_routes {
             async fn $put(
                 State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
-                definitions::update::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Replace).await
+                definitions::update::<_, $view, _>(&api, caller, id, seen, body, SpecChange::Replace).await
             }
 
             #[doc = $patch_text]
@@ -76,7 +76,7 @@ macro_rules! definition_routes {
             async fn $patch(
                 State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
-                definitions::update::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Patch).await
+                definitions::update::<_, $view, _>(&api, caller, id, seen, body, SpecChange::Patch).await
             }
 
             #[doc = $delete_text]
@@ -86,7 +86,7 @@ macro_rules! definition_routes {
             async fn $delete(
                 State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch,
             ) -> Result<http::StatusCode, Problem> {
-                definitions::delete::<_, $view>((&api, caller), id, seen).await
+                definitions::delete::<_, $view>(&api, caller, id, seen).await
             }
         }
     };

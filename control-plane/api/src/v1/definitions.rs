@@ -82,7 +82,8 @@ pub(super) async fn validate_monitor_names(
     let existing_monitors = monitors::ids_by_name(tx, organisation, unknown_names.clone()).await?;
     unknown_names.retain(|name| !existing_monitors.contains_key(name));
     let deleted_monitors =
-        monitors::deleted_ids_by_name(tx, organisation, &unknown_names, Timestamp::UNIX_EPOCH).await?;
+        monitors::deleted_ids_by_name(tx, organisation, &unknown_names, Timestamp::UNIX_EPOCH)
+            .await?;
     unknown_names.retain(|name| !deleted_monitors.contains_key(name));
 
     let indices = (0..names.len()).filter(|index| unknown_names.contains(&names[*index]));
@@ -98,23 +99,29 @@ pub(super) async fn validate_added_monitors<S: Spec>(
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
     let stored_row = S::TABLE.get(ctx.tx, ctx.caller.organisation, id).await?;
-    let stored_names = stored_row.map(|mut row| std::mem::take(row.spec.monitors_mut())).unwrap_or_default();
+    let stored_names =
+        stored_row.map(|mut row| std::mem::take(row.spec.monitors_mut())).unwrap_or_default();
     // Replace names that need no validation with empty strings, so that errors report the original
     // indices.
-    let keep_if_new =
-        |name: &String| Some(name).filter(|name| is_slug(name) && !stored_names.contains(name)).cloned();
+    let keep_if_new = |name: &String| {
+        Some(name).filter(|name| is_slug(name) && !stored_names.contains(name)).cloned()
+    };
     let added_names = Vec::from_iter(
         names.iter().take(MAX_MONITOR_NAMES).map(|name| keep_if_new(name).unwrap_or_default()),
     );
-    references::lock_referenced_monitors(ctx.tx, ctx.caller.organisation, added_names.clone()).await?;
+    references::lock_referenced_monitors(ctx.tx, ctx.caller.organisation, added_names.clone())
+        .await?;
     validate_monitor_names(ctx.tx, ctx.caller.organisation, &added_names).await
 }
 
 /// Handles a `PUT` or `PATCH` request. `to_change` converts the request body to a full or partial
 /// update.
 pub(super) async fn update<S: Spec, V: DefinitionView<S>, B: serde::de::DeserializeOwned>(
-    api: &Api, caller: Caller,
-    id: S::Id, preconditions: IfMatch, body: JsonBody,
+    api: &Api,
+    caller: Caller,
+    id: S::Id,
+    preconditions: IfMatch,
+    body: JsonBody,
     to_change: fn(B) -> SpecChange<S>,
 ) -> Result<Response, Problem> {
     let change = body
@@ -125,7 +132,8 @@ pub(super) async fn update<S: Spec, V: DefinitionView<S>, B: serde::de::Deserial
 
 /// Handles a `DELETE` request.
 pub(super) async fn delete<S: Spec, V: DefinitionView<S>>(
-    api: &Api, caller: Caller,
+    api: &Api,
+    caller: Caller,
     id: S::Id,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
@@ -140,7 +148,8 @@ pub(super) async fn delete<S: Spec, V: DefinitionView<S>>(
 /// Applies a resource from a configuration file, replacing the resource with `existing_id` or
 /// creating a new one.
 pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
-    tx: &mut Tx, caller: Caller,
+    tx: &mut Tx,
+    caller: Caller,
     body: JsonBody,
     existing_id: Option<S::Id>,
 ) -> Result<UpsertOutcome, Problem> {
@@ -148,7 +157,8 @@ pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
     let parse_body = || body.parse_create::<S>(&DEFINITION);
     let name = parse_body()?.value.name().to_owned();
     resource::upsert::<V>(
-        tx, caller,
+        tx,
+        caller,
         name,
         existing_row,
         (parse_body, |_| Ok(parse_body()?.map(SpecChange::Replace))),

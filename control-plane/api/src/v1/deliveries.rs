@@ -87,7 +87,9 @@ async fn list(
     let before_id = page.cursor_id()?;
     let fetch_limit = page.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
-    let items = deliveries::list_page(&mut tx, caller.organisation, &filter, before_id, fetch_limit).await?;
+    let items =
+        deliveries::list_page(&mut tx, caller.organisation, &filter, before_id, fetch_limit)
+            .await?;
     Ok(Paged::new(items, &page, |delivery| delivery.id.to_string())?.map(DeliveryView::from))
 }
 

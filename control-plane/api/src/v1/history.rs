@@ -124,7 +124,8 @@ async fn history(
     let period = query.resolve_period(now)?;
 
     let history_start = period.first_day.min(period.range.start).min(now - 365 * DAY);
-    let mut histories = uptime_history::load(&mut tx, organisation, &ids, &(history_start..now)).await?;
+    let mut histories =
+        uptime_history::load(&mut tx, organisation, &ids, &(history_start..now)).await?;
     let monitored_since = uptime::monitored_since(&mut tx, organisation, ids.clone()).await?;
     let compute_stats = |timeline: &Timeline| UptimeStats {
         uptime: UPTIME_WINDOW_DAYS

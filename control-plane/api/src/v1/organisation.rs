@@ -52,7 +52,8 @@ async fn change(
 
     let new_organisation = Organisation { id: id.as_uuid(), name: name.to_owned() };
     let changes = Diff::between(&old_organisation, &new_organisation);
-    resource::audit_change(&mut tx, &caller, "changed", "organisation", &old_organisation, changes).await?;
+    resource::audit_change(&mut tx, &caller, "changed", "organisation", &old_organisation, changes)
+        .await?;
     tx.commit().await?;
     Ok(Json(new_organisation))
 }

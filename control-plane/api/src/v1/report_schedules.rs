@@ -100,9 +100,9 @@ impl CrudResource for ReportSchedule {
         old_row: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
-        if old_row
-            .is_some_and(|old_row| old_row.spec.next_report(ctx.now) == row.spec.next_report(ctx.now))
-        {
+        if old_row.is_some_and(|old_row| {
+            old_row.spec.next_report(ctx.now) == row.spec.next_report(ctx.now)
+        }) {
             return Ok(());
         }
         report_mails::schedule_next(ctx.tx, ctx.caller.organisation, row, ctx.now).await

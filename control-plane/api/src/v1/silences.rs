@@ -29,7 +29,11 @@ impl SuppressionView for types::Silence {
     const KIND: SuppressionKind = SuppressionKind::Silence;
 
     fn new(comment: String, common_fields: types::Suppression, extras: KindSpecificFields) -> Self {
-        Self { comment, incident_id: extras.incident_id.map(IncidentId::as_uuid), shared: common_fields }
+        Self {
+            comment,
+            incident_id: extras.incident_id.map(IncidentId::as_uuid),
+            shared: common_fields,
+        }
     }
 
     fn common_fields(&self) -> &types::Suppression {
@@ -79,14 +83,17 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new_silence = body.parse_create(&returned::SILENCE)?.map(|new_silence: types::NewSilence| NewSuppression {
-        text: new_silence.comment,
-        matchers: new_silence.matchers,
-        incident_id: new_silence.incident_id.map(IncidentId::from_uuid),
-        starts_at: new_silence.starts_at,
-        ends_at: new_silence.ends_at,
-        repeats: None,
-    });
+    let new_silence =
+        body.parse_create(&returned::SILENCE)?.map(|new_silence: types::NewSilence| {
+            NewSuppression {
+                text: new_silence.comment,
+                matchers: new_silence.matchers,
+                incident_id: new_silence.incident_id.map(IncidentId::from_uuid),
+                starts_at: new_silence.starts_at,
+                ends_at: new_silence.ends_at,
+                repeats: None,
+            }
+        });
     resource::create::<types::Silence>(&api, caller, request, &body.0, new_silence).await
 }
 

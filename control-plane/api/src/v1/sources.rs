@@ -32,8 +32,9 @@ async fn list(
     let now = tx.now().await?;
     let resource_counts =
         sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
-    let page =
-        resource_counts.filter(|(name, _)| *name > after_name).take(usize::try_from(fetch_limit).unwrap_or(0));
+    let page = resource_counts
+        .filter(|(name, _)| *name > after_name)
+        .take(usize::try_from(fetch_limit).unwrap_or(0));
     let page = page.map(|(name, resources)| Source { name, resources }).collect();
     Paged::new(page, &query, |source| source.name.clone())
 }
@@ -64,8 +65,13 @@ async fn rename(
 
     sources::rename(&mut tx, caller.organisation, &old_name, &new_name).await?;
     let changes = Diff::between(&Field::Name(&old_name), &Field::Name(&new_name));
-    let entry =
-        AuditEvent { action: "changed", kind: "source", id: new_name.clone(), name: &new_name, changes };
+    let entry = AuditEvent {
+        action: "changed",
+        kind: "source",
+        id: new_name.clone(),
+        name: &new_name,
+        changes,
+    };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     Ok(Json(Source { name: new_name, resources }))

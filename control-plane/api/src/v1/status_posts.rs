@@ -82,9 +82,9 @@ async fn post_defaults(
     )
     .await?;
     affected_monitors.retain(|_, id| id.to_string() == incident.subject_id);
-    let components = page
-        .components()
-        .filter(|component| component.monitors.iter().any(|name| affected_monitors.contains_key(name)));
+    let components = page.components().filter(|component| {
+        component.monitors.iter().any(|name| affected_monitors.contains_key(name))
+    });
     let start = incident.started_at.clamp(ctx.now - limits::MAX_POST_BACKDATE, ctx.now);
     Ok((start, components.map(|component| component.name.clone()).collect()))
 }
@@ -197,13 +197,15 @@ impl CrudResource for types::StatusPost {
         let mut problems = row.post.validate();
         let page = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.page_id).await?;
         let component_exists = |name: &String| {
-            page.as_ref().is_some_and(|page| page.page.components().any(|component| component.name == *name))
+            page.as_ref()
+                .is_some_and(|page| page.page.components().any(|component| component.name == *name))
         };
 
         // Allow components that the post already lists, so that it can still be resolved after a
         // component is renamed or removed.
         let stored_row = STATUS_POSTS.get(ctx.tx, ctx.caller.organisation, row.post.id).await?;
-        let stored_components = stored_row.map(|old_row| old_row.post.components).unwrap_or_default();
+        let stored_components =
+            stored_row.map(|old_row| old_row.post.components).unwrap_or_default();
         for (index, name) in row.post.components.iter().enumerate() {
             if !component_exists(name) && !stored_components.contains(name) {
                 let message = "names a component that the page does not have";
@@ -330,8 +332,12 @@ async fn update(
     let row = row.ok_or_else(|| Problem::not_found(types::StatusPost::NAME))?;
 
     let now = tx.now().await?;
-    let update =
-        Update { at: now, state: new_update.state, text: new_update.text.clone(), cancelled: new_update.cancelled };
+    let update = Update {
+        at: now,
+        state: new_update.state,
+        text: new_update.text.clone(),
+        cancelled: new_update.cancelled,
+    };
     let problems = update.validate("", row.post.kind);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
@@ -344,7 +350,8 @@ async fn update(
         text: update.text.clone(),
     });
     let posted_at = new_update.at.map_or(now, Timestamp::from);
-    let new_update = types::NewStatusUpdate { at: Some(ApiTimestamp::from(posted_at)), ..new_update };
+    let new_update =
+        types::NewStatusUpdate { at: Some(ApiTimestamp::from(posted_at)), ..new_update };
     let value = StatusPostChange {
         title: None,
         parts: None,

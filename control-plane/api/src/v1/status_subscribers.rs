@@ -27,9 +27,14 @@ async fn list(
     let after_id = query.cursor_id()?;
     let fetch_limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
-    let subscribers =
-        status_subscribers::list_page(&mut tx, &api.shared.keys, caller.organisation, after_id, fetch_limit)
-            .await?;
+    let subscribers = status_subscribers::list_page(
+        &mut tx,
+        &api.shared.keys,
+        caller.organisation,
+        after_id,
+        fetch_limit,
+    )
+    .await?;
     let page = Paged::new(subscribers, &query, |(subscriber, _)| subscriber.id.to_string())?;
     Ok(page.map(|(subscriber, page)| types::StatusSubscriber {
         id: subscriber.id.as_uuid(),

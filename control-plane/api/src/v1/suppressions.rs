@@ -44,7 +44,8 @@ pub(super) fn first_period(
     repeats: Option<&Recurrence>,
     now: Timestamp,
 ) -> Range<Timestamp> {
-    let requested_period = request.starts_at.map_or(now, Timestamp::from)..Timestamp::from(request.ends_at);
+    let requested_period =
+        request.starts_at.map_or(now, Timestamp::from)..Timestamp::from(request.ends_at);
     let first_occurrence = repeats
         .filter(|_| !requested_period.is_empty())
         .and_then(|repeats| repeats.first_occurrence(&requested_period, now));
@@ -198,9 +199,9 @@ impl<V: SuppressionView> CrudResource for V {
         }
 
         let suppression = &mut row.suppression;
-        let matchers_changed = change
-            .matchers
-            .is_some_and(|new_matchers| matchers_from_request(new_matchers) != suppression.matchers);
+        let matchers_changed = change.matchers.is_some_and(|new_matchers| {
+            matchers_from_request(new_matchers) != suppression.matchers
+        });
         let start_changed = change
             .starts_at
             .is_some_and(|new_start| Timestamp::from(new_start) != suppression.starts_at);
@@ -228,7 +229,10 @@ impl<V: SuppressionView> CrudResource for V {
 
         let immutable_fields = [
             ("matchers", matchers_changed),
-            ("incident_id", change.incident_id.is_some_and(|id| Some(id) != suppression.incident_id)),
+            (
+                "incident_id",
+                change.incident_id.is_some_and(|id| Some(id) != suppression.incident_id),
+            ),
             ("starts_at", start_changed),
             ("ends_at", end_changed),
             ("repeats", repeats_changed),
@@ -282,7 +286,11 @@ impl<V: SuppressionView> CrudResource for V {
                 unknown_monitors: matchers.monitors.iter().filter(is_unknown).cloned().collect(),
                 matchers: matchers.into(),
                 state: types::OpenEnum::Known(match next_period {
-                    None if row.recurrence.as_ref().is_some_and(|repeats| repeats.until > ctx.now) => {
+                    None if row
+                        .recurrence
+                        .as_ref()
+                        .is_some_and(|repeats| repeats.until > ctx.now) =>
+                    {
                         SuppressionState::Pending
                     }
                     None => SuppressionState::Expired,
@@ -308,8 +316,9 @@ impl<V: SuppressionView> CrudResource for V {
     fn etag(&self) -> HeaderValue {
         let types::Suppression { revision, state, unknown_monitors, source, .. } =
             self.common_fields();
-        let state =
-            self.next_starts_at().map_or(state.to_string(), |next_start| format!("{state}-{}", next_start.0));
+        let state = self
+            .next_starts_at()
+            .map_or(state.to_string(), |next_start| format!("{state}-{}", next_start.0));
         let tag = if unknown_monitors.is_empty() {
             etag_with_state(*revision, &state)
         } else {

@@ -132,7 +132,8 @@ async fn patch_matches_header_names_case_insensitively() {
     let monitor = app.post("/monitors", &token, body).await.assert_status(201).json();
     let path = format!("/monitors/{}", monitor["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "authorization": "Bearer b", "ACCEPT": null } } });
-    let updated_monitor = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
+    let updated_monitor =
+        app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
     assert_eq!(updated_monitor["http"]["headers"], json!({ "Authorization": "__redacted__" }));
 }
 
@@ -215,6 +216,11 @@ async fn patch_renames_header_with_new_value() {
     let monitor = app.post("/monitors", &token, body).await.assert_status(201).json();
     let path = format!("/monitors/{}", monitor["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "X-Key": null, "x-key": "b" } } });
-    let updated_monitor = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
-    assert_eq!(updated_monitor["http"]["headers"].as_object().unwrap().len(), 1, "{updated_monitor}");
+    let updated_monitor =
+        app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
+    assert_eq!(
+        updated_monitor["http"]["headers"].as_object().unwrap().len(),
+        1,
+        "{updated_monitor}"
+    );
 }

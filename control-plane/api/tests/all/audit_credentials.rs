@@ -58,7 +58,8 @@ async fn audit_log_omits_enrolment_token_and_install_command() {
         tx.execute(drop_trigger, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let token_response = create(&owner, "enrollment-tokens", json!({ "region": "eu-west" })).await;
+        let token_response =
+            create(&owner, "enrollment-tokens", json!({ "region": "eu-west" })).await;
 
         let token = token_response["token"].as_str().unwrap();
         assert!(token_response["install_line"].as_str().unwrap().contains(token));

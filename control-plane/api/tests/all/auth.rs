@@ -20,7 +20,8 @@ async fn only_first_registration_succeeds_and_becomes_owner() {
         app.post("/api/v1/auth/register", "", body).await
     });
     responses.extend(futures_util::future::join_all(attempts).await);
-    let successful_responses: Vec<_> = responses.iter().filter(|response| response.status == 201).collect();
+    let successful_responses: Vec<_> =
+        responses.iter().filter(|response| response.status == 201).collect();
     assert_eq!(successful_responses.len(), 1, "{responses:?}");
     assert!(responses.iter().all(|response| [201, 403].contains(&response.status.as_u16())));
     let owner = successful_responses[0].json();
@@ -61,10 +62,12 @@ async fn failed_logins_are_throttled_and_hide_account_existence() {
     app.post("/auth/register", "", credentials("ann@example.com")).await.assert_status(201);
     let wrong_password = json!({ "email": "ann@example.com", "password": "something else" });
     let unknown_user = json!({ "email": "bob@example.com", "password": "something else" });
-    let wrong_password_error = app.post("/auth/login", "", wrong_password.clone()).await.assert_status(401).json();
+    let wrong_password_error =
+        app.post("/auth/login", "", wrong_password.clone()).await.assert_status(401).json();
     let throttled_response = app.post("/auth/login", "", wrong_password).await.assert_status(429);
     assert!(throttled_response.headers.contains_key("retry-after"));
-    let unknown_user_error = app.post("/auth/login", "", unknown_user).await.assert_status(401).json();
+    let unknown_user_error =
+        app.post("/auth/login", "", unknown_user).await.assert_status(401).json();
     assert_eq!(wrong_password_error["detail"], unknown_user_error["detail"]);
 }
 

@@ -41,7 +41,10 @@ async fn bulk_monitor_apply_enforces_unique_names_and_dependencies() {
     monitors[0]["http"]["auth"]["bearer"] = json!("second-token");
     let prune_result = apply("git", &monitors[..1]).await;
     assert_eq!(
-        (names_with_action(&prune_result, "changed"), names_with_action(&prune_result, "ended").len()),
+        (
+            names_with_action(&prune_result, "changed"),
+            names_with_action(&prune_result, "ended").len()
+        ),
         (vec!["m0"], 250)
     );
     let log = app.get("/api/v1/audit-log?subject=m249", &owner).await.assert_status(200).json();

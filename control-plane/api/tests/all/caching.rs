@@ -29,7 +29,10 @@ async fn matching_etag_returns_not_modified() {
             let not_modified = get_if_none_match(&app, path, &token, &tag).await.assert_status(304);
             assert_eq!(not_modified.text, "");
             for name in ["etag", "cache-control", "vary"] {
-                assert_eq!(not_modified.headers[name], first_response.headers[name], "{path} {name}");
+                assert_eq!(
+                    not_modified.headers[name], first_response.headers[name],
+                    "{path} {name}"
+                );
             }
         }
         assert_eq!(first_response.headers["cache-control"], "private, no-cache");

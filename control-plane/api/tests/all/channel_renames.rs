@@ -17,7 +17,8 @@ async fn channel_rename_updates_monitors_routes_and_slos() {
         let channel = editor.create("channels", webhook_body("old")).await;
         editor.create("channels", webhook_body("other")).await;
         let monitor = editor.create_monitor("shop", json!({ "notify": ["old", "other"] })).await;
-        let unrelated_monitor = editor.create_monitor("old", json!({ "labels": { "team": "old" } })).await;
+        let unrelated_monitor =
+            editor.create_monitor("old", json!({ "labels": { "team": "old" } })).await;
         let route = json!({ "name": "all", "channels": ["old"] });
         let route = editor.create("routes", route).await;
         let escalating_route = json!({ "name": "late", "channels": ["other"],

@@ -29,7 +29,8 @@ async fn webhook_secret_is_returned_only_once() {
     }
 
     let rotate_response = app.post(&format!("{path}/rotate-secret"), &owner, Value::Null).await;
-    let new_secret = rotate_response.assert_status(200).json()["secret"].as_str().unwrap().to_owned();
+    let new_secret =
+        rotate_response.assert_status(200).json()["secret"].as_str().unwrap().to_owned();
     assert!(new_secret.starts_with("whsec_") && new_secret != secret);
 }
 
@@ -127,14 +128,18 @@ async fn patch_updates_only_specified_channel_fields() {
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     let patch = async |body| app.request(Method::PATCH, &path, &owner, body).await;
 
-    let patch_response = patch(json!({ "enabled": false, "default": false })).await.assert_status(200);
+    let patch_response =
+        patch(json!({ "enabled": false, "default": false })).await.assert_status(200);
     assert_eq!(patch_response.headers["etag"], "\"2\"");
     let updated_channel = patch_response.json();
     assert_eq!(updated_channel["disabled_reason"], "disabled by hand");
     assert_eq!(updated_channel["config"]["url"], "https://example.com/hook");
     let updated_channel =
         patch(json!({ "enabled": true, "name": "renamed" })).await.assert_status(200).json();
-    assert_eq!((&updated_channel["enabled"], &updated_channel["name"]), (&json!(true), &json!("renamed")));
+    assert_eq!(
+        (&updated_channel["enabled"], &updated_channel["name"]),
+        (&json!(true), &json!("renamed"))
+    );
 
     patch(json!({ "config": { "url": "gopher://x" } }))
         .await
@@ -205,7 +210,10 @@ async fn dead_letters_are_replayed_or_discarded_once() {
     assert_eq!(first_page["items"].as_array().unwrap().len(), 2);
     let first_item = &first_page["items"][0];
     assert_eq!(first_item["id"], dead_letter_ids[0].as_str());
-    assert_eq!((&first_item["channel"], &first_item["subject"]), (&json!("on-call"), &json!("shop")));
+    assert_eq!(
+        (&first_item["channel"], &first_item["subject"]),
+        (&json!("on-call"), &json!("shop"))
+    );
     assert_eq!(first_item["last_error"], "answered 500");
     assert_eq!(first_item["may_have_arrived"], true);
     let cursor = first_page["next_cursor"].as_str().unwrap();
@@ -216,8 +224,12 @@ async fn dead_letters_are_replayed_or_discarded_once() {
     let post_action = async |id: &str, action: &str| {
         app.post(&format!("/api/v1/dead-letters/{id}/{action}"), &owner, Value::Null).await
     };
-    let replayed_delivery = post_action(&dead_letter_ids[0], "replay").await.assert_status(200).json();
-    assert_eq!((&replayed_delivery["state"], &replayed_delivery["attempts"]), (&json!("pending"), &json!(0)));
+    let replayed_delivery =
+        post_action(&dead_letter_ids[0], "replay").await.assert_status(200).json();
+    assert_eq!(
+        (&replayed_delivery["state"], &replayed_delivery["attempts"]),
+        (&json!("pending"), &json!(0))
+    );
     post_action(&dead_letter_ids[0], "replay").await.assert_status(404);
     post_action(&dead_letter_ids[1], "discard").await.assert_status(204);
     post_action(&dead_letter_ids[1], "replay").await.assert_status(404);

@@ -32,7 +32,8 @@ async fn gzip_request_limit_applies_to_decompressed_size() {
     let (_, token) = app.create_organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" }).to_string().into_bytes();
     post_encoded(&app, &token, "gzip", gzip(&body)).await.assert_status(201);
-    let uncompressed_response = post_encoded(&app, &token, "identity", body.clone()).await.assert_status(201);
+    let uncompressed_response =
+        post_encoded(&app, &token, "identity", body.clone()).await.assert_status(201);
     assert_eq!(uncompressed_response.headers["idempotent-replayed"], "true", "the same request");
     post_encoded(&app, &token, "gzip", body.clone()).await.assert_status(400);
     post_encoded(&app, &token, "gzip", gzip(&body)[..20].to_vec()).await.assert_status(400);
@@ -77,7 +78,10 @@ async fn large_responses_are_compressed_when_client_accepts_gzip() {
 
     let (headers, bytes) = request_with_gzip(&app, Method::GET, "/monitors", &token).await;
     assert_eq!(headers["content-encoding"], "gzip");
-    assert!(!headers.contains_key("content-length") && bytes.len() < uncompressed_response.text.len() / 2);
+    assert!(
+        !headers.contains_key("content-length")
+            && bytes.len() < uncompressed_response.text.len() / 2
+    );
     let mut text = String::new();
     GzDecoder::new(bytes.as_slice()).read_to_string(&mut text).unwrap();
     assert_eq!(text, uncompressed_response.text);

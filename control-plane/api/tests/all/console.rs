@@ -123,8 +123,10 @@ async fn browser_session_uses_http_only_cookie() {
     assert_eq!(login_response.json()["refresh_token"], "");
 
     // Tabs that are opened at the same time send the same cookie, so both refreshes must succeed.
-    let first_refresh = post_with_cookie(&app, "/auth/refresh", &login_response).await.assert_status(200);
-    let second_refresh = post_with_cookie(&app, "/auth/refresh", &login_response).await.assert_status(200);
+    let first_refresh =
+        post_with_cookie(&app, "/auth/refresh", &login_response).await.assert_status(200);
+    let second_refresh =
+        post_with_cookie(&app, "/auth/refresh", &login_response).await.assert_status(200);
     let token = second_refresh.json()["access_token"].as_str().unwrap().to_owned();
     let me = app.get("/api/v1/me", &token).await.assert_status(200).json();
     assert_eq!((&me["email"], &me["role"]), (&email, &json!("owner")));

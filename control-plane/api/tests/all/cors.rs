@@ -38,7 +38,10 @@ async fn cors_allows_only_configured_origins() {
     assert!(!preflight.headers.contains_key("access-control-allow-credentials"));
     let allowed_headers = preflight.headers["access-control-allow-headers"].to_str().unwrap();
     for name in ["authorization", "content-type", "if-match", "idempotency-key", "x-request-id"] {
-        assert!(allowed_headers.split(',').any(|header| header == name), "{name} in {allowed_headers}");
+        assert!(
+            allowed_headers.split(',').any(|header| header == name),
+            "{name} in {allowed_headers}"
+        );
     }
 
     let response = request_from_origin(&app, Method::POST, APP_ORIGIN).await.assert_status(422);
@@ -49,7 +52,10 @@ async fn cors_allows_only_configured_origins() {
     let expected_headers =
         ["etag", "location", "link", "retry-after", "x-request-id", "idempotent-replayed"];
     for name in expected_headers {
-        assert!(exposed_headers.split(',').any(|header| header == name), "{name} in {exposed_headers}");
+        assert!(
+            exposed_headers.split(',').any(|header| header == name),
+            "{name} in {exposed_headers}"
+        );
     }
 
     let other_origin = "https://other.example.com";

@@ -9,7 +9,8 @@ fn committed_openapi_document_is_up_to_date() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
     let committed_text = std::fs::read_to_string(path).unwrap();
     let generated_text = api::openapi_text().unwrap();
-    let first_difference = committed_text.lines().zip(generated_text.lines()).find(|(old, new)| old != new);
+    let first_difference =
+        committed_text.lines().zip(generated_text.lines()).find(|(old, new)| old != new);
     assert!(
         committed_text == generated_text,
         "docs/openapi.json is not what the code says (first: {first_difference:?}); \

@@ -106,6 +106,9 @@ async fn unknown_filter_value_is_rejected() {
         "/api/v1/incidents?monitor=a",
         &format!("/api/v1/incidents?monitor={id}"),
     ] {
-        assert_eq!(app.get(path, &token).await.assert_status(200).json()["items"], Value::Array(vec![]));
+        assert_eq!(
+            app.get(path, &token).await.assert_status(200).json()["items"],
+            Value::Array(vec![])
+        );
     }
 }

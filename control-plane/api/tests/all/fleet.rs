@@ -112,6 +112,7 @@ async fn agent_list_includes_last_heartbeat() {
     assert_eq!(agent["state"], "enrolled");
     assert_eq!(agent["last_heartbeat_at"], "2026-01-31T12:00:00.123Z");
     assert!(agent["lost_at"].is_null());
-    let fetched_agent = app.get(&format!("/api/v1/agents/{id}"), &token).await.assert_status(200).json();
+    let fetched_agent =
+        app.get(&format!("/api/v1/agents/{id}"), &token).await.assert_status(200).json();
     assert_eq!(&fetched_agent, agent);
 }

@@ -84,13 +84,18 @@ async fn silences_and_maintenance_windows_expire_but_remain_readable() {
                     .assert_status(204);
             }
             let expired_suppression = app.get(&item_path, &token).await.assert_status(200).json();
-            assert_eq!((&expired_suppression["state"], &expired_suppression["revision"]), (&json!("expired"), &json!(3)));
+            assert_eq!(
+                (&expired_suppression["state"], &expired_suppression["revision"]),
+                (&json!("expired"), &json!(3))
+            );
             assert!(active_suppressions(&app, organisation, now + HOUR).await.is_empty());
             let ended_at: Timestamp = {
-                let timestamp: ApiTimestamp = expired_suppression["ends_at"].as_str().unwrap().parse().unwrap();
+                let timestamp: ApiTimestamp =
+                    expired_suppression["ends_at"].as_str().unwrap().parse().unwrap();
                 timestamp.into()
             };
-            let started_at: ApiTimestamp = expired_suppression["starts_at"].as_str().unwrap().parse().unwrap();
+            let started_at: ApiTimestamp =
+                expired_suppression["starts_at"].as_str().unwrap().parse().unwrap();
             if ended_at > Timestamp::from(started_at) {
                 assert_eq!(
                     active_suppressions(&app, organisation, ended_at - TimeDelta::MILLISECOND)
@@ -146,7 +151,9 @@ async fn silences_and_maintenance_windows_are_listed_newest_first_and_filterable
                 .assert_field_error("active");
 
             let pending_path = format!("{path}/{pending_id}");
-            app.request(Method::DELETE, &pending_path, &token, Value::Null).await.assert_status(204);
+            app.request(Method::DELETE, &pending_path, &token, Value::Null)
+                .await
+                .assert_status(204);
             let state = app.get(&pending_path, &token).await.json()["state"].clone();
             assert_eq!(state, "expired", "ended before it began");
         }

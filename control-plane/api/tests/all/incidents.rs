@@ -83,10 +83,16 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
     for name in ["a", "b", "c"] {
         incidents.push(insert_open_incident(&app, organisation, name).await);
     }
-    let [open_incident, acknowledged_incident, resolved_incident] = incidents.as_slice() else { unreachable!() };
-    app.post(&format!("/api/v1/incidents/{}/acknowledge", acknowledged_incident.0), &token, Value::Null)
-        .await
-        .assert_status(200);
+    let [open_incident, acknowledged_incident, resolved_incident] = incidents.as_slice() else {
+        unreachable!()
+    };
+    app.post(
+        &format!("/api/v1/incidents/{}/acknowledge", acknowledged_incident.0),
+        &token,
+        Value::Null,
+    )
+    .await
+    .assert_status(200);
     let monitor = format!("/monitors/{}", resolved_incident.1);
     app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
 
@@ -96,11 +102,17 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
         let items = page["items"].as_array().unwrap().clone();
         items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
-    assert_eq!(list_ids("").await, [&resolved_incident.0, &acknowledged_incident.0, &open_incident.0].map(String::as_str));
+    assert_eq!(
+        list_ids("").await,
+        [&resolved_incident.0, &acknowledged_incident.0, &open_incident.0].map(String::as_str)
+    );
     assert_eq!(list_ids("state=open").await, [open_incident.0.as_str()]);
     assert_eq!(list_ids("state=acknowledged").await, [acknowledged_incident.0.as_str()]);
     assert_eq!(list_ids("state=resolved").await, [resolved_incident.0.as_str()]);
-    assert_eq!(list_ids("state=unresolved").await, [&acknowledged_incident.0, &open_incident.0].map(String::as_str));
+    assert_eq!(
+        list_ids("state=unresolved").await,
+        [&acknowledged_incident.0, &open_incident.0].map(String::as_str)
+    );
     assert_eq!(list_ids(&format!("monitor={}", open_incident.1)).await, [open_incident.0.as_str()]);
     app.get("/api/v1/incidents?state=closed", &token)
         .await

@@ -75,7 +75,9 @@ async fn past_uptime_is_unaffected_by_later_edits() {
 
         editor.patch(&matched_by_label, json!({ "labels": { "rack": "c1" } })).await;
         editor.rename(&matched_by_name, "renamed").await;
-        editor.patch(&unmatched_monitor, json!({ "name": "named", "labels": { "rack": "b4" } })).await;
+        editor
+            .patch(&unmatched_monitor, json!({ "name": "named", "labels": { "rack": "b4" } }))
+            .await;
         assert_history_unchanged().await;
 
         editor.delete(&label_window).await;

@@ -61,7 +61,10 @@ async fn patch_updates_given_fields_and_null_restores_defaults() {
     let patch = json!({ "interval": null });
     let updated_monitor =
         app.request(Method::PATCH, &path, &token, patch.clone()).await.assert_status(200).json();
-    assert_eq!((&updated_monitor["interval"], &updated_monitor["revision"]), (&json!("1m"), &json!(3)));
+    assert_eq!(
+        (&updated_monitor["interval"], &updated_monitor["revision"]),
+        (&json!("1m"), &json!(3))
+    );
     let unchanged_monitor =
         app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
     assert_eq!(unchanged_monitor["revision"], 3, "what changes nothing makes no revision");
@@ -76,7 +79,10 @@ async fn patch_updates_given_fields_and_null_restores_defaults() {
         .await
         .assert_status(200)
         .json();
-    assert_eq!((&replaced_monitor["name"], &replaced_monitor["regions"]), (&json!("other"), &json!(["*"])));
+    assert_eq!(
+        (&replaced_monitor["name"], &replaced_monitor["regions"]),
+        (&json!("other"), &json!(["*"]))
+    );
 }
 
 #[tokio::test]

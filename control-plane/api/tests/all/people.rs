@@ -31,8 +31,10 @@ async fn invitation_is_single_use_and_invalidates_earlier_invitations() {
         app.post("/api/v1/auth/join", "", body).await
     };
     join(&first_invitation).await.assert_status(410);
-    let ann_token =
-        join(&second_invitation).await.assert_status(200).json()["access_token"].as_str().unwrap().to_owned();
+    let ann_token = join(&second_invitation).await.assert_status(200).json()["access_token"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     join(&second_invitation).await.assert_status(410);
     let me = app.get("/api/v1/me", &ann_token).await.assert_status(200).json();
     assert_eq!((&me["email"], &me["role"]), (&json!("ann@example.com"), &json!("editor")));

@@ -125,8 +125,13 @@ async fn renaming_monitor_in_config_file_preserves_its_id() {
         let mut renamed_monitor = monitor("new", "");
         renamed_monitor["renamed_from"] = json!("old");
         for expected_unchanged_count in [0, 2] {
-            let result =
-                apply(&fixture, "git", json!([monitor("old", "b"), renamed_monitor]), prune.clone()).await;
+            let result = apply(
+                &fixture,
+                "git",
+                json!([monitor("old", "b"), renamed_monitor]),
+                prune.clone(),
+            )
+            .await;
             assert_eq!(
                 (&result["applied"], &result["unchanged"]),
                 (&json!(true), &json!(expected_unchanged_count))

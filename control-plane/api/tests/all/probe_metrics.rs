@@ -73,7 +73,8 @@ async fn store_result(
 
 async fn scrape_with_password(app: &TestApp, email: &str, password: &str) -> TestResponse {
     let credentials = STANDARD.encode(format!("{email}:{password}"));
-    let request = Request::get(PROBE_METRICS_PATH).header(AUTHORIZATION, format!("Basic {credentials}"));
+    let request =
+        Request::get(PROBE_METRICS_PATH).header(AUTHORIZATION, format!("Basic {credentials}"));
     app.send(request.body(Body::empty()).unwrap()).await
 }
 

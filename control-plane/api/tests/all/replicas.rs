@@ -25,7 +25,8 @@ async fn register_owner_concurrently(apps: &[TestApp; 2]) -> String {
         async move { (n, app.post("/auth/register", "", body).await.status.as_u16()) }
     });
     let responses = join_all(registrations).await;
-    let successful_responses: Vec<_> = responses.iter().filter(|(_, status)| *status == 201).collect();
+    let successful_responses: Vec<_> =
+        responses.iter().filter(|(_, status)| *status == 201).collect();
     assert_eq!(successful_responses.len(), 1, "{responses:?}");
     let tokens = apps[0].login(&format!("u{}@example.com", successful_responses[0].0)).await;
     tokens["access_token"].as_str().unwrap().to_owned()
@@ -64,7 +65,9 @@ async fn concurrent_writes_across_replicas_stay_consistent() {
         }))
         .await;
         assert!(
-            create_responses.iter().all(|response| response == &create_responses[0] && response.0 == 201),
+            create_responses
+                .iter()
+                .all(|response| response == &create_responses[0] && response.0 == 201),
             "{create_responses:?}"
         );
 
@@ -76,7 +79,8 @@ async fn concurrent_writes_across_replicas_stay_consistent() {
             send_with_header(&apps[n % 2], token, "PATCH", &path, if_match, patch)
         }))
         .await;
-        let count_with_status = |status: u16| patch_responses.iter().filter(|response| response.0 == status).count();
+        let count_with_status =
+            |status: u16| patch_responses.iter().filter(|response| response.0 == status).count();
         assert_eq!((count_with_status(200), count_with_status(412)), (1, 5), "{patch_responses:?}");
 
         let body = json!({ "region": "eu-west" });

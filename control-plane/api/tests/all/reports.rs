@@ -66,7 +66,8 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
 
         // Each monitor has had both labels at some point, but the `docs` SLO is excluded because it
         // covers different periods from this report.
-        let current_report = fixture.get(&format!("reports?from={start}&to=now&label=team:shop")).await;
+        let current_report =
+            fixture.get(&format!("reports?from={start}&to=now&label=team:shop")).await;
         assert_eq!(
             json!([current_report["objectives"][0]["name"], current_report["objectives"][1]]),
             json!(["shop", null])

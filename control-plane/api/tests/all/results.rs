@@ -94,7 +94,10 @@ async fn results_are_paginated_newest_first_and_filtered_by_region() {
     assert_eq!(items.len(), 3);
     assert!(items.iter().all(|item| item["region"] == "us-east"));
     let latest_result = &items[0];
-    assert_eq!((&latest_result["outcome"], &latest_result["status"]), (&json!("fail"), &json!(503)));
+    assert_eq!(
+        (&latest_result["outcome"], &latest_result["status"]),
+        (&json!("fail"), &json!(503))
+    );
     assert_eq!(latest_result["due_at"], "2026-01-31T12:02:00.000Z");
     assert_eq!(latest_result["phases"]["connect"], 10.0);
     assert!(latest_result["phases"]["tls"].is_null());
@@ -140,6 +143,7 @@ async fn unassigned_region_is_reported_as_unknown() {
     let mut tx = app.shared.store.read().await.unwrap();
     let id: MonitorId = id.parse().unwrap();
     let now = tx.now().await.unwrap();
-    let stored_overview = states::load_overview(&mut tx, organisation, id, now).await.unwrap().unwrap();
+    let stored_overview =
+        states::load_overview(&mut tx, organisation, id, now).await.unwrap().unwrap();
     assert_eq!(stored_overview.items.len(), items.len());
 }

@@ -66,7 +66,10 @@ async fn route_can_be_created_updated_and_deleted() {
         );
         let no_op_response =
             app.request(Method::PATCH, &path, &token, critical_only).await.assert_status(200);
-        assert_eq!(no_op_response.headers["etag"], "\"2\"", "what changes nothing makes no revision");
+        assert_eq!(
+            no_op_response.headers["etag"], "\"2\"",
+            "what changes nothing makes no revision"
+        );
         assert_eq!(no_op_response.json()["match"]["scope"], json!([]), "the match as a whole");
         assert_eq!(no_op_response.json()["channels"], json!(["on-call"]));
         let replacement = json!({ "name": "far", "match": { "labels": { "team": "*" } },
@@ -74,7 +77,10 @@ async fn route_can_be_created_updated_and_deleted() {
         app.request(Method::PUT, &path, &token, replacement).await.assert_status(200);
         let mut tx = app.shared.store.read().await.unwrap();
         let stored_route = routes::list_all(&mut tx, organisation).await.unwrap().remove(0);
-        assert_eq!((stored_route.name.as_str(), stored_route.matcher.labels["team"].as_str()), ("far", "*"));
+        assert_eq!(
+            (stored_route.name.as_str(), stored_route.matcher.labels["team"].as_str()),
+            ("far", "*")
+        );
         drop(tx);
 
         let invalid_patch = json!({ "match": [] });

@@ -37,7 +37,8 @@ async fn setup(monitor: Value) -> MonitorFixture {
     let app = TestApp::new().await;
     let (organisation, _) = app.create_organisation().await;
     let editor_token = app.create_member_token(organisation, Role::Editor).await;
-    let created_monitor = app.post("/monitors", &editor_token, monitor).await.assert_status(201).json();
+    let created_monitor =
+        app.post("/monitors", &editor_token, monitor).await.assert_status(201).json();
     let path = format!("/monitors/{}", created_monitor["id"].as_str().unwrap());
     MonitorFixture { app, organisation, editor_token, path, created_monitor }
 }
@@ -247,7 +248,8 @@ async fn slack_webhook_path_is_fully_redacted() {
         (&json!(redacted_url), &Value::Null)
     );
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
-    let fetched_channel = fixture.app.get(&path, &fixture.editor_token).await.assert_status(200).json();
+    let fetched_channel =
+        fixture.app.get(&path, &fixture.editor_token).await.assert_status(200).json();
     let list =
         fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
     for response in [&channel, &fetched_channel, &list["items"][0]] {
@@ -270,7 +272,8 @@ async fn slack_webhook_path_is_fully_redacted() {
         let organisation = fixture.organisation;
         let mut tx = fixture.app.shared.store.read().await.unwrap();
         let stored_channel = channels::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        serde_json::to_value(decrypt_config(&fixture.app.shared.keys, &stored_channel).unwrap()).unwrap()
+        serde_json::to_value(decrypt_config(&fixture.app.shared.keys, &stored_channel).unwrap())
+            .unwrap()
     };
     assert_eq!(stored_config().await, json!({"url": url}));
 

@@ -62,7 +62,8 @@ async fn check_results_stream_as_ndjson() {
 async fn one_off_check_reuses_secrets_only_for_same_monitor_and_host() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
-    let saved_monitor = app.post("/monitors", &token, monitor_body()).await.assert_status(201).json();
+    let saved_monitor =
+        app.post("/monitors", &token, monitor_body()).await.assert_status(201).json();
     assert!(saved_monitor["target"].as_str().unwrap().ends_with("__redacted__"), "{saved_monitor}");
     app.post("/api/v1/checks", &token, saved_monitor.clone()).await.assert_status(200);
     let mut other_host = saved_monitor.clone();

@@ -44,7 +44,8 @@ async fn invitation_shows_token_owner_as_inviter() {
     let app = TestApp::new().await;
     let (_, owner_token) = app.create_organisation().await;
     let mut smtp = start_smtp_server(&app).await;
-    let inviter = app.get("/api/v1/me", &owner_token).await.assert_status(200).json()["email"].clone();
+    let inviter =
+        app.get("/api/v1/me", &owner_token).await.assert_status(200).json()["email"].clone();
     let token_request = json!({ "name": "onboarding", "role": "admin" });
     let api_token =
         app.post("/api/v1/api-tokens", &owner_token, token_request).await.assert_status(201).json();
@@ -67,7 +68,9 @@ async fn invitation_shows_token_owner_as_inviter() {
         }
 
         let invitation_path = "/api/v1/people/invitations/ann@example.com";
-        app.request(Method::DELETE, invitation_path, &owner_token, Value::Null).await.assert_status(204);
+        app.request(Method::DELETE, invitation_path, &owner_token, Value::Null)
+            .await
+            .assert_status(204);
         app.post("/api/v1/auth/invitation", "", body).await.assert_status(410);
     }
 }
@@ -104,7 +107,8 @@ async fn totp_and_recovery_codes_are_single_use() {
     sign_in(&app, &email, PASSWORD, &recovery_code).await.assert_status(429);
 
     let mut tx = app.shared.store.begin().await.unwrap();
-    let stored_totp = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
+    let stored_totp =
+        second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
     let (factor, last_used_step): (TotpSecret, Option<i64>) = stored_totp.unwrap();
     assert_eq!(last_used_step, factor.verify(&code, clock::wall()).or(last_used_step));
     let row = tx.fetch_optional("SELECT sealed_factor FROM users WHERE id = $1", params![id]).await;

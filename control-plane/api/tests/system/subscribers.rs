@@ -86,7 +86,11 @@ async fn email_subscriber_confirms_receives_updates_and_unsubscribes() {
     assert!(form.contains("name=\"address\"") && !form.contains("<b>Shop"), "{form}");
     let error_response =
         submit_form(&app, "/status/shop/subscribe", "address=ann").await.assert_status(422);
-    assert!(error_response.text.contains("neither an e-mail address nor a URL"), "{}", error_response.text);
+    assert!(
+        error_response.text.contains("neither an e-mail address nor a URL"),
+        "{}",
+        error_response.text
+    );
 
     submit_form(&app, "/status/shop/subscribe", "address=Ann%40Example.com")
         .await

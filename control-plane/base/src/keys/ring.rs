@@ -22,7 +22,11 @@ impl Key {
     }
 
     pub(super) fn from_public_key(key: VerifyingKey) -> Self {
-        Self { fingerprint: Fingerprint::from_key(&key).to_string(), seed: None, public_key: Some(key) }
+        Self {
+            fingerprint: Fingerprint::from_key(&key).to_string(),
+            seed: None,
+            public_key: Some(key),
+        }
     }
 
     pub(super) fn signing_key(&self) -> Option<SigningKey> {

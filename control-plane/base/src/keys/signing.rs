@@ -51,7 +51,11 @@ impl Keys {
         TokenKeys {
             link: link_keys.iter().filter_map(|key| key.public_key).collect(),
             assignment: assignment_key.public_key.expect(MISSING_KEY_MESSAGE),
-            fingerprints: link_keys.iter().chain([assignment_key]).map(|key| &key.fingerprint).collect(),
+            fingerprints: link_keys
+                .iter()
+                .chain([assignment_key])
+                .map(|key| &key.fingerprint)
+                .collect(),
         }
     }
 

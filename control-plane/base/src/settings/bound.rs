@@ -35,7 +35,11 @@ impl BoundAddresses {
 
 /// Derives a URL from the listen address. A wildcard address is replaced by `external_ip`, or by
 /// loopback if that is `None`.
-fn infer_public_url(listen_addr: SocketAddr, uses_tls: bool, external_ip: Option<IpAddr>) -> String {
+fn infer_public_url(
+    listen_addr: SocketAddr,
+    uses_tls: bool,
+    external_ip: Option<IpAddr>,
+) -> String {
     let scheme = if uses_tls { "https" } else { "http" };
     let host = match listen_addr.ip() {
         ip if ip.is_unspecified() => external_ip.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)),

@@ -29,7 +29,12 @@ pub(super) struct Validator<'a> {
 }
 
 impl Validator<'_> {
-    pub(super) fn require(&mut self, condition: bool, key: &'static str, message: impl Into<String>) {
+    pub(super) fn require(
+        &mut self,
+        condition: bool,
+        key: &'static str,
+        message: impl Into<String>,
+    ) {
         if !condition {
             let location = self.sources.location(key).to_owned();
             self.errors.push(InvalidSetting { location, key, rule: message.into() });

@@ -84,7 +84,11 @@ pub(super) fn validate(mail: &MailSettings, oauth: &OauthSettings, validator: &m
 
     if oauth.token_url.is_empty() {
         let message = "must be set if other keys of [mail_oauth] are";
-        return validator.require(*oauth == OauthSettings::default(), "mail_oauth.token_url", message);
+        return validator.require(
+            *oauth == OauthSettings::default(),
+            "mail_oauth.token_url",
+            message,
+        );
     }
     validator.require_ok(parse_url(&oauth.token_url), "mail_oauth.token_url");
     validator.require(!oauth.client_id.is_empty(), "mail_oauth.client_id", "must not be empty");

@@ -71,7 +71,8 @@ impl<'a> RegionAnswers<'a> {
         let slack = window / 50;
         region.readings.first().filter(|oldest| oldest.at <= start + slack)?;
 
-        let mut recent_readings = region.readings.iter().filter(|reading| reading.at >= start - slack);
+        let mut recent_readings =
+            region.readings.iter().filter(|reading| reading.at >= start - slack);
         let values =
             recent_readings.clone().flat_map(|reading| reading.values.iter().map(String::as_str));
         Some(Self {

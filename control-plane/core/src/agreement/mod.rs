@@ -101,7 +101,8 @@ pub struct RegionMismatch {
 impl Difference {
     /// Returns the observation from `region`, or `None` if this difference is for another revision.
     pub fn for_region(&self, revision: i64, region: &str) -> Option<RegionMismatch> {
-        let observed_values = self.values_by_region.get(region).filter(|_| self.revision == revision)?;
+        let observed_values =
+            self.values_by_region.get(region).filter(|_| self.revision == revision)?;
         let reason = reason_code(self.aspect).to_owned();
         let message = observed_values.clone();
         Some(RegionMismatch { since: self.since, reason, message })

@@ -72,7 +72,8 @@ fn ignores_gradual_certificate_rollout() {
             |region, round| vec![if round * 3 + region >= renewal_index { "new" } else { "old" }];
         for rounds in 1..6 {
             assert!(
-                find_difference("certificate", &build_readings(rounds, 3, certificate_for), None).is_none()
+                find_difference("certificate", &build_readings(rounds, 3, certificate_for), None)
+                    .is_none()
             );
         }
     }
@@ -80,9 +81,11 @@ fn ignores_gradual_certificate_rollout() {
 
 #[test]
 fn detects_load_balancer_with_two_certificates() {
-    let alternating_certificates = |region, round| vec![if (region + round) % 2 == 0 { "old" } else { "new" }];
+    let alternating_certificates =
+        |region, round| vec![if (region + round) % 2 == 0 { "old" } else { "new" }];
     let difference =
-        find_difference("certificate", &build_readings(4, 3, alternating_certificates), None).expect("found");
+        find_difference("certificate", &build_readings(4, 3, alternating_certificates), None)
+            .expect("found");
     assert_eq!(difference.values_by_region["r0"], "new and old");
 }
 
@@ -94,9 +97,16 @@ fn certificate_mismatch_clears_after_two_matching_checks() {
     let initial_difference =
         find_difference("certificate", &build_readings(5, 3, stale_until(9)), None).expect("found");
     let difference_after = |rounds| {
-        find_difference("certificate", &build_readings(rounds, 3, stale_until(5)), Some(&initial_difference))
+        find_difference(
+            "certificate",
+            &build_readings(rounds, 3, stale_until(5)),
+            Some(&initial_difference),
+        )
     };
-    assert_eq!(difference_after(6).map(|difference| difference.since), Some(initial_difference.since));
+    assert_eq!(
+        difference_after(6).map(|difference| difference.since),
+        Some(initial_difference.since)
+    );
     assert_eq!(difference_after(7), None);
 
     let spec = spec("certificate", "");
@@ -124,7 +134,8 @@ fn region_mismatch_clears_when_body_differs_on_every_check() {
     let initial_difference =
         find_difference("body", &build_readings(3, 3, one_stale_region), None).expect("found");
     let texts = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"];
-    let changing_readings = build_readings(4, 3, |region, round| vec![texts[(round * 3 + region) as usize]]);
+    let changing_readings =
+        build_readings(4, 3, |region, round| vec![texts[(round * 3 + region) as usize]]);
     assert_eq!(find_difference("body", &changing_readings, Some(&initial_difference)), None);
 }
 
@@ -158,7 +169,9 @@ fn detects_region_with_different_dns_answers() {
     );
     let overlapping_answers =
         |region, _| vec!["192.0.2.7", if region == 2 { "192.0.2.8" } else { "192.0.2.9" }];
-    assert!(find_difference("answers", &build_readings(14, 3, overlapping_answers), None).is_some());
+    assert!(
+        find_difference("answers", &build_readings(14, 3, overlapping_answers), None).is_some()
+    );
 }
 
 #[test]

@@ -202,7 +202,9 @@ impl Plan {
     /// Returns the IDs of the agents whose assignment sets change.
     pub fn affected_agents(&self) -> BTreeSet<&str> {
         let outgoing_agents = self.to_end.iter().map(|end| end.agent_id.as_str());
-        outgoing_agents.chain(self.to_start.iter().map(|assignment| assignment.agent_id.as_str())).collect()
+        outgoing_agents
+            .chain(self.to_start.iter().map(|assignment| assignment.agent_id.as_str()))
+            .collect()
     }
 }
 

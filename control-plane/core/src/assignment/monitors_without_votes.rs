@@ -26,7 +26,9 @@ pub fn monitors_without_votes(input: &PlannerInput, plan: &Plan) -> BTreeSet<Mon
         .collect();
 
     let ended_keys = plan.to_end.iter().map(|end| (end.monitor_id, end.region_id));
-    monitor_ids.extend(ended_keys.filter(|key| !assignments.assignees.contains_key(key)).map(|(id, _)| id));
+    monitor_ids.extend(
+        ended_keys.filter(|key| !assignments.assignees.contains_key(key)).map(|(id, _)| id),
+    );
     for paused_monitor in input.monitors.iter().filter(|monitor| !monitor.enabled) {
         monitor_ids.remove(&paused_monitor.id);
     }
@@ -52,7 +54,9 @@ impl<'a> PlannedAssignments<'a> {
             assignees.remove(&(end.monitor_id, end.region_id));
         }
         let new_assignments = plan.to_start.iter();
-        assignees.extend(new_assignments.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)));
+        assignees.extend(
+            new_assignments.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)),
+        );
 
         Self {
             regions: input.regions.iter().map(|region| (region.name.as_str(), region)).collect(),
@@ -64,8 +68,10 @@ impl<'a> PlannedAssignments<'a> {
     fn has_too_few_agents(&self, monitor: &Monitor) -> bool {
         let configured_regions = monitor.regions.iter().map(String::as_str);
         let public_regions = self.regions.values().filter(|region| !region.is_private);
-        let voting_regions =
-            voting_region_names(configured_regions, public_regions.map(|region| region.name.as_str()));
+        let voting_regions = voting_region_names(
+            configured_regions,
+            public_regions.map(|region| region.name.as_str()),
+        );
         let uncovered_region_count = voting_regions
             .iter()
             .filter(|region| !self.has_trusted_agent(monitor.id, region))

@@ -185,10 +185,15 @@ impl<'a> Planner<'a> {
             .is_some_and(|agent| agent.capabilities.contains(FIRST_CHECK_CAPABILITY));
         let is_handed_over =
             self.current.get(&key).is_some_and(|current| current.revision == assignment.revision);
-        let ended_assignment = self.ended.get(&key).filter(|ended_assignment| ended_assignment.revision == assignment.revision);
+        let ended_assignment = self
+            .ended
+            .get(&key)
+            .filter(|ended_assignment| ended_assignment.revision == assignment.revision);
         let expedited_schedule =
             assignment.slots.expedite(assignment.first_slot, first_due_at).filter(|(slot, _)| {
-                is_supported && !is_handed_over && ended_assignment.is_none_or(|ended| ended.last_slot < *slot)
+                is_supported
+                    && !is_handed_over
+                    && ended_assignment.is_none_or(|ended| ended.last_slot < *slot)
             });
         (assignment.first_slot, assignment.slots) =
             expedited_schedule.unwrap_or((assignment.first_slot, assignment.slots));

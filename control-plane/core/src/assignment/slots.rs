@@ -114,16 +114,17 @@ impl Slots {
     pub(super) fn starting_at(position: RegionPosition, first_due_at: Timestamp) -> Self {
         let interval = position.1.max(TimeDelta::MILLISECOND);
         Self::new(
-            Timestamp::UNIX_EPOCH
-                + (first_due_at + region_offset(position)).rem_euclid(interval),
+            Timestamp::UNIX_EPOCH + (first_due_at + region_offset(position)).rem_euclid(interval),
             interval,
         )
     }
 
     /// Returns the time at which `slot` is due.
     pub fn due_at(self, slot: i64) -> Timestamp {
-        let expedited_due_at = self.first_due_ms.filter(|expedited_due_at| self.slot_at(*expedited_due_at) == slot);
-        expedited_due_at.unwrap_or(self.anchor_ms.saturating_add(self.interval_ms.saturating_mul(slot)))
+        let expedited_due_at =
+            self.first_due_ms.filter(|expedited_due_at| self.slot_at(*expedited_due_at) == slot);
+        expedited_due_at
+            .unwrap_or(self.anchor_ms.saturating_add(self.interval_ms.saturating_mul(slot)))
     }
 
     /// Returns the first slot that is due after `time`.

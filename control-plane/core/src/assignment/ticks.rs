@@ -26,13 +26,13 @@ impl Slots {
     #[must_use]
     pub fn align_to_tick(self, monitor_count: usize) -> Self {
         let count = i64::try_from(monitor_count).unwrap_or(i64::MAX);
-        let max_tick =
-            self.interval_ms / (count / MAX_CHECKS_PER_TICK).max(MIN_TICKS_PER_INTERVAL);
+        let max_tick = self.interval_ms / (count / MAX_CHECKS_PER_TICK).max(MIN_TICKS_PER_INTERVAL);
         let tick = TICK_LENGTHS
             .into_iter()
             .find(|tick| count > 0 && *tick <= max_tick)
             .unwrap_or(TimeDelta::MILLISECOND);
-        let aligned_anchor = self.anchor_ms + (Timestamp::UNIX_EPOCH - self.anchor_ms).rem_euclid(tick);
+        let aligned_anchor =
+            self.anchor_ms + (Timestamp::UNIX_EPOCH - self.anchor_ms).rem_euclid(tick);
         Self {
             anchor_ms: if aligned_anchor < Timestamp::UNIX_EPOCH + self.interval_ms {
                 aligned_anchor

@@ -37,7 +37,9 @@ pub fn list_caveats(
             caveats
                 .push("No results are stored for this time, so nobody would be notified.".into());
         }
-        Some(first_result_at) if first_result_at > from.saturating_add(max_first_result_delay(proposed_spec)) => {
+        Some(first_result_at)
+            if first_result_at > from.saturating_add(max_first_result_delay(proposed_spec)) =>
+        {
             caveats
                 .push("The first stored result is later than the time that you asked for.".into());
         }

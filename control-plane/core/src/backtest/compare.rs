@@ -57,7 +57,9 @@ pub struct OutageComparison {
 pub fn compare(proposed: &[Outage], baseline: &[Outage]) -> Vec<OutageComparison> {
     let notification_times = |outages: &[Outage]| -> Vec<(usize, Timestamp)> {
         let indexed_outages = outages.iter().enumerate();
-        indexed_outages.filter_map(|(index, outage)| Some((index, outage.first_notified_at()?))).collect()
+        indexed_outages
+            .filter_map(|(index, outage)| Some((index, outage.first_notified_at()?)))
+            .collect()
     };
     let mut unmatched_outages = notification_times(proposed);
     let mut comparisons = Vec::new();

@@ -91,8 +91,11 @@ pub fn run(
 
     loop {
         let notification_due_at = simulator.next_due();
-        let next_event_at = [replay.next_event_at(), notification_due_at].into_iter().flatten().min();
-        let Some(now) = next_event_at.filter(|at| *at <= until) else { return simulator.into_outages() };
+        let next_event_at =
+            [replay.next_event_at(), notification_due_at].into_iter().flatten().min();
+        let Some(now) = next_event_at.filter(|at| *at <= until) else {
+            return simulator.into_outages();
+        };
         replay.advance_to(now);
         if let Some(ending) = replay.close_reason() {
             simulator.close_open_incidents(ending, now);

@@ -4,12 +4,13 @@ use super::{NotificationRecord, Outage};
 use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
 use crate::ids::IncidentId;
 use crate::incident::{
-    Change, IncidentCloseReason, EventKind, Input, OpenIncident, OutagePhase, Plan, close_unrecovered,
-    flap, plan,
+    Change, EventKind, IncidentCloseReason, Input, OpenIncident, OutagePhase, Plan,
+    close_unrecovered, flap, plan,
 };
 use crate::notification::NoticeKind;
 use crate::paging::{
-    self, Candidate, GroupingAttributes, PendingNotification, PlannedAnnouncement, SuppressionReason,
+    self, Candidate, GroupingAttributes, PendingNotification, PlannedAnnouncement,
+    SuppressionReason,
 };
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
@@ -70,8 +71,10 @@ impl IncidentSimulator {
     ///
     /// Overdue notifications are ignored, because they are waiting for the verdict to change.
     pub(super) fn next_due(&self) -> Option<Timestamp> {
-        let pending_notifications = self.incidents.iter().flat_map(|incident| &incident.pending_notifications);
-        let due_times = pending_notifications.map(|notification| notification.due_at).chain(self.settle_until);
+        let pending_notifications =
+            self.incidents.iter().flat_map(|incident| &incident.pending_notifications);
+        let due_times =
+            pending_notifications.map(|notification| notification.due_at).chain(self.settle_until);
         due_times.filter(|at| *at > self.last_polled_at).min()
     }
 
@@ -110,9 +113,16 @@ impl IncidentSimulator {
     }
 
     /// Closes all open incidents because the monitor is no longer being checked.
-    pub(super) fn close_open_incidents(&mut self, close_reason: IncidentCloseReason, now: Timestamp) {
-        while let Some(open_incident) = self.current_incident().map(|incident| incident.state.clone()) {
-            let Some(change) = close_unrecovered(&self.name, &self.labels, &open_incident, close_reason, now)
+    pub(super) fn close_open_incidents(
+        &mut self,
+        close_reason: IncidentCloseReason,
+        now: Timestamp,
+    ) {
+        while let Some(open_incident) =
+            self.current_incident().map(|incident| incident.state.clone())
+        {
+            let Some(change) =
+                close_unrecovered(&self.name, &self.labels, &open_incident, close_reason, now)
             else {
                 return;
             };
@@ -129,9 +139,11 @@ impl IncidentSimulator {
             return;
         }
 
-        let incidents_to_notify = (0u128..).zip(&self.incidents).filter(|(_, incident)| has_pending(incident));
-        let candidates =
-            incidents_to_notify.map(|(index, incident)| self.paging_candidate(index, incident)).collect();
+        let incidents_to_notify =
+            (0u128..).zip(&self.incidents).filter(|(_, incident)| has_pending(incident));
+        let candidates = incidents_to_notify
+            .map(|(index, incident)| self.paging_candidate(index, incident))
+            .collect();
         let plan = paging::plan(&paging::Input { candidates, ..paging::Input::default() }, now);
         let to_index = |id: IncidentId| usize::try_from(id.as_u128()).unwrap_or(usize::MAX);
 
@@ -152,7 +164,10 @@ impl IncidentSimulator {
             };
             let notify_at = incident.state.started_at + self.notify_after;
             if suppression.reason == SuppressionReason::NotifyAfter {
-                incident.pending_notifications.iter_mut().for_each(|notification| notification.due_at = notify_at);
+                incident
+                    .pending_notifications
+                    .iter_mut()
+                    .for_each(|notification| notification.due_at = notify_at);
                 incident.is_suppressed = true;
                 incident.update_phase();
             }
@@ -267,8 +282,8 @@ impl SimulatedIncident {
 
         (self.state.verdict, self.state.scope) = (change.verdict, change.scope);
         self.state.started_at = change.started_at;
-        self.notified_as_global &=
-            change.verdict == Verdict::Down && self.state.details.relapses == previous_relapse_count;
+        self.notified_as_global &= change.verdict == Verdict::Down
+            && self.state.details.relapses == previous_relapse_count;
         self.state.cause = change.cause;
         self.state.regions = change.regions;
 
@@ -287,7 +302,9 @@ impl SimulatedIncident {
     fn record_notification(&mut self, announcement: &PlannedAnnouncement, now: Timestamp) {
         // Backtests only compare notifications about outages and failure rates.
         let should_record = match announcement.kind {
-            NoticeKind::Resolved => announcement.opening_included || !self.outage.notifications.is_empty(),
+            NoticeKind::Resolved => {
+                announcement.opening_included || !self.outage.notifications.is_empty()
+            }
             _ if announcement.is_low_priority => self.state.is_failure_rate(),
             _ => !self.notified_as_global,
         };

@@ -35,7 +35,8 @@ pub struct ProxyHeaders {
 /// remote address.
 pub fn client_address(peer: IpAddr, headers: &ProxyHeaders, trusted_proxies: &[Cidr]) -> IpAddr {
     let peer = peer.to_canonical();
-    let is_trusted = |address: IpAddr| trusted_proxies.iter().any(|network| network.contains(address));
+    let is_trusted =
+        |address: IpAddr| trusted_proxies.iter().any(|network| network.contains(address));
     if !is_trusted(peer) {
         return peer;
     }
@@ -79,7 +80,8 @@ mod tests {
     fn resolve_client(peer: &str, forwarded: &[&str], x_forwarded_for: &[&str]) -> String {
         let headers =
             ProxyHeaders { forwarded: lines(forwarded), x_forwarded_for: lines(x_forwarded_for) };
-        let trusted_proxies = ["10.0.0.0/8", "FD00::/8"].map(|text| text.parse().expect("a network"));
+        let trusted_proxies =
+            ["10.0.0.0/8", "FD00::/8"].map(|text| text.parse().expect("a network"));
         client_address(peer.parse().expect("an address"), &headers, &trusted_proxies).to_string()
     }
 

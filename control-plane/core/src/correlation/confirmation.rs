@@ -354,7 +354,8 @@ mod tests {
 
         assert_eq!(skip_reason_for(|input| input.confirm = false), Some(SkipReason::Disabled));
         assert_eq!(skip_reason_for(|input| input.distrusted = true), Some(SkipReason::Distrusted));
-        let last_confirmation = |requested_at, active| Some(LastConfirmation { requested_at, active });
+        let last_confirmation =
+            |requested_at, active| Some(LastConfirmation { requested_at, active });
         assert_eq!(
             skip_reason_for(
                 |input| input.last = Some(LastConfirmation { requested_at: ts(1), active: true })

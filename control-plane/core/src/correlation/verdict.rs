@@ -240,8 +240,9 @@ fn most_common_cause(regions: &[RegionView], verdict: Verdict) -> Option<String>
         }
 
         // Break ties alphabetically, so that the result is stable.
-        let most_common =
-            reason_counts.iter().max_by_key(|(reason, count)| (**count, std::cmp::Reverse(**reason)));
+        let most_common = reason_counts
+            .iter()
+            .max_by_key(|(reason, count)| (**count, std::cmp::Reverse(**reason)));
         if let Some((reason, _)) = most_common {
             return Some((*reason).to_owned());
         }

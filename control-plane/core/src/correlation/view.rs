@@ -334,7 +334,10 @@ mod tests {
         region.assignment.as_mut().expect("set").distrusted = false;
         region.mismatch = Some(mismatch);
         let degraded_view = view(&region, ms(5_000), NOW);
-        assert_eq!((degraded_view.state, degraded_view.since), (RegionState::Degraded, Some(ts(7))));
+        assert_eq!(
+            (degraded_view.state, degraded_view.since),
+            (RegionState::Degraded, Some(ts(7)))
+        );
         assert_eq!(view(&region, ms(600), NOW).state, RegionState::Unknown, "it fell silent");
     }
 
@@ -361,7 +364,8 @@ mod tests {
         assert_eq!(last_observation(&recovering_region, ms(5_000), NOW), Some(expected_healthy));
         let row = row_mut(&mut recovering_region);
         (row.state, row.since) = (RegionState::Up, Some(NOW - ms(700)));
-        let expected_healthy = LastObservation { healthy_since: Some(NOW - ms(700)), ..expected_healthy };
+        let expected_healthy =
+            LastObservation { healthy_since: Some(NOW - ms(700)), ..expected_healthy };
         assert_eq!(last_observation(&recovering_region, ms(5_000), NOW), Some(expected_healthy));
 
         let inconclusive_region = test_region(Some((3, "policy_address", NOW - ms(10))));

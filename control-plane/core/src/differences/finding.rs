@@ -158,7 +158,10 @@ pub(super) fn find_slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
         .unwrap_or(OtherRegionsStatus::NoRegion);
     // A global slowdown starts when the last region becomes slow.
     let latest_finding = slowdown_findings.max_by_key(|finding| finding.since);
-    latest_finding.map(|finding| Finding { region: None, other_regions, ..finding }).into_iter().collect()
+    latest_finding
+        .map(|finding| Finding { region: None, other_regions, ..finding })
+        .into_iter()
+        .collect()
 }
 
 /// Returns a finding if `region` has a failure or warning that another region doesn't share.
@@ -184,7 +187,8 @@ fn find_regional_failure<'a>(
         region.message.as_deref(),
         region.failure.as_deref(),
     ));
-    let addresses: Vec<&String> = responding_regions.filter_map(|other| other.address.as_ref()).collect();
+    let addresses: Vec<&String> =
+        responding_regions.filter_map(|other| other.address.as_ref()).collect();
     if let (Some(address), Some(other_address)) = (&region.address, addresses.first())
         && !addresses.contains(&address)
     {
@@ -214,7 +218,8 @@ fn find_outdated_certificate<'a>(
         other.expires_s.saturating_sub(certificate.expires_s) > MAX_CERTIFICATE_EXPIRY_GAP_S
     });
     let is_widespread = 2 * newer_certificates.clone().count() >= certificates.count();
-    let earliest_renewal = newer_certificates.min_by_key(|cert| cert.since).filter(|_| is_widespread)?;
+    let earliest_renewal =
+        newer_certificates.min_by_key(|cert| cert.since).filter(|_| is_widespread)?;
 
     let format_date =
         |seconds: i64| date::utc(seconds.saturating_mul(1_000)).strftime("%Y-%m-%d").to_string();

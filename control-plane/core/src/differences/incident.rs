@@ -156,7 +156,8 @@ fn is_slow_now(finding: &Finding<'_>) -> bool {
 
 fn list_monitor_names(findings: &[Finding<'_>]) -> String {
     let names: BTreeSet<&str> = findings.iter().map(|finding| &*finding.monitor.name).collect();
-    let listed_names = names.iter().copied().take(MAX_LISTED_MONITORS).collect::<Vec<_>>().join(", ");
+    let listed_names =
+        names.iter().copied().take(MAX_LISTED_MONITORS).collect::<Vec<_>>().join(", ");
     match names.len().saturating_sub(MAX_LISTED_MONITORS) {
         0 => format!("All slow monitors: {listed_names}"),
         remaining => format!("All slow monitors: {listed_names} and {remaining} more"),
@@ -198,8 +199,9 @@ fn resolution_condition(
         Resolution::for_warning(summary, REASON)
     };
 
-    let recovered_at =
-        slowdown_end.filter(|(_, end_reason)| *end_reason == SlowdownEndReason::Recovered).map(|(at, _)| at);
+    let recovered_at = slowdown_end
+        .filter(|(_, end_reason)| *end_reason == SlowdownEndReason::Recovered)
+        .map(|(at, _)| at);
     match (
         Proof::from_observation(
             recovered_at.map(Observation::NormalLatency),

@@ -103,7 +103,11 @@ pub fn confirm<'a>(
         let recheck =
             || changes.is_recheck_due.then(|| budget.try_recheck(monitor, new_id, now))?;
         if let Some((confirmation, regions)) = new_request.or_else(recheck) {
-            budget.recent_requests.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
+            budget.recent_requests.push((
+                confirmation.agent_id.clone(),
+                confirmation.host.clone(),
+                1,
+            ));
             confirmations.requested.push((confirmation, regions));
         } else if let Some((streak, reason)) = first_skip {
             confirmations.skipped.push(SkippedConfirmation {
@@ -192,7 +196,8 @@ impl ConfirmationBudget {
     fn build_request(
         &self,
         monitor: &MonitorWithRegions,
-        origin: Option<(RegionId, String)>, max_failures: u32,
+        origin: Option<(RegionId, String)>,
+        max_failures: u32,
         new_id: &mut dyn FnMut() -> ConfirmationId,
         now: Timestamp,
     ) -> Option<ConfirmationRound> {
@@ -225,7 +230,8 @@ impl ConfirmationBudget {
 
     fn recent_counts(&self, agent_id: &str, host: &str) -> ConfirmationCounts {
         let count = |predicate: &dyn Fn(&str, &str) -> bool| {
-            let matching_requests = self.recent_requests.iter().filter(|(agent, host, _)| predicate(agent, host));
+            let matching_requests =
+                self.recent_requests.iter().filter(|(agent, host, _)| predicate(agent, host));
             matching_requests.fold(0, |sum: u32, (_, _, count)| sum.saturating_add(*count))
         };
         ConfirmationCounts {

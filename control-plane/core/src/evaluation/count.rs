@@ -87,7 +87,8 @@ pub fn count_reports(
 /// Feeds `reports` into failure rate detection, and applies the result to `regions`.
 pub fn update_failure_rate<'a>(
     recent_checks: &mut RecentChecks,
-    spec: &MonitorSpec, regions: &mut [MonitorRegion],
+    spec: &MonitorSpec,
+    regions: &mut [MonitorRegion],
     reports: impl Iterator<Item = (RegionId, &'a SlotReport)>,
     now: Timestamp,
 ) {
@@ -105,7 +106,9 @@ pub fn update_failure_rate<'a>(
     let rule = FailureRateRule::from_regions(spec, regions);
     recent_checks.expire(rule.as_ref(), now);
     if let Some(rule) = &rule {
-        checks.into_iter().for_each(|(region_id, check)| recent_checks.record(region_id, check, rule));
+        checks
+            .into_iter()
+            .for_each(|(region_id, check)| recent_checks.record(region_id, check, rule));
     }
     recent_checks.apply_to(regions);
 }

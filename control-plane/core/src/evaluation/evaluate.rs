@@ -35,7 +35,8 @@ pub fn evaluate(
 pub(super) fn evaluate_with_override(
     snapshot: &mut MonitorSnapshot,
     reports: &[RegionReports],
-    group_wait: TimeDelta, settle_skipped_by: Option<String>,
+    group_wait: TimeDelta,
+    settle_skipped_by: Option<String>,
     now: Timestamp,
 ) -> MonitorChanges {
     let mut changes = MonitorChanges::default();
@@ -55,7 +56,8 @@ pub(super) fn evaluate_with_override(
     // backdated.
     let is_still_unknown =
         (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
-    let missing_since = results_delayed_until.map_or(new_state.since, |until| until.max(new_state.since));
+    let missing_since =
+        results_delayed_until.map_or(new_state.since, |until| until.max(new_state.since));
     let revoked_regions = monitor
         .regions
         .iter()
@@ -90,8 +92,9 @@ pub(super) fn evaluate_with_override(
         };
     (new_state.settle_until, new_state.turns) = (settle_until, transitions);
 
-    let lacks_recovery_proof =
-        |open_incident: &OpenIncident| change.is_none() && open_incident.recovery_proof(&input.evaluation).is_none();
+    let lacks_recovery_proof = |open_incident: &OpenIncident| {
+        change.is_none() && open_incident.recovery_proof(&input.evaluation).is_none()
+    };
     if new_state.verdict == Verdict::Up && incident.as_ref().is_some_and(lacks_recovery_proof) {
         // Set a scope so that the monitor keeps being evaluated until the failed regions report
         // again or are removed.
@@ -100,18 +103,21 @@ pub(super) fn evaluate_with_override(
 
     if change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved) {
         changes.recovered_at = Some(recovered_at(&input, now));
-        let outage = incident.as_ref().filter(|open_incident| open_incident.max_down_scope.is_some());
+        let outage =
+            incident.as_ref().filter(|open_incident| open_incident.max_down_scope.is_some());
         let all_regions_have_data = input.evaluation.no_data == 0;
         let is_time_unknown =
             changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
         // A region without data may have observed the recovery first, and report it later.
         let is_uncertain = |open_incident: &OpenIncident| {
-            is_time_unknown || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
+            is_time_unknown
+                || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
         };
         changes.is_recovery_uncertain =
             outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
         changes.has_remaining_warning = incident.as_ref().is_some_and(|open_incident| {
-            open_incident.has_open_warning || (open_incident.is_outage() && input.evaluation.scope.is_some())
+            open_incident.has_open_warning
+                || (open_incident.is_outage() && input.evaluation.scope.is_some())
         });
     }
 
@@ -137,7 +143,8 @@ fn invalidate_history(
     // Recalculate resolved incidents, because the history may reveal an earlier recovery or several
     // separate outages.
     let resolved_incident = incident.as_ref().zip(changes.recovered_at);
-    let recalculate_from = resolved_incident.map(|(open_incident, at)| open_incident.started_at.max(at - HISTORY_LOOKBACK));
+    let recalculate_from = resolved_incident
+        .map(|(open_incident, at)| open_incident.started_at.max(at - HISTORY_LOOKBACK));
     for from in verdict_changed_at.into_iter().chain(recalculate_from) {
         changes.outdated_history =
             OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
@@ -148,8 +155,9 @@ fn invalidate_history(
     let is_estimated = state.verdict == Verdict::Unknown
         && [new_state.recovered_at, changes.recovered_at].contains(&Some(now))
         && !was_recently_edited(monitor, now);
-    if let Some(open_incident) =
-        incident.as_ref().filter(|open_incident| is_estimated && open_incident.max_down_scope.is_some())
+    if let Some(open_incident) = incident
+        .as_ref()
+        .filter(|open_incident| is_estimated && open_incident.max_down_scope.is_some())
     {
         let from = open_incident.started_at.max(now - HISTORY_LOOKBACK);
         changes.outdated_history =
@@ -170,9 +178,9 @@ fn is_failure_spreading(
     let is_recent = |open_incident: &OpenIncident| {
         (TimeDelta::ZERO..SPREAD_GRACE_PERIOD).contains(&(now - open_incident.opened_at))
     };
-    let is_unannounced = incident
-        .as_ref()
-        .is_some_and(|open_incident| !open_incident.is_announced() && !open_incident.stays_warning && is_recent(open_incident));
+    let is_unannounced = incident.as_ref().is_some_and(|open_incident| {
+        !open_incident.is_announced() && !open_incident.stays_warning && is_recent(open_incident)
+    });
     is_unannounced
         && state.settle_until.is_none()
         && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
@@ -200,7 +208,8 @@ fn update_recent_checks(
         .flat_map(|region| region.reports.iter().map(|report| (region.region_id, report)));
     update_failure_rate(
         &mut monitor.recent_checks,
-        &monitor.spec, &mut monitor.regions,
+        &monitor.spec,
+        &mut monitor.regions,
         all_reports,
         now,
     );
@@ -220,7 +229,13 @@ fn apply_region_reports(
 
     let revision_and_thresholds = (monitor.revision, Thresholds::from_spec(&monitor.spec));
     let reports = batch.reports.iter().collect();
-    let update = count_reports(revision_and_thresholds, region.row.clone(), batch.previous_check, reports, now);
+    let update = count_reports(
+        revision_and_thresholds,
+        region.row.clone(),
+        batch.previous_check,
+        reports,
+        now,
+    );
     changes.outdated_history = update
         .outdated_history
         .map_or(changes.outdated_history, |outdated| outdated.merge(changes.outdated_history));
@@ -234,7 +249,11 @@ fn apply_region_reports(
 
     if let (Some(started_at), Some(agent_id)) = (update.streak_started_at, &batch.failing_agent) {
         let agent_id = agent_id.clone();
-        changes.failure_streaks.push(FailureStreak { region_id: batch.region_id, started_at, agent_id });
+        changes.failure_streaks.push(FailureStreak {
+            region_id: batch.region_id,
+            started_at,
+            agent_id,
+        });
     }
     changes.rows.push((batch.region_id, update.row));
 }

@@ -19,7 +19,8 @@ impl OngoingOutage {
     /// differs, in which case the monitor needs a full evaluation.
     pub fn apply_repeated_reports(
         &self,
-        region_id: RegionId, revision: i64,
+        region_id: RegionId,
+        revision: i64,
         row: Option<&StateRow>,
         reports: &[SlotReport],
         now: Timestamp,

@@ -65,8 +65,9 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
     let schedule_in = |delay: TimeDelta| Recheck { at: now.saturating_add(delay), delay };
 
     let previous_recheck = snapshot.state.recheck;
-    let next_recheck = choose_backoff(snapshot, &input.evaluation, interval).filter(|_| is_enabled).map(
-        |backoff| {
+    let next_recheck = choose_backoff(snapshot, &input.evaluation, interval)
+        .filter(|_| is_enabled)
+        .map(|backoff| {
             let (initial_delay, max_delay) = match backoff {
                 RecheckBackoff::Exponential => (MIN_RECHECK_INTERVAL, interval),
                 RecheckBackoff::Fixed(delay) => (delay, delay),
@@ -83,12 +84,15 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
                     schedule_in(timer.delay.saturating_mul(2).min(max_delay))
                 }
             }
-        },
-    );
+        });
     set_recheck(snapshot, changes, next_recheck);
 }
 
-fn set_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, next_recheck: Option<Recheck>) {
+fn set_recheck(
+    snapshot: &MonitorSnapshot,
+    changes: &mut MonitorChanges,
+    next_recheck: Option<Recheck>,
+) {
     if next_recheck != snapshot.state.recheck {
         let generation = snapshot.state.generation + 1;
         let state = || MonitorState { generation, ..snapshot.state.clone() };
@@ -102,7 +106,8 @@ fn choose_backoff(
     interval: TimeDelta,
 ) -> Option<RecheckBackoff> {
     let monitor = &snapshot.monitor;
-    let is_outage = snapshot.incident.as_ref().is_some_and(|incident| incident.max_down_scope.is_some());
+    let is_outage =
+        snapshot.incident.as_ref().is_some_and(|incident| incident.max_down_scope.is_some());
     if is_outage && evaluation.down > 0 && !evaluation.is_failure_rate() {
         let is_recovering = monitor.regions.iter().any(is_region_recovering);
         return Some(if is_recovering {

@@ -69,7 +69,8 @@ fn first_recovery_time(
 
     let responding_regions =
         evaluation.regions_in(RegionState::Up).chain(evaluation.regions_in(RegionState::Degraded));
-    let first_recovered_at = responding_regions.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
+    let first_recovered_at =
+        responding_regions.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
     match evaluation.verdict {
         Verdict::Unknown if may_be_ongoing => None,
         Verdict::Unknown => first_recovered_at,

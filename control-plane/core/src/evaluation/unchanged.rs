@@ -48,7 +48,9 @@ pub fn unchanged_until(
             (EventKind::Resolved, _) => None,
             // The monitor now has two open incidents, but a snapshot can only represent one.
             (EventKind::Opened, Some(_)) => return None,
-            (_, previous_incident) => Some(OpenIncident::after_change(previous_incident.as_ref(), change, now)),
+            (_, previous_incident) => {
+                Some(OpenIncident::after_change(previous_incident.as_ref(), change, now))
+            }
         };
     }
     for (region_id, row) in &changes.rows {
@@ -66,13 +68,16 @@ pub fn unchanged_until(
     let steps = &LOOKAHEAD_STEPS[..LOOKAHEAD_STEPS.len() - usize::from(!is_ongoing_outage)];
     let times = steps.iter().map(|step| now.saturating_add(*step));
     times
-        .take_while(|at| is_unchanged_at(updated_snapshot.clone(), is_ongoing_outage, rechecks, *at))
+        .take_while(|at| {
+            is_unchanged_at(updated_snapshot.clone(), is_ongoing_outage, rechecks, *at)
+        })
         .last()
 }
 
 fn is_unchanged_at(
     mut snapshot: MonitorSnapshot,
-    is_ongoing_outage: bool, rechecks: RecheckAvailability,
+    is_ongoing_outage: bool,
+    rechecks: RecheckAvailability,
     at: Timestamp,
 ) -> bool {
     for region in &mut snapshot.monitor.regions {

@@ -45,8 +45,7 @@ impl MonitorWithRegions {
     pub fn last_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
         let stale_after = Thresholds::from_spec(&self.spec).stale_after;
         let regions = self.regions.iter();
-        let observations =
-            regions.filter_map(|region| last_observation(region, stale_after, now));
+        let observations = regions.filter_map(|region| last_observation(region, stale_after, now));
         observations
             .filter(|observation| observation.failing_since.is_none())
             .map(|observation| observation.at)
@@ -112,7 +111,10 @@ fn last_slow_at(
     // but first checks are often slow.
     let confirmed_slow_rows =
         slow_rows.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
-    confirmed_slow_rows.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
+    confirmed_slow_rows
+        .filter_map(|row| row.observed_at)
+        .max()
+        .filter(|_| evaluation.verdict == Verdict::Up)
 }
 
 fn tally_votes(

@@ -66,7 +66,10 @@ pub fn replay_decision(stored_decision: &StoredDecision<'_>) -> DecisionReplay {
         Ok(EventKind::Paged | EventKind::Delayed | EventKind::Grouped)
             if stored_decision.evidence.get("plan").is_some() =>
         {
-            classify_output(stored_decision, planners::replay_paging(stored_decision.evidence, stored_decision.at))
+            classify_output(
+                stored_decision,
+                planners::replay_paging(stored_decision.evidence, stored_decision.at),
+            )
         }
         Ok(EventKind::Paged | EventKind::Grouped) => {
             not_applicable("it follows from another decision")

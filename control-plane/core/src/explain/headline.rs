@@ -43,7 +43,10 @@ pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
             format!("had failed below its quorum for {}", format_elapsed(time_below_quorum))
         }
         start_offset => {
-            format!("was detected {} later", format_elapsed(TimeDelta::ZERO.saturating_sub(start_offset)))
+            format!(
+                "was detected {} later",
+                format_elapsed(TimeDelta::ZERO.saturating_sub(start_offset))
+            )
         }
     };
 
@@ -73,7 +76,10 @@ fn describe_notifications(input: &HeadlineInput<'_>) -> String {
 
     let describe = |notice: &NoticeStatus<'_>| {
         let channel = notice.channel;
-        let group_suffix = notice.group_lead.map(|primary_name| format!(" with {primary_name}")).unwrap_or_default();
+        let group_suffix = notice
+            .group_lead
+            .map(|primary_name| format!(" with {primary_name}"))
+            .unwrap_or_default();
         match notice.state {
             DeliveryState::Delivered => {
                 let delay = notice.settled_at.unwrap_or(notice.created_at) - input.started_at;
@@ -88,7 +94,9 @@ fn describe_notifications(input: &HeadlineInput<'_>) -> String {
                 }
             }
             DeliveryState::Pending => match notice.last_error {
-                Some(error) => format!("{channel} has not been notified{group_suffix} yet ({error})"),
+                Some(error) => {
+                    format!("{channel} has not been notified{group_suffix} yet ({error})")
+                }
                 None => format!("{channel} is being notified{group_suffix}"),
             },
             DeliveryState::Dead => {

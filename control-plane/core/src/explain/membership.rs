@@ -27,7 +27,9 @@ pub fn membership_clause(role: Role, primary_name: &str, was_notified: bool) -> 
     match (role, was_notified) {
         (Role::Lead, true) => "its notifications include the whole group".to_owned(),
         (Role::Member, true) => {
-            format!("notified with {primary_name}; its end is reported when the whole group is over")
+            format!(
+                "notified with {primary_name}; its end is reported when the whole group is over"
+            )
         }
         (Role::Lead | Role::Member, false) => "nobody was notified of the group".to_owned(),
         (Role::Listed, _) => format!(

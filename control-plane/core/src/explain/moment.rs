@@ -145,7 +145,10 @@ fn describe_missing_data(evaluation: &Evaluation) -> impl Iterator<Item = String
 }
 
 /// Returns a clause for each region that is failing but not yet down.
-fn describe_unconfirmed_failures(spec: &MonitorSpec, regions: &[MonitorRegion]) -> impl Iterator<Item = String> {
+fn describe_unconfirmed_failures(
+    spec: &MonitorSpec,
+    regions: &[MonitorRegion],
+) -> impl Iterator<Item = String> {
     let fail_after = Thresholds::from_spec(spec).fail_after;
     regions.iter().filter_map(move |monitor_region| {
         let row = monitor_region.row.as_ref()?;

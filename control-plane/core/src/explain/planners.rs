@@ -72,7 +72,9 @@ pub(super) fn replay_change(input: &Value, stored_decision: &StoredDecision<'_>)
     if let Some(input) = parse_evidence::<Input>(input) {
         return plan(&input, at).change.map_or(PlannerOutput::NoChange, change_output);
     }
-    if let Some(IncidentCloseEvidence { name, labels, open_incident, close_reason }) = parse_evidence(input) {
+    if let Some(IncidentCloseEvidence { name, labels, open_incident, close_reason }) =
+        parse_evidence(input)
+    {
         let name = name.as_deref().unwrap_or(subject);
         return to_output(close_unrecovered(name, &labels, &open_incident, close_reason, at), 0);
     }
@@ -94,16 +96,16 @@ struct IncidentCloseEvidence {
     #[serde(default)]
     labels: BTreeMap<String, String>,
     #[serde(rename = "ending")]
-close_reason: IncidentCloseReason,
+    close_reason: IncidentCloseReason,
     #[serde(rename = "open")]
-open_incident: OpenIncident,
+    open_incident: OpenIncident,
 }
 
 /// The evidence stored when an agent loses or regains trust.
 #[derive(Debug, Deserialize)]
 struct TrustEvidence {
     #[serde(rename = "vantage")]
-trust_input: vantage::TrustInput,
+    trust_input: vantage::TrustInput,
     #[serde(rename = "left_out")]
     omitted: usize,
     #[serde(flatten)]
@@ -127,24 +129,39 @@ impl TrustEvidence {
                 let is_same_subject = |fault: &&AgentFault| {
                     (fault.subject, &fault.id) == (stored_fault.subject, &stored_fault.id)
                 };
-                replayed_plan.incidents_to_open.iter().find(is_same_subject).and_then(|replayed_fault| {
-                    // Prefer the stored counts if the evidence was truncated, because they include
-                    // the omitted entries.
-                    let fault = if omitted > 0 { &stored_fault } else { replayed_fault };
-                    reconcile(
-                        None,
-                        distrusted_condition(stored_decision.subject, fault, TimeDelta::ZERO, stored_decision.at),
-                        stored_decision.at,
-                    )
-                })
+                replayed_plan.incidents_to_open.iter().find(is_same_subject).and_then(
+                    |replayed_fault| {
+                        // Prefer the stored counts if the evidence was truncated, because they include
+                        // the omitted entries.
+                        let fault = if omitted > 0 { &stored_fault } else { replayed_fault };
+                        reconcile(
+                            None,
+                            distrusted_condition(
+                                stored_decision.subject,
+                                fault,
+                                TimeDelta::ZERO,
+                                stored_decision.at,
+                            ),
+                            stored_decision.at,
+                        )
+                    },
+                )
             }
             TrustDecision::Regained { subject, id } => {
                 let name = stored_decision.subject;
                 let started_at = stored_decision.started_at;
-                let condition =
-                    trusted_condition(&trust_input, (subject, &id), name, started_at, stored_decision.at);
-                let resolution =
-                    reconcile(Some(&reconstruct_incident(stored_decision)), condition, stored_decision.at);
+                let condition = trusted_condition(
+                    &trust_input,
+                    (subject, &id),
+                    name,
+                    started_at,
+                    stored_decision.at,
+                );
+                let resolution = reconcile(
+                    Some(&reconstruct_incident(stored_decision)),
+                    condition,
+                    stored_decision.at,
+                );
                 resolution.filter(|_| replayed_plan.incidents_to_resolve.contains(&(subject, id)))
             }
         };
@@ -186,7 +203,12 @@ impl LivenessEvidence {
                     let region = if omitted > 0 { &stored_region } else { replayed_region };
                     reconcile(
                         None,
-                        fleet::region_offline(stored_decision.subject, region, TimeDelta::ZERO, stored_decision.at),
+                        fleet::region_offline(
+                            stored_decision.subject,
+                            region,
+                            TimeDelta::ZERO,
+                            stored_decision.at,
+                        ),
                         stored_decision.at,
                     )
                 })
@@ -209,7 +231,12 @@ impl LivenessEvidence {
 
 /// Reconstructs as much of the open incident as possible from the event that resolved it.
 fn reconstruct_incident(stored_decision: &StoredDecision<'_>) -> OpenIncident {
-    OpenIncident::new(stored_decision.verdict, stored_decision.scope, stored_decision.started_at, stored_decision.started_at)
+    OpenIncident::new(
+        stored_decision.verdict,
+        stored_decision.scope,
+        stored_decision.started_at,
+        stored_decision.started_at,
+    )
 }
 
 fn to_output(change: Option<Change>, omitted: usize) -> PlannerOutput {

@@ -31,7 +31,8 @@ impl RecentChecks {
 
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
         let is_extra_check = check.confirmation.is_some() && !self.episodes.is_empty();
-        let is_relevant = is_failure || window.run.is_some() || is_extra_check || self.is_tracking();
+        let is_relevant =
+            is_failure || window.run.is_some() || is_extra_check || self.is_tracking();
         if !is_relevant || !rule.voters.contains(&region_id) {
             return;
         }
@@ -102,7 +103,8 @@ impl RecentChecks {
 
         let elapsed_intervals = (at - self.inferred_until).max(TimeDelta::ZERO) / rule.interval;
         self.inferred_until += elapsed_intervals * rule.interval;
-        let elapsed_intervals = u32::try_from(elapsed_intervals).unwrap_or(WINDOW_SIZE).min(WINDOW_SIZE);
+        let elapsed_intervals =
+            u32::try_from(elapsed_intervals).unwrap_or(WINDOW_SIZE).min(WINDOW_SIZE);
         for region_id in &rule.voters {
             let window = self.regions.entry(*region_id).or_default();
             if window.run.is_none() {
@@ -185,7 +187,8 @@ impl RecentChecks {
     fn record_failure_run(
         &mut self,
         region_id: RegionId,
-        started_at: Timestamp, failures: u32,
+        started_at: Timestamp,
+        failures: u32,
         rule: &FailureRateRule,
     ) {
         self.regions.entry(region_id).or_default().add_failures(failures);

@@ -123,10 +123,17 @@ impl RecentChecks {
         };
         let is_down = percent >= limit
             || (previous_rate.is_down && self.consecutive_successes >= MIN_SUCCESSES_PER_REGION);
-        let state_since = if is_down == previous_rate.is_down { previous_rate.state_since } else { at };
+        let state_since =
+            if is_down == previous_rate.is_down { previous_rate.state_since } else { at };
         let min_regions = Some(regions.len().min(rule.quorum));
-        self.rate =
-            Some(ActiveRate { percent, regions, is_down, state_since, min_regions, ..previous_rate });
+        self.rate = Some(ActiveRate {
+            percent,
+            regions,
+            is_down,
+            state_since,
+            min_regions,
+            ..previous_rate
+        });
         self.sync_voters(rule);
     }
 }

@@ -121,7 +121,8 @@ impl RecentChecks {
         match &self.rate {
             Some(rate) => self.consecutive_successes * rate.percent >= 300,
             None => {
-                let failing_windows = self.regions.values().filter(|window| window.failure_count() > 0);
+                let failing_windows =
+                    self.regions.values().filter(|window| window.failure_count() > 0);
                 RECHECK_EPISODE_RANGE.contains(&self.episodes.len())
                     && failing_windows.count() >= rule.quorum.min(2)
             }
@@ -158,7 +159,12 @@ impl RecentChecks {
     /// Returns the fraction of the region's recent checks that succeeded, or 0 if the region is
     /// down. `elapsed_intervals` is the number of check intervals for which the monitor has been
     /// running.
-    pub fn success_ratio(&self, region_id: RegionId, fail_after: u32, elapsed_intervals: u32) -> f64 {
+    pub fn success_ratio(
+        &self,
+        region_id: RegionId,
+        fail_after: u32,
+        elapsed_intervals: u32,
+    ) -> f64 {
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
         let ongoing_failures = window.run.map_or(0, |run| run.failures);
         if self.outage_since(region_id).is_some()
@@ -166,7 +172,8 @@ impl RecentChecks {
         {
             return 0.0;
         }
-        let elapsed_checks = if self.rate.is_some() { 0 } else { elapsed_intervals.min(WINDOW_SIZE) };
+        let elapsed_checks =
+            if self.rate.is_some() { 0 } else { elapsed_intervals.min(WINDOW_SIZE) };
         let check_count = window.sample_size.max(elapsed_checks).max(1);
         1.0 - f64::from(window.failures_in_last(check_count) + ongoing_failures)
             / f64::from(check_count + ongoing_failures)
@@ -207,7 +214,8 @@ impl RecentChecks {
     fn region_status(&self, region_id: RegionId) -> Option<RegionFailureRate> {
         let Some((regions, state, since)) = self.active_rate() else {
             let ended_status = self.ended_at.map(|at| RegionFailureRate::Ended { at });
-            return ended_status.or(self.is_rate_suspected().then_some(RegionFailureRate::Suspected));
+            return ended_status
+                .or(self.is_rate_suspected().then_some(RegionFailureRate::Suspected));
         };
         let rate = self.rate.as_ref()?;
         if rate.undecided_regions.contains(&region_id) {

@@ -61,7 +61,8 @@ impl RecentChecks {
         let typical_windows = affected_regions()
             .map(|(_, window)| *window)
             .filter(|window| window.failure_count() <= 2 * typical_failures + 2);
-        let sample_windows = self.rotating_failure_windows(quorum).unwrap_or_else(|| typical_windows.collect());
+        let sample_windows =
+            self.rotating_failure_windows(quorum).unwrap_or_else(|| typical_windows.collect());
         (affected_regions().map(|(region_id, _)| *region_id).collect(), sample_windows)
     }
 
@@ -76,8 +77,9 @@ impl RecentChecks {
         }
 
         let failure_count_at = |age| windows.iter().filter(|window| window.has_failed(age)).count();
-        let intervals_with_failures =
-            |min_regions| (0..WINDOW_SIZE).filter(|age| failure_count_at(*age) >= min_regions).count();
+        let intervals_with_failures = |min_regions| {
+            (0..WINDOW_SIZE).filter(|age| failure_count_at(*age) >= min_regions).count()
+        };
         (4 * intervals_with_failures(quorum) < intervals_with_failures(1)).then_some(windows)
     }
 }

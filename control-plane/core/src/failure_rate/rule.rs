@@ -35,7 +35,8 @@ impl FailureRateRule {
     /// voting region, containing its ID if it has one.
     pub fn new(spec: &MonitorSpec, voters: &[Option<RegionId>]) -> Option<Self> {
         let percentages = spec.policy.failure_rate.0.filter(|_| spec.kind != Kind::Heartbeat)?;
-        let to_positive_delta = |span: Duration| TimeDelta::from_std(span).max(TimeDelta::MILLISECOND);
+        let to_positive_delta =
+            |span: Duration| TimeDelta::from_std(span).max(TimeDelta::MILLISECOND);
         let quorum = spec.policy.quorum.votes(u32::try_from(voters.len()).unwrap_or(u32::MAX));
         Some(Self {
             degraded_percent: u32::from(percentages.degraded.0).max(1),
@@ -69,6 +70,9 @@ impl FailureRateRule {
         let plausible_run_lengths = (0..MAX_RUN_LENGTH)
             .zip(chances)
             .take_while(|(_, chance)| *chance > MIN_RUN_PROBABILITY);
-        plausible_run_lengths.last().map_or(0, |(failures, _)| failures + 1).max(self.thresholds.fail_after)
+        plausible_run_lengths
+            .last()
+            .map_or(0, |(failures, _)| failures + 1)
+            .max(self.thresholds.fail_after)
     }
 }

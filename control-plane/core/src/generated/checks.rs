@@ -72,7 +72,8 @@ impl SeriesGenerator {
         for period in &self.periods {
             for slot in period.slots_within(range) {
                 let due_at = period.slots.due_at(slot);
-                let active_slowdown = slowdown.as_ref().filter(|(range, _)| range.contains(&due_at));
+                let active_slowdown =
+                    slowdown.as_ref().filter(|(range, _)| range.contains(&due_at));
                 let phases = active_slowdown.map_or(baseline, |(_, phases)| *phases);
                 let mut check =
                     self.successful_check(period, slot, phases, latency_factor(due_at, rng));

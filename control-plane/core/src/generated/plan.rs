@@ -120,7 +120,8 @@ impl HistoryPlan {
                 && range.end <= self.recent_start(Timestamp::UNIX_EPOCH)
         };
         let revisions = std::iter::once(&self.length).chain(&monitor.edits);
-        let is_in_order = revisions.zip(&monitor.edits).all(|(previous_edit, edit)| previous_edit.0 > edit.0);
+        let is_in_order =
+            revisions.zip(&monitor.edits).all(|(previous_edit, edit)| previous_edit.0 > edit.0);
 
         if !is_in_order || monitor.edits.iter().any(|edit| edit.0 < self.recent.0) {
             Some("`edits` must be in order, and lie within the past before its recent part")

@@ -83,9 +83,9 @@ impl PingHistory {
     /// Returns the state preserved from before an edit, pause or start ping, unless a job run has
     /// ended since. Older versions don't clear that state when a run ends.
     pub(super) fn carryover(&self) -> Option<&Carryover> {
-        self.carryover
-            .as_ref()
-            .filter(|carryover| self.ended_at.is_none_or(|ended_at| ended_at <= carryover.created_at))
+        self.carryover.as_ref().filter(|carryover| {
+            self.ended_at.is_none_or(|ended_at| ended_at <= carryover.created_at)
+        })
     }
 }
 
@@ -198,7 +198,11 @@ mod tests {
             let mut pings = history_with(kind);
             for minute in [10, 200] {
                 pings.apply_edit(&spec_with_interval(60), &paused_spec, ts(minute * MINUTE));
-                pings.apply_edit(&paused_spec, &spec_with_interval(60), ts((minute + 100) * MINUTE));
+                pings.apply_edit(
+                    &paused_spec,
+                    &spec_with_interval(60),
+                    ts((minute + 100) * MINUTE),
+                );
             }
             assert_eq!(state(&spec_with_interval(60), &pings, 301), (reason, 300));
         }

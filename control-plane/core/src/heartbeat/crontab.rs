@@ -52,7 +52,8 @@ impl Crontab {
     /// Parses a five-field cron expression, or an alias such as `@daily`.
     pub fn parse(expression: &str, zone: TimeZone) -> Option<Self> {
         let alias = ALIASES.iter().find(|(name, _)| expression.trim().eq_ignore_ascii_case(name));
-        let fields: Vec<&str> = alias.map_or(expression, |(_, line)| line).split_whitespace().collect();
+        let fields: Vec<&str> =
+            alias.map_or(expression, |(_, line)| line).split_whitespace().collect();
         let [minute, hour, day, _, weekday] = fields[..] else { return None };
 
         let parser = CronParser::builder()
@@ -82,11 +83,17 @@ impl Crontab {
             let offset = self.zone.to_offset(search_start);
             let local_time = self.next_local_match(offset.to_datetime(search_start))?;
             let at = offset.to_timestamp(local_time).ok()?;
-            match self.zone.following(search_start).next().filter(|transition| transition.timestamp() <= at)
+            match self
+                .zone
+                .following(search_start)
+                .next()
+                .filter(|transition| transition.timestamp() <= at)
             {
                 Some(transition) => {
                     search_start = transition.timestamp();
-                    if self.is_fixed_time && local_time < transition.offset().to_datetime(search_start) {
+                    if self.is_fixed_time
+                        && local_time < transition.offset().to_datetime(search_start)
+                    {
                         return Some(Timestamp::from_millis(search_start.as_millisecond()));
                     }
                 }

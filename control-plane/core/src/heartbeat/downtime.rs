@@ -31,7 +31,9 @@ pub(super) fn assume_lost_pings(
         let missing_since = since.max(downtime.end.saturating_add(grace));
         no_data.get_or_insert(NoData { since, missing_since, reason: REPORT_LOST });
         let reported_at = match spec.heartbeat.cron {
-            Some(_) if assumed_pings.running_since().is_none() => downtime.end.max(ping_window.start),
+            Some(_) if assumed_pings.running_since().is_none() => {
+                downtime.end.max(ping_window.start)
+            }
             _ => downtime.end,
         };
         (assumed_pings.started_at, assumed_pings.ended_at) = (None, Some(reported_at));
@@ -87,7 +89,10 @@ mod tests {
         let hourly_spec = spec(r#""interval": "1h""#);
         let missed = "heartbeat_missed";
         for downtime in [5..10, 66..70] {
-            assert_eq!(states(&hourly_spec, downtime, [64, 65, 70, 71]), ["up", missed, missed, missed]);
+            assert_eq!(
+                states(&hourly_spec, downtime, [64, 65, 70, 71]),
+                ["up", missed, missed, missed]
+            );
         }
     }
 

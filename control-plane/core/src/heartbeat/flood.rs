@@ -47,7 +47,8 @@ impl RecoveryLimiter {
         new_fault: Option<&JobFault>,
         now: Timestamp,
     ) {
-        let Some(before) = old_fault.filter(|before| fault_rank(Some(before)) > fault_rank(new_fault))
+        let Some(before) =
+            old_fault.filter(|before| fault_rank(Some(before)) > fault_rank(new_fault))
         else {
             return;
         };
@@ -61,7 +62,8 @@ impl RecoveryLimiter {
             return;
         }
 
-        let worse_fault = lingering_fault.filter(|fault| fault_rank(Some(fault)) > fault_rank(Some(&before)));
+        let worse_fault =
+            lingering_fault.filter(|fault| fault_rank(Some(fault)) > fault_rank(Some(&before)));
         self.fault = Some(worse_fault.unwrap_or(before).into());
         self.settles_at = Some(now + RECOVERY_DELAY);
     }

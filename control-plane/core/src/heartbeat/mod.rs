@@ -180,7 +180,8 @@ impl PingHistory {
 
     /// Returns when the current run started, or `None` if the job isn't running.
     fn running_since(&self) -> Option<Timestamp> {
-        self.started_at.filter(|started_at| self.ended_at.is_none_or(|ended_at| ended_at < *started_at))
+        self.started_at
+            .filter(|started_at| self.ended_at.is_none_or(|ended_at| ended_at < *started_at))
     }
 }
 
@@ -211,7 +212,8 @@ fn immediate_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> 
 }
 
 fn overdue_message(pings: &PingHistory, due_at: Timestamp) -> Description {
-    let summary = pings.ended_at.map(|ended_at| format!("no report since {}", format_utc(ended_at)));
+    let summary =
+        pings.ended_at.map(|ended_at| format!("no report since {}", format_utc(ended_at)));
     let summary = summary.unwrap_or_else(|| "no report yet".to_owned());
     Description::new(summary, &format!("by {}", format_utc(due_at)))
 }
@@ -221,7 +223,8 @@ fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) ->
     let options = &spec.heartbeat;
     let due_at = schedule::next_due_at(spec, pings);
     let missed_at = due_at.saturating_add(to_time_delta(options.grace));
-    let late_at = options.warn_after.map(|warn_after| due_at.saturating_add(to_time_delta(warn_after)));
+    let late_at =
+        options.warn_after.map(|warn_after| due_at.saturating_add(to_time_delta(warn_after)));
     let running_since = pings.running_since();
     let run_deadline =
         running_since.map(|started_at| started_at.saturating_add(to_time_delta(options.max_run)));
@@ -386,7 +389,8 @@ mod tests {
         assert_eq!(format_utc(due_at), "2026-03-29 01:00:00 UTC");
 
         // A ping that is a few seconds early because of clock skew still counts for its run.
-        let early_pings = PingHistory { ended_at: Some(ts(ended_at_ms - 12_000)), ..PingHistory::default() };
+        let early_pings =
+            PingHistory { ended_at: Some(ts(ended_at_ms - 12_000)), ..PingHistory::default() };
         assert_eq!(job_status(&spec, &early_pings, ts(ended_at_ms)).due_at, due_at);
 
         assert!(validate_schedule(&heartbeat_spec(r#""cron": "@daily""#)).is_empty());

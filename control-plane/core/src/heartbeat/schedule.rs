@@ -24,14 +24,14 @@ pub(super) fn next_due_at(spec: &MonitorSpec, pings: &PingHistory) -> Timestamp 
     let last_ended_at = pings.ended_at.unwrap_or(pings.watched_since);
     let started_at = pings.started_at.filter(|started_at| Some(*started_at) <= pings.ended_at);
     let due_at = match parse_crontab(&spec.heartbeat) {
-        Ok(Some(cron)) => {
-            next_run(&cron, started_at.unwrap_or(last_ended_at), last_ended_at).unwrap_or(Timestamp::MAX)
-        }
+        Ok(Some(cron)) => next_run(&cron, started_at.unwrap_or(last_ended_at), last_ended_at)
+            .unwrap_or(Timestamp::MAX),
         // Invalid cron expressions are rejected when the monitor is saved, so the error case is
         // only a fallback.
-        Ok(None) | Err(_) => {
-            started_at.unwrap_or(last_ended_at).saturating_add(to_time_delta(spec.interval)).max(last_ended_at)
-        }
+        Ok(None) | Err(_) => started_at
+            .unwrap_or(last_ended_at)
+            .saturating_add(to_time_delta(spec.interval))
+            .max(last_ended_at),
     };
     pings
         .carryover()
@@ -50,7 +50,11 @@ fn next_run(cron: &Crontab, started_at: Timestamp, ended_at: Timestamp) -> Optio
     };
     // Scale the tolerance to the schedule: a job that runs every minute is more likely to be slow
     // than 30 seconds early.
-    Some(if next_run_at - started_at <= (subsequent_run_at - next_run_at) / 6 { subsequent_run_at } else { next_run_at })
+    Some(if next_run_at - started_at <= (subsequent_run_at - next_run_at) / 6 {
+        subsequent_run_at
+    } else {
+        next_run_at
+    })
 }
 
 /// Returns the time range in which a healthy job's next ping should arrive.

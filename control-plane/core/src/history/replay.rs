@@ -172,7 +172,10 @@ impl<'a> Replay<'a> {
         self.history.revision_at(self.now)
     }
 
-    fn close_reason_since(&self, previous_revision: Option<&Revision>) -> Option<IncidentCloseReason> {
+    fn close_reason_since(
+        &self,
+        previous_revision: Option<&Revision>,
+    ) -> Option<IncidentCloseReason> {
         let previous_spec = &previous_revision.filter(|revision| revision.spec.enabled)?.spec;
         self.current_revision().map_or(Some(IncidentCloseReason::Deleted), |current| {
             IncidentCloseReason::from_spec_change(previous_spec, &current.spec)
@@ -233,11 +236,16 @@ impl<'a> Replay<'a> {
     /// Processes the watermarks and reports received up to the current time.
     fn process_arrivals(&mut self) {
         let now = self.now;
-        let watermark_count = self.watermarks.partition_point(|watermark| watermark.received_at <= now);
+        let watermark_count =
+            self.watermarks.partition_point(|watermark| watermark.received_at <= now);
         let (new_watermarks, remaining) = self.watermarks.split_at(watermark_count);
         self.watermarks = remaining;
         for watermark in new_watermarks {
-            advance_watermark(&mut self.complete_through, &watermark.agent_id, watermark.complete_through);
+            advance_watermark(
+                &mut self.complete_through,
+                &watermark.agent_id,
+                watermark.complete_through,
+            );
         }
 
         let count = self.arrivals.partition_point(|arrival| arrival.received_at <= now);
@@ -293,8 +301,11 @@ impl<'a> Replay<'a> {
             let matches_assignment = |arrival: &&ReceivedReport| {
                 arrival.region_id == region_id && arrival.revision == assignment.revision
             };
-            let reports: Vec<&SlotReport> =
-                new_reports.iter().filter(matches_assignment).map(|arrival| &arrival.report).collect();
+            let reports: Vec<&SlotReport> = new_reports
+                .iter()
+                .filter(matches_assignment)
+                .map(|arrival| &arrival.report)
+                .collect();
             if reports.is_empty() {
                 continue;
             }
@@ -302,7 +313,8 @@ impl<'a> Replay<'a> {
             let previous_check = self.latest_checks.get(&(region_id, assignment.revision)).copied();
             let revision_and_thresholds = (assignment.revision, Thresholds::from_spec(spec));
             let row = self.rows.get(&region_id).cloned();
-            let update = count_reports(revision_and_thresholds, row, previous_check, reports, self.now);
+            let update =
+                count_reports(revision_and_thresholds, row, previous_check, reports, self.now);
             match &update.row {
                 Some(row) => drop(self.rows.insert(region_id, row.clone())),
                 None => drop(self.rows.remove(&region_id)),
@@ -314,7 +326,8 @@ impl<'a> Replay<'a> {
     fn update_failure_rate(&mut self, new_reports: &[ReceivedReport]) {
         let Some((spec, revision)) = self.spec().zip(self.current_revision()) else { return };
         self.is_dirty |= self.recent_checks.is_tracking();
-        let current_revision_reports = new_reports.iter().filter(|arrival| arrival.revision == revision.number);
+        let current_revision_reports =
+            new_reports.iter().filter(|arrival| arrival.revision == revision.number);
         let reports = current_revision_reports.map(|arrival| (arrival.region_id, &arrival.report));
         update_failure_rate(&mut self.recent_checks, spec, &mut self.regions, reports, self.now);
     }

@@ -41,8 +41,9 @@ impl History {
     pub fn regions_at(&self, spec: &MonitorSpec, now: Timestamp) -> Vec<PastRegion<'_>> {
         let revisions = self.revisions_with_same_target(now);
         let configured_regions = spec.regions.iter().map(String::as_str);
-        let regions =
-            voting_region_names(configured_regions, self.public_regions_at(now)).into_iter().map(|name| {
+        let regions = voting_region_names(configured_regions, self.public_regions_at(now))
+            .into_iter()
+            .map(|name| {
                 let region = self.regions.iter().find(|region| region.name == name);
                 let id = region.filter(|region| region.is_active_at(now)).map(|region| region.id);
                 PastRegion {

@@ -9,7 +9,7 @@ use super::{
     severity,
 };
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
-use crate::recovery::{IncidentCloseReason, FailedRegion, Proof};
+use crate::recovery::{FailedRegion, IncidentCloseReason, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::failure::Observed;
@@ -68,7 +68,8 @@ pub struct Plan {
 impl Certificate {
     /// Returns how many warnings should have been raised by `now`.
     fn warnings_due(self, now: Timestamp) -> i64 {
-        let first_threshold = self.lifetime.map_or(FIRST_WARNING, |lifetime| FIRST_WARNING.min(lifetime / 10));
+        let first_threshold =
+            self.lifetime.map_or(FIRST_WARNING, |lifetime| FIRST_WARNING.min(lifetime / 10));
         let remaining = self.expires_at - now;
         i64::from(remaining <= first_threshold) + i64::from(remaining <= first_threshold / 4)
     }
@@ -116,9 +117,13 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
         );
     };
 
-    let due_warnings = WarningState { expires_at: earliest.expires_at, count: earliest.warnings_due(now) };
-    if due_warnings.count > 0 && (open_incident.is_none() || due_warnings.expires_at <= warning_state.expires_at) {
-        let should_warn = open_incident.map_or(!input.is_down, |_| due_warnings.count > warning_state.count);
+    let due_warnings =
+        WarningState { expires_at: earliest.expires_at, count: earliest.warnings_due(now) };
+    if due_warnings.count > 0
+        && (open_incident.is_none() || due_warnings.expires_at <= warning_state.expires_at)
+    {
+        let should_warn =
+            open_incident.map_or(!input.is_down, |_| due_warnings.count > warning_state.count);
         return if should_warn {
             (expiry_warning(input, earliest, now).into(), Some(due_warnings))
         } else {
@@ -132,10 +137,16 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     let renewed_regions = region_views(input, |_| false, "", now);
     let failed_regions = FailedRegion::filter_by_state(&incident.regions, &[RegionState::Degraded]);
     match Proof::from_regions(&failed_regions, &renewed_regions) {
-        None if failed_regions.iter().any(|failure| input.voters.contains(&failure.region)) => unchanged,
+        None if failed_regions.iter().any(|failure| input.voters.contains(&failure.region)) => {
+            unchanged
+        }
         None => {
             let reason = "the regions that saw its certificate expire no longer check it";
-            (resolution_for(reason).resolve_without_recovery(IncidentCloseReason::RegionsRemoved), next_state)
+            (
+                resolution_for(reason)
+                    .resolve_without_recovery(IncidentCloseReason::RegionsRemoved),
+                next_state,
+            )
         }
         proof => {
             let expiry_date = format_utc(due_warnings.expires_at);

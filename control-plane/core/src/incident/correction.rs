@@ -24,7 +24,8 @@ pub struct CorrectedSpan {
 /// `all_recovered` indicates that the history shows a recovery in every region.
 pub fn correct_span(
     incident: &Incident,
-    started_at: Option<Timestamp>, recovered_at: Option<Timestamp>,
+    started_at: Option<Timestamp>,
+    recovered_at: Option<Timestamp>,
     all_recovered: bool,
     delay: Option<DetectionDelay>,
 ) -> Option<CorrectedSpan> {

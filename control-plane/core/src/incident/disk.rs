@@ -34,7 +34,11 @@ pub fn condition(
         _ => {
             let summary = "the disk of the database has room again".to_owned();
             let proof = open_incident.and_then(|incident| {
-                Proof::from_observation(Some(Observation::FreeDiskSpace(now)), incident.started_at, now)
+                Proof::from_observation(
+                    Some(Observation::FreeDiskSpace(now)),
+                    incident.started_at,
+                    now,
+                )
             });
             return Resolution::for_warning(summary, "it will not be full within weeks")
                 .resolve_if_recovered(proof);

@@ -6,7 +6,7 @@ use super::{
     Change, Condition, Details, Finding, Input, OpenIncident, Resolution, reconcile, sentence,
 };
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
-use crate::recovery::{IncidentCloseReason, FailedRegion, Proof, ResolutionOutcome};
+use crate::recovery::{FailedRegion, IncidentCloseReason, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,8 @@ impl OpenIncident {
         &self,
         evaluation: &'a Evaluation,
     ) -> Vec<&'a RegionView> {
-        let failed_region_names: BTreeSet<&str> = failing_regions(&self.regions).map(|entry| entry.0).collect();
+        let failed_region_names: BTreeSet<&str> =
+            failing_regions(&self.regions).map(|entry| entry.0).collect();
         evaluation
             .regions_in(RegionState::Unknown)
             .filter(|view| failed_region_names.contains(&*view.region))
@@ -45,10 +46,15 @@ impl OpenIncident {
 
 /// Closes the incident if it has ended for a reason other than a successful check, such as a policy
 /// change.
-pub(super) fn unrecovered_condition(input: &Input, open_incident: &OpenIncident) -> Option<Condition> {
+pub(super) fn unrecovered_condition(
+    input: &Input,
+    open_incident: &OpenIncident,
+) -> Option<Condition> {
     let Input { name, labels, evaluation, .. } = input;
-    let close_reason = find_close_reason(input, open_incident).filter(|_| evaluation.verdict != Verdict::Down)?;
-    let (summary, reason) = sentence::unrecovered_summary(name, open_incident, close_reason, evaluation);
+    let close_reason =
+        find_close_reason(input, open_incident).filter(|_| evaluation.verdict != Verdict::Down)?;
+    let (summary, reason) =
+        sentence::unrecovered_summary(name, open_incident, close_reason, evaluation);
     let outcome = ResolutionOutcome::Unrecovered(close_reason);
     let mut resolution = build_resolution(open_incident, labels, (summary, reason));
     resolution.regions = Some(evaluation.regions.clone());
@@ -59,8 +65,12 @@ pub(super) fn unrecovered_condition(input: &Input, open_incident: &OpenIncident)
 fn find_close_reason(input: &Input, open_incident: &OpenIncident) -> Option<IncidentCloseReason> {
     let evaluation = &input.evaluation;
     let is_known = evaluation.verdict != Verdict::Unknown;
-    let rules =
-        open_incident.details.quorum_failure.as_ref().and_then(|failure| failure.rule).zip(input.rule);
+    let rules = open_incident
+        .details
+        .quorum_failure
+        .as_ref()
+        .and_then(|failure| failure.rule)
+        .zip(input.rule);
     let rate_threshold_raised = rules.is_some_and(|(old, new)| {
         new.rate_percent > old.rate_percent.max(open_incident.details.failure_percent)
     });
@@ -85,14 +95,17 @@ fn find_close_reason(input: &Input, open_incident: &OpenIncident) -> Option<Inci
     let is_distrusted = |failure| {
         current_view(failure).is_some_and(|view| view.reason.as_deref() == Some(DISTRUSTED))
     };
-    let is_below_quorum =
-        evaluation.verdict == Verdict::Up || (open_incident.is_outage() && !evaluation.is_failure_rate());
+    let is_below_quorum = evaluation.verdict == Verdict::Up
+        || (open_incident.is_outage() && !evaluation.is_failure_rate());
     let quorum_raised = rules
         .is_some_and(|(old, _)| old.quorum.votes(evaluation.voting_regions) < evaluation.quorum);
 
     if failed_regions.iter().all(is_removed) {
         Some(IncidentCloseReason::RegionsRemoved)
-    } else if !open_incident.is_announced() && evaluation.down == 0 && failed_regions.iter().all(is_distrusted) {
+    } else if !open_incident.is_announced()
+        && evaluation.down == 0
+        && failed_regions.iter().all(is_distrusted)
+    {
         Some(IncidentCloseReason::Distrusted)
     } else {
         (is_known && is_below_quorum && quorum_raised).then_some(IncidentCloseReason::QuorumRaised)
@@ -119,7 +132,8 @@ pub(super) fn recovered_condition(
     let remaining_warning = remaining_warning.unwrap_or_default();
     let duration = recovered_at(input, now) - open_incident.started_at;
     let mut details = open_incident.details.clone();
-    let lacked_data = Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::NoData;
+    let lacked_data =
+        Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::NoData;
     let summary = if lacked_data && open_incident.max_down_scope.is_none() {
         sentence::checks_resumed_summary(&input.name, duration) + &remaining_warning
     } else {
@@ -134,8 +148,9 @@ pub(super) fn recovered_condition(
     let mut resolution = build_resolution(open_incident, &input.labels, (summary, &reason));
     (resolution.regions, resolution.details) =
         (Some(evaluation.regions.clone()), Some(details.into()));
-    let no_data_reasons =
-        regions_without_data.iter().map(|view| format!("{} saw it fail and has no data now", view.region));
+    let no_data_reasons = regions_without_data
+        .iter()
+        .map(|view| format!("{} saw it fail and has no data now", view.region));
     resolution.reasons.extend(no_data_reasons);
     let skipped_by = input.settle_skipped_by.iter();
     resolution
@@ -152,11 +167,13 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
     // the start of that wait.
     let stable_since = input.settle_until.map(|until| until - input.flap.settle);
     let has_complete_data = open_incident.failed_regions_without_data(&input.evaluation).is_empty();
-    let is_local =
-        Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::Local && !open_incident.is_outage();
+    let is_local = Finding::from_stored(open_incident.verdict, open_incident.scope)
+        == Finding::Local
+        && !open_incident.is_outage();
     let last_region_recovery = last_recovery(open_incident, &input.evaluation).filter(|_| is_local);
     let up_since = last_region_recovery.or(input.evaluation.since);
-    let observed_recovery_at = recovery_before_opening(open_incident, &input.evaluation).or(stable_since).or(up_since);
+    let observed_recovery_at =
+        recovery_before_opening(open_incident, &input.evaluation).or(stable_since).or(up_since);
     let since = input.recovered_at.or(observed_recovery_at.filter(|_| has_complete_data));
     since
         .filter(|since| (open_incident.started_at + TimeDelta::MILLISECOND..=now).contains(since))
@@ -172,18 +189,24 @@ pub(super) fn recovery_before_opening(
     open_incident: &OpenIncident,
     evaluation: &Evaluation,
 ) -> Option<Timestamp> {
-    let is_low_priority = !open_incident.is_alerting() && !open_incident.is_flapping && open_incident.max_down_scope.is_none();
+    let is_low_priority = !open_incident.is_alerting()
+        && !open_incident.is_flapping
+        && open_incident.max_down_scope.is_none();
     let ended_at = last_recovery(open_incident, evaluation);
     ended_at.filter(|at| {
-        is_low_priority && *at > open_incident.started_at && open_incident.opened_at - *at > LATE_RESULT_THRESHOLD
+        is_low_priority
+            && *at > open_incident.started_at
+            && open_incident.opened_at - *at > LATE_RESULT_THRESHOLD
     })
 }
 
 /// Returns when the last of the failed or slow regions recovered.
 fn last_recovery(open_incident: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
-    let failed_region_names: BTreeSet<&str> = failing_regions(&open_incident.regions).map(|(name, _)| name).collect();
-    let recovered_regions =
-        evaluation.regions_in(RegionState::Up).filter(|view| failed_region_names.contains(&*view.region));
+    let failed_region_names: BTreeSet<&str> =
+        failing_regions(&open_incident.regions).map(|(name, _)| name).collect();
+    let recovered_regions = evaluation
+        .regions_in(RegionState::Up)
+        .filter(|view| failed_region_names.contains(&*view.region));
     recovered_regions.filter_map(|region| region.since).max()
 }
 
@@ -205,12 +228,15 @@ pub fn close_unrecovered(
 pub(super) fn resolve(
     open_incident: &OpenIncident,
     labels: &BTreeMap<String, String>,
-    outcome: ResolutionOutcome, details: Option<Details>,
+    outcome: ResolutionOutcome,
+    details: Option<Details>,
     text: (String, &str),
     now: Timestamp,
 ) -> Option<Change> {
-    let resolution =
-        Resolution { details: details.map(Box::new), ..build_resolution(open_incident, labels, text) };
+    let resolution = Resolution {
+        details: details.map(Box::new),
+        ..build_resolution(open_incident, labels, text)
+    };
     reconcile(Some(open_incident), Condition::Resolved(outcome, resolution), now)
 }
 
@@ -219,6 +245,7 @@ fn build_resolution(
     labels: &BTreeMap<String, String>,
     (summary, reason): (String, &str),
 ) -> Resolution {
-    let severity = severity_with_cause(open_incident.worst_state(), open_incident.cause.as_deref(), labels);
+    let severity =
+        severity_with_cause(open_incident.worst_state(), open_incident.cause.as_deref(), labels);
     Resolution { severity, ..Resolution::for_warning(summary, reason) }
 }

@@ -16,7 +16,8 @@ pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -
     let evaluation = &input.evaluation;
     let is_low_priority = finding != Finding::Down;
     let due_at = now + input.group_wait;
-    let notification = Some(NotificationRequest { kind: NoticeKind::Opened, due_at, is_low_priority });
+    let notification =
+        Some(NotificationRequest { kind: NoticeKind::Opened, due_at, is_low_priority });
     let started_at = match finding {
         Finding::Down | Finding::Degraded => evaluation.since,
         Finding::Local | Finding::Unconfirmed => {
@@ -38,8 +39,8 @@ pub(super) fn updated_failure(
     let reached_quorum = reaches_quorum(open_incident, evaluation);
     // Compare failing regions rather than scopes, because a region that only lost its data isn't
     // failing.
-    let more_regions_failing =
-        failing_regions(&evaluation.regions).count() > failing_regions(&open_incident.regions).count();
+    let more_regions_failing = failing_regions(&evaluation.regions).count()
+        > failing_regions(&open_incident.regions).count();
     let became_global = evaluation.scope == Some(Scope::Global) && more_regions_failing;
     let became_intermittent = !open_incident.is_failure_rate() && evaluation.is_failure_rate();
     let became_full_outage = open_incident.is_failure_rate() && !evaluation.is_failure_rate();
@@ -48,15 +49,17 @@ pub(super) fn updated_failure(
         input.flap.is_flapping(&input.transitions, flap::Transition { at: now, is_outage: true })
     };
     let group_deadline = now + input.group_wait;
-    let schedule_notification =
-        |kind, due_at| Some(NotificationRequest { kind, due_at, is_low_priority: finding != Finding::Down });
+    let schedule_notification = |kind, due_at| {
+        Some(NotificationRequest { kind, due_at, is_low_priority: finding != Finding::Down })
+    };
     let is_worse = finding > Finding::from_stored(open_incident.verdict, open_incident.scope);
 
     let (notification, skip_reason) = match open_incident.phase {
         _ if finding != Finding::Down => {
             // Don't notify about a warning left over from an outage, because it gets its own
             // incident.
-            let is_new = became_intermittent || (is_worse && (finding.is_outage() || !open_incident.is_outage()));
+            let is_new = became_intermittent
+                || (is_worse && (finding.is_outage() || !open_incident.is_outage()));
             let should_notify = is_new && !open_incident.is_announced();
             (
                 schedule_notification(NoticeKind::Opened, group_deadline).filter(|_| should_notify),
@@ -76,20 +79,27 @@ pub(super) fn updated_failure(
         // After reaching the quorum again, wait so that one notification also covers the regions
         // that fail moments later.
         _ => (
-            schedule_notification(NoticeKind::Widened, if reached_quorum { group_deadline } else { now }),
+            schedule_notification(
+                NoticeKind::Widened,
+                if reached_quorum { group_deadline } else { now },
+            ),
             "",
         ),
     };
 
     // Report the outage as starting when the quorum was reached, rather than when the first region
     // failed.
-    let became_degraded = finding == Finding::Degraded && notification.is_some() && !open_incident.stays_warning;
-    let resets_start = became_degraded || (reached_quorum && open_incident.phase == OutagePhase::None);
+    let became_degraded =
+        finding == Finding::Degraded && notification.is_some() && !open_incident.stays_warning;
+    let resets_start =
+        became_degraded || (reached_quorum && open_incident.phase == OutagePhase::None);
     let new_start = evaluation.since.filter(|_| resets_start);
     let started_at = new_start.unwrap_or(open_incident.started_at);
-    let mut failure = build_failure(input, Some(open_incident), finding, started_at, notification, skip_reason);
+    let mut failure =
+        build_failure(input, Some(open_incident), finding, started_at, notification, skip_reason);
 
-    let is_relapse = notification.is_some() && (reached_quorum || became_full_outage || became_intermittent);
+    let is_relapse =
+        notification.is_some() && (reached_quorum || became_full_outage || became_intermittent);
     failure.details.relapses = open_incident.details.relapses + u32::from(is_relapse);
     if let Some(time_below_quorum) = new_start
         .map(|start| start - open_incident.started_at)
@@ -107,7 +117,8 @@ pub(super) fn reaches_quorum(open_incident: &OpenIncident, evaluation: &Evaluati
 }
 
 fn build_failure(
-    input: &Input, open: Option<&OpenIncident>,
+    input: &Input,
+    open: Option<&OpenIncident>,
     finding: Finding,
     started_at: Timestamp,
     notification: Option<NotificationRequest>,
@@ -150,11 +161,18 @@ fn build_failure(
             ..Details::default()
         },
         notify: NotifyPolicy::Explicit(notification),
-        reasons: vec![evaluation.describe_votes(), explain_notification_decision(notification, finding, skip_reason)],
+        reasons: vec![
+            evaluation.describe_votes(),
+            explain_notification_decision(notification, finding, skip_reason),
+        ],
     }
 }
 
-fn explain_notification_decision(notification: Option<NotificationRequest>, finding: Finding, skip_reason: &str) -> String {
+fn explain_notification_decision(
+    notification: Option<NotificationRequest>,
+    finding: Finding,
+    skip_reason: &str,
+) -> String {
     match (notification, finding) {
         (Some(_), Finding::Local) => {
             "below the quorum, only routes with the scope `local` are notified".to_owned()
@@ -162,7 +180,9 @@ fn explain_notification_decision(notification: Option<NotificationRequest>, find
         (Some(NotificationRequest { kind: NoticeKind::Widened, .. }), _) => {
             "channels that do not know this yet are notified".to_owned()
         }
-        (Some(NotificationRequest { kind, .. }), _) => format!("a notification is planned ({kind})"),
+        (Some(NotificationRequest { kind, .. }), _) => {
+            format!("a notification is planned ({kind})")
+        }
         (None, _) => skip_reason.to_owned(),
     }
 }
@@ -180,7 +200,9 @@ fn choose_cause(open_incident: Option<&OpenIncident>, evaluation: &Evaluation) -
     let has_new_cause = evaluation.verdict != Verdict::Degraded
         && evaluation.verdict != Verdict::Up
         && count_regions_with(&evaluation.cause) > count_regions_with(&previous_cause);
-    if !has_new_cause && !evaluation.is_failure_rate() && open_incident.is_some_and(OpenIncident::is_outage)
+    if !has_new_cause
+        && !evaluation.is_failure_rate()
+        && open_incident.is_some_and(OpenIncident::is_outage)
     {
         previous_cause
     } else {

@@ -49,8 +49,7 @@ impl Finding {
         unknown_since: Option<Timestamp>,
         now: Timestamp,
     ) -> Option<Self> {
-        let has_lasted =
-            |duration| unknown_since.is_some_and(|since| now - since >= duration);
+        let has_lasted = |duration| unknown_since.is_some_and(|since| now - since >= duration);
         match (evaluation.verdict, evaluation.down) {
             (Verdict::Down, _) => Some(Self::Down),
             (Verdict::Degraded, _) => Some(Self::Degraded),
@@ -114,8 +113,9 @@ impl Finding {
         for reason in regions_without_data.filter_map(|region| region.reason.as_deref()) {
             *reason_counts.entry(reason).or_default() += 1;
         }
-        let most_common =
-            reason_counts.into_iter().max_by_key(|(reason, count)| (*count, std::cmp::Reverse(*reason)));
+        let most_common = reason_counts
+            .into_iter()
+            .max_by_key(|(reason, count)| (*count, std::cmp::Reverse(*reason)));
         let fallback_cause =
             (1..evaluation.quorum).contains(&evaluation.voting_regions).then_some(TOO_FEW_REGIONS);
         most_common.map(|(reason, _)| reason).or(fallback_cause).map(str::to_owned)

@@ -105,7 +105,8 @@ pub fn agent_quarantined(name: &str, region: &str, now: Timestamp) -> Condition 
 /// Resolves the incident of an offline agent that has since reconnected or been removed.
 pub fn resolve_offline_agent(
     fleet: &Input,
-    id: &str, name: &str,
+    id: &str,
+    name: &str,
     open_incident: &OpenIncident,
     now: Timestamp,
 ) -> Condition {
@@ -143,8 +144,9 @@ pub fn resolve_offline_region(
     }
 
     let agents = fleet.agents.iter().filter(|agent| agent.region_id == id && !agent.is_quarantined);
-    let proof =
-        agents.filter_map(|agent| heartbeat_proof(agent.last_heartbeat_at, open_incident, now)).next();
+    let proof = agents
+        .filter_map(|agent| heartbeat_proof(agent.last_heartbeat_at, open_incident, now))
+        .next();
     let summary = format!("region {name} is online again after {offline_for}");
     resolution(summary, "an agent of the region is online").resolve_if_recovered(proof)
 }

@@ -73,7 +73,8 @@ pub fn open_retroactively(
 pub fn resolve_retroactively(
     spec: &MonitorSpec,
     open_incident: &OpenIncident,
-    up_period: &Range<Timestamp>, end: ResolutionOutcome,
+    up_period: &Range<Timestamp>,
+    end: ResolutionOutcome,
     now: Timestamp,
 ) -> Option<Change> {
     let relapse_note =
@@ -99,7 +100,8 @@ pub fn backfill_incident(
         open_retroactively(spec, worst_evaluation, span.start, group_wait, now)?;
     if delay.is_none() {
         let reason = "it was over before its results arrived".to_owned();
-        (opening_change.intent, opening_change.reasons) = (None, vec![worst_evaluation.describe_votes(), reason]);
+        (opening_change.intent, opening_change.reasons) =
+            (None, vec![worst_evaluation.describe_votes(), reason]);
     }
 
     let open_incident = OpenIncident {
@@ -110,10 +112,12 @@ pub fn backfill_incident(
         ..OpenIncident::new(opening_change.verdict, opening_change.scope, span.start, now)
     };
 
-    let (summary, details) = describe_resolution(spec, &open_incident, span.end, outcome, "", delay);
+    let (summary, details) =
+        describe_resolution(spec, &open_incident, span.end, outcome, "", delay);
     let reason =
         format!("the checks show an outage {}", format_time_range(span.start, Some(span.end)));
-    let resolving_change = resolve(&open_incident, &spec.labels, outcome, Some(details), (summary, &reason), now)?;
+    let resolving_change =
+        resolve(&open_incident, &spec.labels, outcome, Some(details), (summary, &reason), now)?;
     Some((input, opening_change, resolving_change))
 }
 
@@ -122,8 +126,10 @@ pub fn backfill_incident(
 fn describe_resolution(
     spec: &MonitorSpec,
     open_incident: &OpenIncident,
-    ended_at: Timestamp, outcome: ResolutionOutcome,
-    suffix: &str, delay: Option<DetectionDelay>,
+    ended_at: Timestamp,
+    outcome: ResolutionOutcome,
+    suffix: &str,
+    delay: Option<DetectionDelay>,
 ) -> (String, Details) {
     let name = &spec.name;
     let duration = ended_at - open_incident.started_at;

@@ -57,8 +57,9 @@ impl Change {
 
     /// Returns `true` if this change requests the first notification for an outage.
     pub(super) fn opens_outage(&self) -> bool {
-        self.intent
-            .is_some_and(|notification| notification.kind == NoticeKind::Opened && !notification.is_low_priority)
+        self.intent.is_some_and(|notification| {
+            notification.kind == NoticeKind::Opened && !notification.is_low_priority
+        })
     }
 }
 
@@ -97,7 +98,11 @@ pub fn reconcile(
     }
 }
 
-fn classify_update(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) -> Option<EventKind> {
+fn classify_update(
+    open_incident: &OpenIncident,
+    failure: &Failure,
+    now: Timestamp,
+) -> Option<EventKind> {
     let rank = |verdict, scope, details: &Details| {
         (Finding::from_stored(verdict, scope), scope, details.stage)
     };
@@ -113,7 +118,8 @@ fn classify_update(open_incident: &OpenIncident, failure: &Failure, now: Timesta
 /// regaining data doesn't count as a change.
 fn has_changed(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) -> bool {
     let percentages = open_incident.details.failure_percent.zip(failure.details.failure_percent);
-    let failure_rate_increased = percentages.is_some_and(|(old, new)| new >= old + MIN_FAILURE_RATE_INCREASE);
+    let failure_rate_increased =
+        percentages.is_some_and(|(old, new)| new >= old + MIN_FAILURE_RATE_INCREASE);
     ((failure_rate_increased || open_incident.cause != failure.cause)
         && now - open_incident.changed_at >= MIN_CAUSE_UPDATE_INTERVAL)
         || open_incident.is_failure_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
@@ -162,7 +168,11 @@ fn failure_change(
     }
 }
 
-fn resolution_change(kind: EventKind, open_incident: &OpenIncident, resolution: Resolution) -> Change {
+fn resolution_change(
+    kind: EventKind,
+    open_incident: &OpenIncident,
+    resolution: Resolution,
+) -> Change {
     Change {
         verdict: open_incident.verdict,
         scope: open_incident.scope,
@@ -174,16 +184,23 @@ fn resolution_change(kind: EventKind, open_incident: &OpenIncident, resolution: 
         intent: None,
         reasons: resolution.reasons,
         kind,
-        details: resolution.details.map_or_else(|| open_incident.details.clone(), |details| *details),
+        details: resolution
+            .details
+            .map_or_else(|| open_incident.details.clone(), |details| *details),
     }
 }
 
 /// Schedules the notification for a resolved incident. This is always needed, because a channel may
 /// have an alert to clear.
-fn resolution_notification(open_incident: &OpenIncident, outcome: ResolutionOutcome, now: Timestamp) -> NotificationRequest {
+fn resolution_notification(
+    open_incident: &OpenIncident,
+    outcome: ResolutionOutcome,
+    now: Timestamp,
+) -> NotificationRequest {
     // If only unreliable agents observed the failure, cancel its pending outage notification.
     let is_withdrawn = outcome == ResolutionOutcome::Unrecovered(IncidentCloseReason::Distrusted);
-    let is_outage = open_incident.is_announced() || (open_incident.phase != OutagePhase::None && !is_withdrawn);
+    let is_outage =
+        open_incident.is_announced() || (open_incident.phase != OutagePhase::None && !is_withdrawn);
     NotificationRequest { kind: NoticeKind::Resolved, due_at: now, is_low_priority: !is_outage }
 }
 

@@ -3,7 +3,7 @@
 
 use super::{DetectionDelay, Finding, Incident, QuorumFailure, RecoveryText, Track};
 use crate::correlation::FAILURE_RATE;
-use crate::recovery::{IncidentCloseReason, EndKind, FailedRegion, StoredResolution};
+use crate::recovery::{EndKind, FailedRegion, IncidentCloseReason, StoredResolution};
 use crate::subject::SubjectKind;
 
 // These patterns match summaries stored by released versions. Don't update them when you reword a
@@ -79,12 +79,16 @@ pub fn parse_end(summary: &str) -> StoredResolution {
 fn parse_detection_delay(summary: &str) -> Option<DetectionDelay> {
     DELAY_PHRASES
         .into_iter()
-        .find(|(reason, _)| summary.ends_with(&format!("{LATE_DETECTION_PHRASE}, because {reason}")))
+        .find(|(reason, _)| {
+            summary.ends_with(&format!("{LATE_DETECTION_PHRASE}, because {reason}"))
+        })
         .map(|(_, delay)| delay)
 }
 
 fn parse_recovery(summary: &str) -> Option<RecoveryText> {
-    let (_, rest) = summary.split_once(RECOVERED_PHRASE).or_else(|| summary.split_once(UNCONFIRMED_RECOVERY_PHRASE))?;
+    let (_, rest) = summary
+        .split_once(RECOVERED_PHRASE)
+        .or_else(|| summary.split_once(UNCONFIRMED_RECOVERY_PHRASE))?;
     let rest = rest.split(&format!(". {LATE_DETECTION_PHRASE}")).next().unwrap_or(rest);
     let (duration, rest) = rest.split_at(rest.find([';', '.']).unwrap_or(rest.len()));
     let no_data_note = duration.split_once(": ").map(|(_, regions)| regions.to_owned());
@@ -135,8 +139,11 @@ mod tests {
 
     #[test]
     fn legacy_summary_parser_keeps_text_after_duration() {
-        let delay_note = "This comes late, because HyperVerge was not running when the outage happened";
-        let summary = format!("a{UNCONFIRMED_RECOVERY_PHRASE}1m 5s: eu has no data; it was: answers 500. {delay_note}");
+        let delay_note =
+            "This comes late, because HyperVerge was not running when the outage happened";
+        let summary = format!(
+            "a{UNCONFIRMED_RECOVERY_PHRASE}1m 5s: eu has no data; it was: answers 500. {delay_note}"
+        );
         assert_eq!(parse_detection_delay(&summary), Some(DetectionDelay::ControlPlaneDown));
         let RecoveryText { no_data_note, suffix, .. } = parse_recovery(&summary).unwrap();
         assert_eq!(

@@ -67,7 +67,9 @@ impl OpenIncident {
     /// Returns the incident as it will be stored once `change` has opened or updated it at `now`.
     pub fn after_change(previous_incident: Option<&Self>, change: &Change, now: Timestamp) -> Self {
         let Change { verdict, scope, started_at, .. } = *change;
-        let previous_incident = previous_incident.cloned().unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
+        let previous_incident = previous_incident
+            .cloned()
+            .unwrap_or_else(|| Self::new(verdict, scope, started_at, now));
         let phase = if change.opens_outage() { OutagePhase::Due } else { OutagePhase::None };
         let to_stored_view = |view: &RegionView| RegionView { region_id: None, ..view.clone() };
         Self {
@@ -79,7 +81,9 @@ impl OpenIncident {
             changed_at: now,
             phase: previous_incident.phase.max(phase),
             is_flapping: change.is_flapping_after(previous_incident.is_flapping),
-            max_down_scope: previous_incident.max_down_scope.max((verdict == Verdict::Down).then_some(scope)),
+            max_down_scope: previous_incident
+                .max_down_scope
+                .max((verdict == Verdict::Down).then_some(scope)),
             details: change.details().clone(),
             ..previous_incident
         }

@@ -71,7 +71,8 @@ pub(super) fn needs_separate_incident(open_incident: &OpenIncident, finding: Fin
 pub(super) fn has_ended(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> bool {
     let evaluation = &input.evaluation;
     let Some(recovery_timeout) = input.recovery_window else { return false };
-    if !open_incident.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
+    if !open_incident.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown)
+    {
         return false;
     }
     if evaluation.is_failure_rate() {
@@ -82,10 +83,14 @@ pub(super) fn has_ended(input: &Input, open_incident: &OpenIncident, now: Timest
 
     // Without an open warning, require a much older failure, so that the last region to recover
     // doesn't get a new incident.
-    let min_age =
-        if open_incident.has_open_warning { recovery_timeout } else { recovery_timeout.max(UNRELATED_FAILURE_AGE) };
-    let predates_outage =
-        |region: &RegionView| region.since.is_some_and(|at| at < open_incident.started_at - min_age);
+    let min_age = if open_incident.has_open_warning {
+        recovery_timeout
+    } else {
+        recovery_timeout.max(UNRELATED_FAILURE_AGE)
+    };
+    let predates_outage = |region: &RegionView| {
+        region.since.is_some_and(|at| at < open_incident.started_at - min_age)
+    };
     let improved_at = (open_incident.verdict != Verdict::Down).then_some(open_incident.changed_at);
     // A region's results may be delayed, so require a failure that happened after the other regions
     // recovered.

@@ -30,7 +30,8 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
     let (condition, settle_until) = match open {
         Some(open_incident) => monitor_condition(input, open_incident, finding, is_slow, now),
         None => {
-            let active_finding = finding.filter(|finding| finding.is_outage() || !evaluation.is_recovering);
+            let active_finding =
+                finding.filter(|finding| finding.is_outage() || !evaluation.is_recovering);
             let active_finding = active_finding.filter(|finding| {
                 *finding != Finding::Local || !belongs_to_previous_incident(input, now)
             });
@@ -68,7 +69,8 @@ fn belongs_to_previous_incident(input: &Input, now: Timestamp) -> bool {
 fn monitor_condition(
     input: &Input,
     open_incident: &OpenIncident,
-    finding: Option<Finding>, is_slow: bool,
+    finding: Option<Finding>,
+    is_slow: bool,
     now: Timestamp,
 ) -> (Condition, Option<Timestamp>) {
     let evaluation = &input.evaluation;
@@ -77,12 +79,15 @@ fn monitor_condition(
     }
 
     let previous_finding = Finding::from_stored(open_incident.verdict, open_incident.scope);
-    let failing_condition = |finding| (updated_failure(input, open_incident, finding, now).into(), None);
+    let failing_condition =
+        |finding| (updated_failure(input, open_incident, finding, now).into(), None);
     // Missing data restarts a flapping monitor's wait to resolve, because the target isn't known to
     // be healthy.
     let unchanged = (Condition::Unchanged, None);
     if evaluation.verdict == Verdict::Unknown {
-        return finding.filter(|finding| *finding > previous_finding).map_or(unchanged, failing_condition);
+        return finding
+            .filter(|finding| *finding > previous_finding)
+            .map_or(unchanged, failing_condition);
     }
 
     let is_uncertain = evaluation.is_recovery_uncertain && open_incident.phase != OutagePhase::None;
@@ -127,13 +132,19 @@ fn resolve_unless_flapping(
 
     let condition = match (resolve_at, input.settle_until) {
         (None, _) => ending::recovered_condition(input, open_incident, proof, now),
-        (Some(_), None) => Condition::Settling(proof, build_flapping_update(input, open_incident, now)),
+        (Some(_), None) => {
+            Condition::Settling(proof, build_flapping_update(input, open_incident, now))
+        }
         (Some(_), Some(_)) => Condition::Unchanged,
     };
     (condition, resolve_at)
 }
 
-fn build_flapping_update(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> Resolution {
+fn build_flapping_update(
+    input: &Input,
+    open_incident: &OpenIncident,
+    now: Timestamp,
+) -> Resolution {
     let name = &input.name;
     let settle_duration = format_elapsed(input.flap.settle);
     let state = if open_incident.failed_regions_without_data(&input.evaluation).is_empty() {
@@ -178,12 +189,16 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
     };
     let just_transitioned = input.transitions.last().is_some_and(|transition| transition.at == now);
     match (&input.open_incident, change.kind()) {
-        (Some(open_incident), EventKind::Resolved) if is_exempt_from_flapping(input, open_incident, now) => input
-            .transitions
-            .iter()
-            .copied()
-            .filter(|transition| transition.at < open_incident.opened_at)
-            .collect(),
+        (Some(open_incident), EventKind::Resolved)
+            if is_exempt_from_flapping(input, open_incident, now) =>
+        {
+            input
+                .transitions
+                .iter()
+                .copied()
+                .filter(|transition| transition.at < open_incident.opened_at)
+                .collect()
+        }
         (Some(open_incident), EventKind::Resolved) if open_incident.is_alerting() => append(true),
         (Some(open_incident), EventKind::Resolved) if !open_incident.is_outage() => append(false),
         // Nobody was notified of this outage, so flap detection treats it as a warning.
@@ -191,7 +206,9 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
             &flap::mark_unnotified(&input.transitions, open_incident.opened_at),
             flap::Transition { at: now, is_outage: false },
         ),
-        (Some(open_incident), _) if open_incident.is_announced() && reaches_quorum(open_incident, &input.evaluation) => {
+        (Some(open_incident), _)
+            if open_incident.is_announced() && reaches_quorum(open_incident, &input.evaluation) =>
+        {
             append(true)
         }
         // A warning that opens as an outage resolves continues the same failure, so it doesn't
@@ -201,12 +218,14 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
         }
         // Reaching the quorum counts towards flapping even if the incident was already open.
         // Another low-priority notification for an open incident doesn't.
-        (open_incident, _) => match change.intent.filter(|notification| notification.kind == NoticeKind::Opened) {
-            Some(opening) if !opening.is_low_priority || open_incident.is_none() => {
-                append(!opening.is_low_priority)
+        (open_incident, _) => {
+            match change.intent.filter(|notification| notification.kind == NoticeKind::Opened) {
+                Some(opening) if !opening.is_low_priority || open_incident.is_none() => {
+                    append(!opening.is_low_priority)
+                }
+                _ => input.transitions.clone(),
             }
-            _ => input.transitions.clone(),
-        },
+        }
     }
 }
 

@@ -27,21 +27,23 @@ pub struct StaleSecret {
 /// Decides whether to open, update or resolve a secret manager's incident, given when it last
 /// returned a value (`refreshed_at`) and the refresh interval.
 pub fn condition(
-    manager: SecretManagerKind, refreshed_at: Option<Timestamp>,
+    manager: SecretManagerKind,
+    refreshed_at: Option<Timestamp>,
     stale_secrets: &[StaleSecret],
     open_incident: Option<&OpenIncident>,
     (refresh_interval, now): (TimeDelta, Timestamp),
 ) -> Condition {
     let title = manager.display_name();
-    let failed_refreshes = |secret: &StaleSecret| {
-        (now - secret.since) / refresh_interval.max(TimeDelta::MILLISECOND)
-    };
+    let failed_refreshes =
+        |secret: &StaleSecret| (now - secret.since) / refresh_interval.max(TimeDelta::MILLISECOND);
     let overdue_secrets: Vec<_> = stale_secrets
         .iter()
         .filter(|secret| failed_refreshes(secret) >= FAILED_REFRESH_THRESHOLD)
         .collect();
     let Some(oldest_failure) = overdue_secrets.iter().min_by_key(|secret| secret.since) else {
-        let Some(open_incident) = open_incident.filter(|_| stale_secrets.is_empty()) else { return Condition::Unchanged };
+        let Some(open_incident) = open_incident.filter(|_| stale_secrets.is_empty()) else {
+            return Condition::Unchanged;
+        };
         return match Proof::from_observation(
             refreshed_at.map(Observation::SecretRefresh),
             open_incident.started_at,
@@ -60,8 +62,11 @@ pub fn condition(
         };
     };
 
-    let names: Vec<&str> =
-        overdue_secrets.iter().take(MAX_LISTED_SECRETS).map(|secret| secret.name.as_str()).collect();
+    let names: Vec<&str> = overdue_secrets
+        .iter()
+        .take(MAX_LISTED_SECRETS)
+        .map(|secret| secret.name.as_str())
+        .collect();
     let remaining = overdue_secrets.len() - names.len();
     let suffix = if remaining > 0 { format!(" and {remaining} more") } else { String::new() };
     let summary = format!(
@@ -71,12 +76,16 @@ pub fn condition(
         sanitise_line(&oldest_failure.error)
     );
 
-    let members: BTreeSet<String> = overdue_secrets.iter().map(|secret| secret.name.clone()).collect();
+    let members: BTreeSet<String> =
+        overdue_secrets.iter().map(|secret| secret.name.clone()).collect();
     // Escalate whenever another secret goes stale. Skip this if no names are stored, as with older
     // versions.
     let stage = open_incident.map(|incident| &incident.details).map_or(0, |previous_details| {
         previous_details.stage
-            + i64::from(!previous_details.members.is_empty() && !members.is_subset(&previous_details.members))
+            + i64::from(
+                !previous_details.members.is_empty()
+                    && !members.is_subset(&previous_details.members),
+            )
     });
     let reason = "monitors and channels keep the last values";
     let details = Details { stage, members, ..Details::default() };

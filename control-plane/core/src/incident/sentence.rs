@@ -71,7 +71,8 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
 
     let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
     let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
-    let down_regions = evaluation.regions_in(RegionState::Down).filter(|_| finding == Finding::Degraded);
+    let down_regions =
+        evaluation.regions_in(RegionState::Down).filter(|_| finding == Finding::Degraded);
     let down_text: String = down_regions.map(region_failure_clause).collect();
     format!("{name} {status}{cause}{down_text}")
 }
@@ -177,16 +178,20 @@ pub(super) fn recovery_text(
         };
     let regions: Vec<String> = regions_without_data.iter().map(describe).collect();
     let no_data_note = (!regions.is_empty()).then(|| regions.join(", "));
-    let was_inverted = open_incident.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
+    let was_inverted =
+        open_incident.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
     RecoveryText { no_data_note, suffix: past_cause_clause(open_incident) + suffix, was_inverted }
 }
 
 /// Returns a clause such as `; it was: connection refused`.
 pub(super) fn past_cause_clause(open_incident: &OpenIncident) -> String {
-    let stored_description =
-        open_incident.details.quorum_failure.as_ref().and_then(|failure| failure.description.clone());
-    let description =
-        stored_description.or_else(|| Some(describe_cause(open_incident.cause.as_deref()?, &open_incident.regions)));
+    let stored_description = open_incident
+        .details
+        .quorum_failure
+        .as_ref()
+        .and_then(|failure| failure.description.clone());
+    let description = stored_description
+        .or_else(|| Some(describe_cause(open_incident.cause.as_deref()?, &open_incident.regions)));
     description.map(|description| format!("; it was: {description}")).unwrap_or_default()
 }
 
@@ -230,11 +235,16 @@ pub(super) fn unrecovered_summary(
 
 /// Returns the summary and reason for closing the incident of a monitor that was deleted, disabled
 /// or restored.
-pub(super) fn stopped_summary(name: &str, close_reason: IncidentCloseReason) -> (String, &'static str) {
+pub(super) fn stopped_summary(
+    name: &str,
+    close_reason: IncidentCloseReason,
+) -> (String, &'static str) {
     let (action, reason) = match close_reason {
         IncidentCloseReason::Deleted => ("was deleted", "the monitor was deleted"),
         IncidentCloseReason::Disabled => ("was disabled", "the monitor was disabled"),
-        IncidentCloseReason::BackupRestored => ("was restored from a backup", "a backup was restored"),
+        IncidentCloseReason::BackupRestored => {
+            ("was restored from a backup", "a backup was restored")
+        }
         _ => ("now names other regions", "the monitor names other regions"),
     };
     (format!("{name} {action} while its incident was open"), reason)

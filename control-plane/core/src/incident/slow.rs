@@ -9,12 +9,16 @@ use crate::time::Timestamp;
 
 /// Returns `true` if slow regions should open a `local` incident, or keep the current incident
 /// open.
-pub(super) fn warrants_incident(open_incident: Option<&OpenIncident>, evaluation: &Evaluation) -> bool {
+pub(super) fn warrants_incident(
+    open_incident: Option<&OpenIncident>,
+    evaluation: &Evaluation,
+) -> bool {
     let Some(open_incident) = open_incident else { return evaluation.is_locally_slow() };
     let mut degraded_regions = evaluation.regions_in(RegionState::Degraded);
     is_slowness_incident(open_incident)
         && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
-        && (evaluation.last_slow_at.is_some() || degraded_regions.any(|region| was_slow(open_incident, region)))
+        && (evaluation.last_slow_at.is_some()
+            || degraded_regions.any(|region| was_slow(open_incident, region)))
 }
 
 /// Returns when the first region became slow.
@@ -29,7 +33,8 @@ fn is_slowness_incident(open_incident: &OpenIncident) -> bool {
 }
 
 fn was_slow(open_incident: &OpenIncident, region: &RegionView) -> bool {
-    open_incident.regions
+    open_incident
+        .regions
         .iter()
         .any(|previous| previous.region == region.region && previous.state == RegionState::Degraded)
 }

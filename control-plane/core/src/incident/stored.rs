@@ -91,7 +91,8 @@ impl Incident {
             .contains(&self.cause.as_deref().unwrap_or_default());
         let failed_regions = self.failed_regions();
         !failed_regions.is_empty()
-            && (is_partial || failed_regions.iter().all(|region| region.state != RegionState::Degraded))
+            && (is_partial
+                || failed_regions.iter().all(|region| region.state != RegionState::Degraded))
     }
 
     /// Returns proof that a region that failed has recovered, if there is any.

@@ -135,7 +135,8 @@ impl Detector {
 
         if let Some(split_index) = self.find_phase_change(config) {
             let new_phase_samples = self.slow.split_off(split_index);
-            let replaced_slowdown = self.end_slowdown(new_phase_samples[0].at, SlowdownEndReason::Replaced, config);
+            let replaced_slowdown =
+                self.end_slowdown(new_phase_samples[0].at, SlowdownEndReason::Replaced, config);
             (self.slow_since, self.slow) = (Some(new_phase_samples[0].at), new_phase_samples);
             return replaced_slowdown;
         }
@@ -164,7 +165,8 @@ impl Detector {
                 sample.phases.get(phase).map_or(0, |phase_us| phase_us - band.phases[phase]);
             10 * increase < sample.total - band.median
         };
-        (start_index > 0 && self.slow[start_index..].iter().all(is_slow_in_other_phase)).then_some(start_index)
+        (start_index > 0 && self.slow[start_index..].iter().all(is_slow_in_other_phase))
+            .then_some(start_index)
     }
 
     fn peak_band(&self, config: &DetectorConfig) -> Band {

@@ -7,8 +7,11 @@ use hyperverge_protocol::redaction::excerpt;
 pub(super) fn summarise(failure: &FailureDetails, max_chars: usize) -> Option<String> {
     let observed = failure.observed.as_ref()?;
     let context: String = failure.context.iter().map(ToString::to_string).collect();
-    let summary =
-        if context.is_empty() { describe_in_present_tense(observed) } else { format!("{context}{observed}") };
+    let summary = if context.is_empty() {
+        describe_in_present_tense(observed)
+    } else {
+        format!("{context}{observed}")
+    };
 
     match observed {
         Observed::FailedAddresses { .. } => Some(observed.to_string()),

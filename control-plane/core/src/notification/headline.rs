@@ -24,9 +24,8 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     // All resolutions use the same tag, because email integrations rely on it to close alerts. Put
     // the reason after the tag instead.
     let resolution = notice.resolution().filter(|resolution| !resolution.is_recovery());
-    let resolution_prefix = resolution
-        .map(|end| format!("{}: ", sanitise_line(&end.kind_label())))
-        .unwrap_or_default();
+    let resolution_prefix =
+        resolution.map(|end| format!("{}: ", sanitise_line(&end.kind_label()))).unwrap_or_default();
     format!("[{reminder_prefix}{}] {resolution_prefix}{topic}", status_tag(notice))
 }
 

@@ -105,9 +105,12 @@ pub struct DeliveryQueuePlan {
 
 /// Chooses which of one recipient's queued deliveries to send now. `rows` may be in any order.
 pub fn plan_next_delivery(rows: &[DeliveryQueueEntry], now: Timestamp) -> DeliveryQueuePlan {
-    let mut queued_rows: Vec<&DeliveryQueueEntry> = rows.iter().filter(|row| row.is_queued()).collect();
+    let mut queued_rows: Vec<&DeliveryQueueEntry> =
+        rows.iter().filter(|row| row.is_queued()).collect();
     queued_rows.sort_by_key(|row| row.event_number);
-    let Some((last_row, earlier_rows)) = queued_rows.split_last() else { return DeliveryQueuePlan::default() };
+    let Some((last_row, earlier_rows)) = queued_rows.split_last() else {
+        return DeliveryQueuePlan::default();
+    };
     if queued_rows.iter().any(|row| row.leased) {
         return DeliveryQueuePlan::default();
     }
@@ -115,11 +118,12 @@ pub fn plan_next_delivery(rows: &[DeliveryQueueEntry], now: Timestamp) -> Delive
     let can_collapse = last_row.kind == NoticeKind::Resolved
         && last_row.attempts == 0
         && earlier_rows.iter().all(|row| !row.outcome_unknown);
-    let (next_row, superseded_ids): (&DeliveryQueueEntry, Vec<DeliveryId>) = if can_collapse && last_row.next_at <= now {
-        (last_row, earlier_rows.iter().map(|row| row.id).collect())
-    } else {
-        (earlier_rows.first().unwrap_or(last_row), Vec::new())
-    };
+    let (next_row, superseded_ids): (&DeliveryQueueEntry, Vec<DeliveryId>) =
+        if can_collapse && last_row.next_at <= now {
+            (last_row, earlier_rows.iter().map(|row| row.id).collect())
+        } else {
+            (earlier_rows.first().unwrap_or(last_row), Vec::new())
+        };
     if next_row.next_at > now {
         return DeliveryQueuePlan::default();
     }
@@ -133,7 +137,11 @@ pub fn plan_next_delivery(rows: &[DeliveryQueueEntry], now: Timestamp) -> Delive
 
 /// Returns `true` if `next` is a recovery notification and the recipient never received the initial
 /// alert. This is only decided before the first attempt, so that retries have the same content.
-fn should_include_opening(next: &DeliveryQueueEntry, rows: &[DeliveryQueueEntry], superseded: &[DeliveryId]) -> bool {
+fn should_include_opening(
+    next: &DeliveryQueueEntry,
+    rows: &[DeliveryQueueEntry],
+    superseded: &[DeliveryId],
+) -> bool {
     // Treat a reminder like the initial alert, because after many reminders that alert is no longer
     // among the loaded rows.
     let mut alert_rows =
@@ -173,7 +181,8 @@ mod tests {
 
     #[test]
     fn undelivered_alert_is_merged_into_recovery_notification() {
-        let failed_delivery = DeliveryQueueEntry { attempts: 3, next_at: ts(60_000), ..alert_delivery() };
+        let failed_delivery =
+            DeliveryQueueEntry { attempts: 3, next_at: ts(60_000), ..alert_delivery() };
         for first in [alert_delivery(), failed_delivery] {
             let plan = plan_next_delivery(&[first.clone(), recovery_delivery()], ts(10));
             assert_eq!(plan.superseded_ids, [first.id]);
@@ -184,34 +193,64 @@ mod tests {
 
     #[test]
     fn alert_with_unknown_outcome_is_retried_before_recovery_notification() {
-        let unconfirmed_delivery =
-            DeliveryQueueEntry { attempts: 1, outcome_unknown: true, next_at: ts(60_000), ..alert_delivery() };
-        assert_eq!(plan_next_delivery(&[unconfirmed_delivery.clone(), recovery_delivery()], ts(10)), DeliveryQueuePlan::default());
-        let plan = plan_next_delivery(&[unconfirmed_delivery.clone(), recovery_delivery()], ts(60_000));
-        assert_eq!((plan.next_delivery, plan.superseded_ids.len()), (Some(unconfirmed_delivery.id), 0));
+        let unconfirmed_delivery = DeliveryQueueEntry {
+            attempts: 1,
+            outcome_unknown: true,
+            next_at: ts(60_000),
+            ..alert_delivery()
+        };
+        assert_eq!(
+            plan_next_delivery(&[unconfirmed_delivery.clone(), recovery_delivery()], ts(10)),
+            DeliveryQueuePlan::default()
+        );
+        let plan =
+            plan_next_delivery(&[unconfirmed_delivery.clone(), recovery_delivery()], ts(60_000));
+        assert_eq!(
+            (plan.next_delivery, plan.superseded_ids.len()),
+            (Some(unconfirmed_delivery.id), 0)
+        );
     }
 
     #[test]
     fn in_flight_delivery_blocks_later_deliveries() {
-        let in_flight_delivery = DeliveryQueueEntry { leased: true, attempts: 1, outcome_unknown: true, ..alert_delivery() };
-        assert_eq!(plan_next_delivery(&[in_flight_delivery, recovery_delivery()], ts(10)), DeliveryQueuePlan::default());
+        let in_flight_delivery = DeliveryQueueEntry {
+            leased: true,
+            attempts: 1,
+            outcome_unknown: true,
+            ..alert_delivery()
+        };
+        assert_eq!(
+            plan_next_delivery(&[in_flight_delivery, recovery_delivery()], ts(10)),
+            DeliveryQueuePlan::default()
+        );
     }
 
     #[test]
     fn dead_lettered_alert_is_merged_into_recovery_only_if_never_received() {
         for (outcome_unknown, included) in [(false, true), (true, false)] {
-            let dead_letter =
-                DeliveryQueueEntry { state: DeliveryState::Dead, attempts: 22, outcome_unknown, ..alert_delivery() };
+            let dead_letter = DeliveryQueueEntry {
+                state: DeliveryState::Dead,
+                attempts: 22,
+                outcome_unknown,
+                ..alert_delivery()
+            };
             let plan = plan_next_delivery(&[dead_letter, recovery_delivery()], ts(10));
-            assert_eq!((plan.next_delivery, plan.opening_included), (Some(recovery_delivery().id), included));
+            assert_eq!(
+                (plan.next_delivery, plan.opening_included),
+                (Some(recovery_delivery().id), included)
+            );
         }
     }
 
     #[test]
     fn resent_dead_letter_does_not_block_recovery_notification() {
-        let resent_delivery = DeliveryQueueEntry { replayed: true, next_at: ts(99_999), ..alert_delivery() };
+        let resent_delivery =
+            DeliveryQueueEntry { replayed: true, next_at: ts(99_999), ..alert_delivery() };
         let plan = plan_next_delivery(&[resent_delivery, recovery_delivery()], ts(10));
-        assert_eq!((plan.next_delivery, plan.superseded_ids.len()), (Some(recovery_delivery().id), 0));
+        assert_eq!(
+            (plan.next_delivery, plan.superseded_ids.len()),
+            (Some(recovery_delivery().id), 0)
+        );
     }
 
     fn arb_rows() -> impl Strategy<Value = Vec<DeliveryQueueEntry>> {
@@ -235,21 +274,25 @@ mod tests {
                 fields
                     .into_iter()
                     .enumerate()
-                    .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| DeliveryQueueEntry {
-                        state,
-                        attempts,
-                        next_at: ts(next_at),
-                        leased: leased && state == DeliveryState::Pending,
-                        outcome_unknown: unknown && attempts > 0,
-                        replayed,
-                        ..row(
-                            number(index),
-                            match index {
-                                0 => NoticeKind::Opened,
-                                _ if is_resolved && index + 1 == row_count => NoticeKind::Resolved,
-                                _ => NoticeKind::Widened,
-                            },
-                        )
+                    .map(|(index, (state, attempts, next_at, leased, unknown, replayed))| {
+                        DeliveryQueueEntry {
+                            state,
+                            attempts,
+                            next_at: ts(next_at),
+                            leased: leased && state == DeliveryState::Pending,
+                            outcome_unknown: unknown && attempts > 0,
+                            replayed,
+                            ..row(
+                                number(index),
+                                match index {
+                                    0 => NoticeKind::Opened,
+                                    _ if is_resolved && index + 1 == row_count => {
+                                        NoticeKind::Resolved
+                                    }
+                                    _ => NoticeKind::Widened,
+                                },
+                            )
+                        }
                     })
                     .collect()
             },

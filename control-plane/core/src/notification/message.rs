@@ -191,7 +191,9 @@ fn lead_sentence(notice: &Notice) -> String {
                 1 => "1 monitor was".to_owned(),
                 count => format!("{count} monitors were"),
             };
-            format!("{title}: {stopped_monitors_text} deleted or disabled, so the failure may go on{delay_note}")
+            format!(
+                "{title}: {stopped_monitors_text} deleted or disabled, so the failure may go on{delay_note}"
+            )
         }
         (Some(group), NoticeKind::Widened, _) => match describe_new_members(notice, group) {
             Some(update) => format!("{update}. {}", sanitise_line(&group.summary)),
@@ -282,8 +284,14 @@ fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let is_resolved = notice.kind == NoticeKind::Resolved;
 
     add_fact("What", Some(describe_target(notice)));
-    add_fact("Why", describe_cause(failure_notice(notice, opening)).filter(|_| notice.group.is_none()));
-    add_fact("Output", notice.output.as_deref().map(sanitise_line).filter(|output| !output.is_empty()));
+    add_fact(
+        "Why",
+        describe_cause(failure_notice(notice, opening)).filter(|_| notice.group.is_none()),
+    );
+    add_fact(
+        "Output",
+        notice.output.as_deref().map(sanitise_line).filter(|output| !output.is_empty()),
+    );
     add_fact("Since", Some(format_utc(since)));
     add_fact("Until", until.map(format_utc));
     add_fact("Lasted", format_downtime(notice));
@@ -296,13 +304,10 @@ fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     add_fact("Severity", Some(sanitise_line(&notice.severity)));
 
     let regions_without_data = notice.regions.iter().filter(|region| region.state == "unknown");
-    let remedy = regions_without_data.filter_map(|region| suggested_fix(region.reason.as_deref()?)).next();
+    let remedy =
+        regions_without_data.filter_map(|region| suggested_fix(region.reason.as_deref()?)).next();
     let remedy = remedy.or_else(|| {
-        notice
-            .cause
-            .as_deref()
-            .filter(|cause| *cause == TOO_FEW_REGIONS)
-            .and_then(super::reasons::suggested_fix)
+        notice.cause.as_deref().filter(|cause| *cause == TOO_FEW_REGIONS).and_then(suggested_fix)
     });
     add_fact(
         "To do",

@@ -38,7 +38,9 @@ mod template;
 pub use attempt::{AttemptResult, DeliveryUpdate, NextStep, plan_after_attempt};
 pub use channels::*;
 pub use labels::{ANY, LabelMismatch, Labels, check as check_labels, has_labels};
-pub use lane::{DeliveryState, DeliveryQueuePlan, DeliveryQueueEntry, UnknownDeliveryState, plan_next_delivery};
+pub use lane::{
+    DeliveryQueueEntry, DeliveryQueuePlan, DeliveryState, UnknownDeliveryState, plan_next_delivery,
+};
 pub use local_time::{localise_times, validate_time_zone};
 pub(crate) use message::sanitise_line;
 pub use message::{CurrentIncidentState, DeliveryContext, Fact, Link, Message, compose};

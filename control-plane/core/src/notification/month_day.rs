@@ -33,7 +33,8 @@ impl MonthDay {
     fn parse(text: &str) -> Option<Self> {
         let text = text.to_lowercase().replace('_', " ");
         let parse_ordinal = |word: &str| {
-            let named_ordinal = ORDINALS.iter().find(|(_, name)| *name == word).map(|(week, _)| *week);
+            let named_ordinal =
+                ORDINALS.iter().find(|(_, name)| *name == word).map(|(week, _)| *week);
             let digits =
                 ["st", "nd", "rd", "th", "."].iter().find_map(|suffix| word.strip_suffix(suffix));
             named_ordinal.or(digits.unwrap_or(word).parse().ok())

@@ -52,7 +52,8 @@ pub fn build_digest(notices: &[Notice]) -> Option<Notice> {
     let last_notice = notices.last()?;
     let mut latest_notices: Vec<&Notice> = latest_by_incident.into_values().collect();
     latest_notices.sort_by_key(|notice| (notice.kind == NoticeKind::Resolved, notice.started_at));
-    let resolved_count = latest_notices.iter().filter(|notice| notice.kind == NoticeKind::Resolved).count();
+    let resolved_count =
+        latest_notices.iter().filter(|notice| notice.kind == NoticeKind::Resolved).count();
     let lines = latest_notices.iter().take(MAX_NOTICE_MEMBERS).map(|notice| headline(notice, None));
     let open_notices = latest_notices.iter().filter(|notice| notice.kind != NoticeKind::Resolved);
     let severity = open_notices.filter_map(|notice| notice.severity.parse::<Severity>().ok()).max();

@@ -142,8 +142,10 @@ impl Recurrence {
         let from = now.max(requested.start);
         let zone = find_time_zone(&self.time_zone)?;
         let unbounded_schedule = Self { until: NEVER, ..self.clone() };
-        let occurrence =
-            unbounded_schedule.occurrences(requested, &(from..from + MAX_RECURRENCE_GAP)).into_iter().next();
+        let occurrence = unbounded_schedule
+            .occurrences(requested, &(from..from + MAX_RECURRENCE_GAP))
+            .into_iter()
+            .next();
         let occurrence = occurrence.filter(|occurrence| occurrence.start < self.until)?;
 
         let local_time = |at: Timestamp| {
@@ -194,7 +196,8 @@ impl Recurrence {
                 }
                 let end = to_timestamp(local_start.checked_add(duration).ok()?)?.min(self.until);
                 let start = to_timestamp(local_start)?;
-                if start >= first_occurrence.start && start < cutoff && end > range.start.max(start) {
+                if start >= first_occurrence.start && start < cutoff && end > range.start.max(start)
+                {
                     occurrences.push(start..end);
                 }
             }
@@ -224,7 +227,8 @@ mod tests {
 
     #[test]
     fn keeps_local_time_across_dst_change() {
-        let first_occurrence = parse_time("2026-10-18T02:00:00Z")..parse_time("2026-10-18T04:00:00Z");
+        let first_occurrence =
+            parse_time("2026-10-18T02:00:00Z")..parse_time("2026-10-18T04:00:00Z");
         let occurrences = sundays().occurrences(
             &first_occurrence,
             &(parse_time("2026-10-01T00:00:00Z")..parse_time("2026-11-02T00:00:00Z")),
@@ -247,16 +251,22 @@ mod tests {
 
     #[test]
     fn recurring_window_includes_current_occurrence_and_stops_at_end_date() {
-        let first_occurrence = parse_time("2026-06-05T20:00:00Z")..parse_time("2026-06-08T04:00:00Z");
+        let first_occurrence =
+            parse_time("2026-06-05T20:00:00Z")..parse_time("2026-06-08T04:00:00Z");
         let weekends = Recurrence {
             weekdays: vec![Day::Friday],
             until: parse_time("2026-06-13T00:00:00Z"),
             ..sundays()
         };
         let now = parse_time("2026-06-07T12:00:00Z");
-        assert_eq!(weekends.occurrences(&first_occurrence, &(now..now + ms(1))), std::slice::from_ref(&first_occurrence));
-        let later_occurrences = weekends.occurrences(&first_occurrence, &(parse_time("2026-06-09T00:00:00Z")..NEVER));
-        let last_occurrence = parse_time("2026-06-12T20:00:00Z")..parse_time("2026-06-13T00:00:00Z");
+        assert_eq!(
+            weekends.occurrences(&first_occurrence, &(now..now + ms(1))),
+            std::slice::from_ref(&first_occurrence)
+        );
+        let later_occurrences =
+            weekends.occurrences(&first_occurrence, &(parse_time("2026-06-09T00:00:00Z")..NEVER));
+        let last_occurrence =
+            parse_time("2026-06-12T20:00:00Z")..parse_time("2026-06-13T00:00:00Z");
         assert_eq!(later_occurrences, Vec::from([last_occurrence]));
     }
 
@@ -264,8 +274,11 @@ mod tests {
     fn invalid_schedule_reports_each_field() {
         let first_occurrence = ts(0)..ts(0) + MAX_OCCURRENCE_DURATION + ms(1);
         let invalid_schedule = Recurrence { time_zone: "Berlin".into(), until: ts(0), ..sundays() };
-        let fields: Vec<String> =
-            invalid_schedule.validate(&first_occurrence).into_iter().map(|error| error.field).collect();
+        let fields: Vec<String> = invalid_schedule
+            .validate(&first_occurrence)
+            .into_iter()
+            .map(|error| error.field)
+            .collect();
         assert_eq!(fields, ["repeats.time_zone", "ends_at", "repeats.until"]);
         assert!(invalid_schedule.occurrences(&first_occurrence, &(ts(0)..NEVER)).is_empty());
     }

@@ -252,7 +252,8 @@ pub fn select_recipients<'a>(
     incident: &IncidentAttributes,
 ) -> Recipients {
     let monitor_channels = if incident.is_low_priority() { &[] } else { notify };
-    let route_channels = matching_routes(routes, incident).into_iter().flat_map(|route| &route.channels);
+    let route_channels =
+        matching_routes(routes, incident).into_iter().flat_map(|route| &route.channels);
     let mut names: Vec<String> = Vec::new();
     for name in monitor_channels.iter().chain(route_channels) {
         if !names.contains(name) {

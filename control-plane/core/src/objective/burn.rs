@@ -34,7 +34,10 @@ impl BurnRule {
 
     pub(super) fn reason(self) -> String {
         let [long_window, short_window] = [self.window, self.short_window()].map(format_elapsed);
-        format!("the burn rates of the last {long_window} and {short_window} are above {}", self.threshold)
+        format!(
+            "the burn rates of the last {long_window} and {short_window} are above {}",
+            self.threshold
+        )
     }
 }
 
@@ -104,9 +107,11 @@ impl RecentHistory {
             let window = now - rule.window..now;
             // Don't page users again for an outage that they already know about, but do warn them
             // if outages keep recurring.
-            let has_repeated_outages = self.notified_outages.outages(window.clone()).nth(1).is_some();
+            let has_repeated_outages =
+                self.notified_outages.outages(window.clone()).nth(1).is_some();
             let include_notified = has_repeated_outages && rule.severity == Severity::Warning;
-            let timeline = if include_notified { &self.timeline } else { &self.without_notified_outages };
+            let timeline =
+                if include_notified { &self.timeline } else { &self.without_notified_outages };
 
             let mut slow_spans =
                 timeline.spans(window.clone()).filter(|span| span.1 == State::Degraded);

@@ -46,7 +46,13 @@ pub struct ObjectiveHistory {
 impl ObjectiveHistory {
     /// Computes one monitor's contribution to the SLO's history, up to `end`.
     pub fn from_member(spec: &ObjectiveSpec, member: MemberHistory, end: Timestamp) -> Self {
-        let MemberHistory { mut history, slow_timeline, included_periods, suppressed_periods, incidents } = member;
+        let MemberHistory {
+            mut history,
+            slow_timeline,
+            included_periods,
+            suppressed_periods,
+            incidents,
+        } = member;
         if spec.count_maintenance {
             history.maintenance.clear();
         }
@@ -62,12 +68,14 @@ impl ObjectiveHistory {
         // monitors decide the state.
         let corrections =
             Vec::from_iter(history.corrections.iter().map(|correction| correction.time.clone()));
-        let verdict_history = history.verdicts.overlay(&corrections, State::Unknown).restrict_to(&included_periods);
+        let verdict_history =
+            history.verdicts.overlay(&corrections, State::Unknown).restrict_to(&included_periods);
         let history_excluding = |excluded_periods: &[Range<Timestamp>]| {
             let timeline = verdict_history.overlay(excluded_periods, State::Unknown);
             RecentHistory {
                 without_notified_outages: timeline.overlay(&notified_periods, State::Unknown),
-                notified_outages: Timeline::from_ranges(&notified_periods, State::Down).restrict_to(&included_periods),
+                notified_outages: Timeline::from_ranges(&notified_periods, State::Down)
+                    .restrict_to(&included_periods),
                 timeline,
             }
         };
@@ -112,10 +120,16 @@ impl ObjectiveHistory {
     /// Merges several histories, taking the worst state at each point in time.
     pub fn merge_worst(histories: &[Self]) -> Self {
         Self {
-            corrected_timeline: Timeline::merge_worst(histories.iter().map(|part| &part.corrected_timeline)),
-            measured_timeline: Timeline::merge_worst(histories.iter().map(|part| &part.measured_timeline)),
+            corrected_timeline: Timeline::merge_worst(
+                histories.iter().map(|part| &part.corrected_timeline),
+            ),
+            measured_timeline: Timeline::merge_worst(
+                histories.iter().map(|part| &part.measured_timeline),
+            ),
             recent: RecentHistory::merge_worst(&histories.iter().map(|part| &part.recent)),
-            unsuppressed: RecentHistory::merge_worst(&histories.iter().map(|part| &part.unsuppressed)),
+            unsuppressed: RecentHistory::merge_worst(
+                &histories.iter().map(|part| &part.unsuppressed),
+            ),
             has_open_outage: histories.iter().any(|part| part.has_open_outage),
             failing_monitor_removed_at: histories
                 .iter()
@@ -132,7 +146,8 @@ fn removed_while_failing_at(verdict_history: &Timeline, end: Timestamp) -> Optio
     let (unchecked_period, _) = verdict_history
         .spans(end - TimeDelta::MILLISECOND..end)
         .find(|(_, state)| *state == State::Unchecked)?;
-    let mut final_spans = verdict_history.spans(unchecked_period.start - RECOVERY_PERIOD..unchecked_period.start);
+    let mut final_spans =
+        verdict_history.spans(unchecked_period.start - RECOVERY_PERIOD..unchecked_period.start);
     final_spans.any(|(_, state)| state > State::Up).then_some(unchecked_period.start)
 }
 
@@ -141,9 +156,13 @@ fn removed_while_failing_at(verdict_history: &Timeline, end: Timestamp) -> Optio
 fn to_slo_timeline(verdict_history: &Timeline, slow_timeline: Option<&Timeline>) -> Timeline {
     let verdict_history = verdict_history.replace_state(State::Degraded, State::Up);
     let Some(slow_timeline) = slow_timeline else { return verdict_history };
-    let combined = verdict_history.zip_with(slow_timeline, |verdict_state, latency_state| match verdict_state {
-        State::Up => latency_state.max(State::Unknown),
-        _ => verdict_state,
-    });
+    let combined =
+        verdict_history.zip_with(
+            slow_timeline,
+            |verdict_state, latency_state| match verdict_state {
+                State::Up => latency_state.max(State::Unknown),
+                _ => verdict_state,
+            },
+        );
     combined.mark_unresolved_outages()
 }

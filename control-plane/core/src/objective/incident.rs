@@ -19,8 +19,10 @@ const REASON: &str = "burn rates count the time that was bad by the quorum";
 /// Decides whether to open, update or resolve an SLO's incident. `exempt_channels` have already
 /// been notified of all of its downtime as outages.
 pub fn condition(
-    spec: &ObjectiveSpec, budget: &Budget,
-    history: &ObjectiveHistory, exempt_channels: &BTreeSet<ChannelId>,
+    spec: &ObjectiveSpec,
+    budget: &Budget,
+    history: &ObjectiveHistory,
+    exempt_channels: &BTreeSet<ChannelId>,
     open_incident: Option<&OpenIncident>,
     now: Timestamp,
 ) -> Condition {
@@ -43,7 +45,8 @@ pub fn condition(
         return failure.into();
     }
 
-    let Some(open_incident) = open_incident.filter(|_| history.unsuppressed.find_alert(spec.target, now).is_none())
+    let Some(open_incident) =
+        open_incident.filter(|_| history.unsuppressed.find_alert(spec.target, now).is_none())
     else {
         return Condition::Unchanged;
     };
@@ -77,7 +80,8 @@ pub fn condition(
 
 /// Closes the incident of an SLO that has been deleted.
 pub fn deleted_condition(name: &str, open_incident: Option<&OpenIncident>) -> Condition {
-    build_resolution(name, open_incident, "was deleted").resolve_without_recovery(IncidentCloseReason::Deleted)
+    build_resolution(name, open_incident, "was deleted")
+        .resolve_without_recovery(IncidentCloseReason::Deleted)
 }
 
 fn build_failure(spec: &ObjectiveSpec, budget: &Budget, alert: &BurnAlert) -> Failure {
@@ -122,7 +126,8 @@ fn describe_remaining_budget(budget: &Budget) -> String {
 }
 
 fn build_resolution(name: &str, open_incident: Option<&OpenIncident>, outcome: &str) -> Resolution {
-    let is_critical = open_incident.is_some_and(|incident| incident.details.stage == Severity::Critical as i64);
+    let is_critical =
+        open_incident.is_some_and(|incident| incident.details.stage == Severity::Critical as i64);
     Resolution {
         severity: if is_critical { Severity::Critical } else { Severity::Warning },
         ..Resolution::for_warning(format!("the objective {name} {outcome}"), REASON)

@@ -88,7 +88,9 @@ impl SlowRule {
                 changes.push((streak[0].due_at, State::Up));
                 let slow_checks = || streak.iter().filter(is_slow);
                 let state = |first_slow_check: &Timing| match slow_checks().count() {
-                    count if count >= self.policy_at(first_slow_check.due_at).min_streak_len() => State::Down,
+                    count if count >= self.policy_at(first_slow_check.due_at).min_streak_len() => {
+                        State::Down
+                    }
                     // Ignore a slow first check, because it includes the DNS lookup and connection
                     // setup.
                     _ if first_slow_check.due_at == run[0].due_at => State::Up,
@@ -108,18 +110,21 @@ impl SlowRule {
 
     /// Combines the regions' timelines into the monitor's timeline for `range`.
     pub fn monitor_timeline(&self, regions: Vec<Timeline>, range: &Range<Timestamp>) -> Timeline {
-        let block_indices =
-            range.start.div_euclid(RANKING_PERIOD)..=(range.end - TimeDelta::MILLISECOND).div_euclid(RANKING_PERIOD);
+        let block_indices = range.start.div_euclid(RANKING_PERIOD)
+            ..=(range.end - TimeDelta::MILLISECOND).div_euclid(RANKING_PERIOD);
         let blocks = block_indices
             .map(|index| Timestamp::UNIX_EPOCH + index * RANKING_PERIOD)
             .map(|start| intersection(&(start..start + RANKING_PERIOD), range));
         let isolated_periods =
             Vec::from_iter(blocks.flat_map(|block| self.isolated_slow_periods(&regions, block)));
         let isolated_timeline = Timeline::from_ranges(&isolated_periods, State::Degraded);
-        self.sustained_slow_periods(regions).zip_with(&isolated_timeline, |state, isolated_state| match state {
-            State::Up => state.max(isolated_state),
-            _ => state,
-        })
+        self.sustained_slow_periods(regions).zip_with(
+            &isolated_timeline,
+            |state, isolated_state| match state {
+                State::Up => state.max(isolated_state),
+                _ => state,
+            },
+        )
     }
 
     /// Returns the periods within `block` in which isolated slow checks count against the SLO.

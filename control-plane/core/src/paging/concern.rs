@@ -11,8 +11,8 @@
 
 use super::cause::{self, started_together};
 use super::{
-    Candidate, Cause, DismissedNotifications, GroupJoin, GroupRef, Input, Plan, PlannedAnnouncement,
-    PlannedGroup, SuppressedNotifications,
+    Candidate, Cause, DismissedNotifications, GroupJoin, GroupRef, Input, Plan,
+    PlannedAnnouncement, PlannedGroup, SuppressedNotifications,
 };
 use crate::ids::IncidentId;
 use crate::time::Timestamp;
@@ -136,7 +136,8 @@ impl<'a> EvidenceSelector<'a> {
     /// Returns the incidents that were failing together when `new_group` was planned at `now`.
     pub fn group_evidence(&self, new_group: &PlannedGroup, now: Timestamp) -> GroupEvidence {
         let ids: BTreeSet<IncidentId> = new_group.member_ids().collect();
-        let same_cause_indices = self.by_cause.get(&new_group.cause).map(Vec::as_slice).unwrap_or_default();
+        let same_cause_indices =
+            self.by_cause.get(&new_group.cause).map(Vec::as_slice).unwrap_or_default();
         let candidate = |position: &usize| &self.input.candidates[*position];
         let is_notified = |candidate: &Candidate| {
             candidate.paged && !candidate.resolved && candidate.pending.is_empty()
@@ -193,7 +194,8 @@ impl<'a> EvidenceSelector<'a> {
         let mut selected_indices = &incident_and_parents | &group.required_members;
         let extra_members = group.members.iter().take(limit.saturating_sub(selected_indices.len()));
         selected_indices.extend(extra_members);
-        let omitted_count = group.member_set.len() - selected_indices.intersection(&group.member_set).count();
+        let omitted_count =
+            group.member_set.len() - selected_indices.intersection(&group.member_set).count();
 
         let mut subset = self.build_subset(selected_indices);
         if let Some(count) = subset.population.get_mut(&group.cause) {
@@ -206,8 +208,10 @@ impl<'a> EvidenceSelector<'a> {
     }
 
     fn build_subset(&self, selected_indices: BTreeSet<usize>) -> Input {
-        let candidates: Vec<_> =
-            selected_indices.iter().map(|position| self.input.candidates[*position].clone()).collect();
+        let candidates: Vec<_> = selected_indices
+            .iter()
+            .map(|position| self.input.candidates[*position].clone())
+            .collect();
         let causes: BTreeSet<_> = candidates.iter().flat_map(cause::possible_causes).collect();
         let groups = self.input.groups.iter().filter(|group| {
             causes.contains(&group.cause)
@@ -244,7 +248,8 @@ impl<'a> EvidenceSelector<'a> {
                 for cause in cause::possible_causes(candidate) {
                     let same_cause_indices =
                         self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
-                    let is_likely = cause::is_likely_cause(self.input, &cause, same_cause_indices.len());
+                    let is_likely =
+                        cause::is_likely_cause(self.input, &cause, same_cause_indices.len());
                     if visited_causes.insert(cause) && is_likely {
                         neighbours.extend(same_cause_indices);
                     }
@@ -275,7 +280,9 @@ impl Plan {
                     || new_group.members.iter().chain(&new_group.suppressed).any(predicate)
             }),
             joins: filtered(&self.joins, |join| predicate(&join.incident_id)),
-            announcements: filtered(&self.announcements, |announcement| predicate(&announcement.incident_id)),
+            announcements: filtered(&self.announcements, |announcement| {
+                predicate(&announcement.incident_id)
+            }),
             dismissals: filtered(&self.dismissals, |dismissal| predicate(&dismissal.incident_id)),
             suppressions: filtered(&self.suppressions, |suppression| {
                 predicate(&suppression.incident_id)
@@ -297,8 +304,10 @@ impl Plan {
 
         // Incidents that are suppressed because they depend on a new group's member also count as
         // joining that group.
-        let dependant_memberships = self.new_groups.iter().flat_map(PlannedGroup::dependant_memberships);
-        let joins: Vec<GroupJoin> = self.joins.iter().cloned().chain(dependant_memberships).collect();
+        let dependant_memberships =
+            self.new_groups.iter().flat_map(PlannedGroup::dependant_memberships);
+        let joins: Vec<GroupJoin> =
+            self.joins.iter().cloned().chain(dependant_memberships).collect();
         let contains_group = |expected: &PlannedGroup| {
             let has_same_lead = |actual: &PlannedGroup| {
                 truncated
@@ -329,8 +338,14 @@ impl PlannedAnnouncement {
     /// Returns `true` if both describe the same announcement. The group is ignored, because older
     /// versions set it in more cases.
     fn is_equivalent(&self, other: &Self) -> bool {
-        let key =
-            |announcement: &Self| (announcement.incident_id, announcement.event_number, announcement.kind, announcement.opening_included);
+        let key = |announcement: &Self| {
+            (
+                announcement.incident_id,
+                announcement.event_number,
+                announcement.kind,
+                announcement.opening_included,
+            )
+        };
         key(self) == key(other) && self.is_low_priority == other.is_low_priority
     }
 }
@@ -345,7 +360,8 @@ impl DismissedNotifications {
 impl SuppressedNotifications {
     /// Returns `true` if both describe the same suppression, ignoring the explanation text.
     fn is_equivalent(&self, other: &Self) -> bool {
-        let key = |suppression: &Self| (suppression.incident_id, suppression.until, suppression.reason);
+        let key =
+            |suppression: &Self| (suppression.incident_id, suppression.until, suppression.reason);
         key(self) == key(other) && self.events == other.events
     }
 }

@@ -2,7 +2,8 @@
 //! updates to pending notifications.
 
 use super::changes::{
-    PagingChanges, PostponedNotification, ProcessedNotification, Settlement, SuppressedNotice, TimelineNote,
+    PagingChanges, PostponedNotification, ProcessedNotification, Settlement, SuppressedNotice,
+    TimelineNote,
 };
 use super::group::StoredGroup;
 use super::{
@@ -138,13 +139,22 @@ impl ChangesBuilder<'_> {
             NoticeKind::Resolved => "included in the notification that it is over",
             _ => "included in an earlier notification",
         };
-        self.mark_processed(incident_id, &announcement.merged_events, merged_outcome, Settlement::Folded);
+        self.mark_processed(
+            incident_id,
+            &announcement.merged_events,
+            merged_outcome,
+            Settlement::Folded,
+        );
     }
 
-    fn announce_new_incident(&mut self, announcement: &PlannedAnnouncement) -> (Settlement, &'static str) {
+    fn announce_new_incident(
+        &mut self,
+        announcement: &PlannedAnnouncement,
+    ) -> (Settlement, &'static str) {
         let PlannedAnnouncement { incident_id, kind, .. } = *announcement;
         let evidence = self.announcement_evidence(incident_id);
-        let Some(explanation) = self.announce(incident_id, announcement.is_low_priority, None) else {
+        let Some(explanation) = self.announce(incident_id, announcement.is_low_priority, None)
+        else {
             self.changes.evidence.insert(incident_id, evidence);
             return (Settlement::Sent, "queued for delivery");
         };
@@ -194,7 +204,8 @@ impl ChangesBuilder<'_> {
             let notifications =
                 self.candidates.get(&dismissal.incident_id).map(|candidate| &candidate.pending);
             let dropped_notification = notifications.into_iter().flatten().find(|notification| {
-                dismissal.events.contains(&notification.event_number) && notification.kind != NoticeKind::Resolved
+                dismissal.events.contains(&notification.event_number)
+                    && notification.kind != NoticeKind::Resolved
             });
             if let Some(kind) = dropped_notification.map(|notification| notification.kind) {
                 let subplan = Plan { dismissals: vec![dismissal.clone()], ..Plan::default() };
@@ -213,7 +224,12 @@ impl ChangesBuilder<'_> {
             }
 
             self.request_reconcile_if_announced(dismissal.incident_id);
-            self.mark_processed(dismissal.incident_id, &dismissal.events, explanation, Settlement::Folded);
+            self.mark_processed(
+                dismissal.incident_id,
+                &dismissal.events,
+                explanation,
+                Settlement::Folded,
+            );
         }
     }
 
@@ -231,11 +247,13 @@ impl ChangesBuilder<'_> {
 
         for suppression in &self.plan.suppressions {
             let incident_id = suppression.incident_id;
-            self.changes.postponed_notifications.extend(suppression.events.iter().map(|event| PostponedNotification {
-                incident_id,
-                event_number: *event,
-                due_at: suppression.until,
-                reason: suppression.explanation.clone(),
+            self.changes.postponed_notifications.extend(suppression.events.iter().map(|event| {
+                PostponedNotification {
+                    incident_id,
+                    event_number: *event,
+                    due_at: suppression.until,
+                    reason: suppression.explanation.clone(),
+                }
             }));
 
             let has_same_reason = |event: &i64| {
@@ -257,7 +275,8 @@ impl ChangesBuilder<'_> {
                 evidence,
             );
 
-            let notifications = self.candidates.get(&incident_id).map(|candidate| &candidate.pending);
+            let notifications =
+                self.candidates.get(&incident_id).map(|candidate| &candidate.pending);
             let pending_notifications = notifications.into_iter().flatten();
             let kinds = pending_notifications
                 .filter(|notification| suppression.events.contains(&notification.event_number))
@@ -288,11 +307,13 @@ impl ChangesBuilder<'_> {
         outcome: &str,
         settlement: Settlement,
     ) {
-        self.changes.processed_notifications.extend(events.iter().map(|event| ProcessedNotification {
-            incident_id,
-            event_number: *event,
-            outcome: outcome.to_owned(),
-            settlement,
+        self.changes.processed_notifications.extend(events.iter().map(|event| {
+            ProcessedNotification {
+                incident_id,
+                event_number: *event,
+                outcome: outcome.to_owned(),
+                settlement,
+            }
         }));
     }
 }

@@ -23,7 +23,8 @@ impl ChangesBuilder<'_> {
         if !self.context.include_evidence {
             return json!({});
         }
-        let (input, omitted_count) = self.selector.select(incident_id, scope, MAX_EVIDENCE_CANDIDATES);
+        let (input, omitted_count) =
+            self.selector.select(incident_id, scope, MAX_EVIDENCE_CANDIDATES);
         self.evidence_json(&input, omitted_count, subplan)
     }
 
@@ -33,7 +34,8 @@ impl ChangesBuilder<'_> {
         if !self.context.include_evidence {
             return json!({});
         }
-        let (input, omitted_count) = if self.group_wait_candidate_count < MAX_GROUP_WAIT_CANDIDATES {
+        let (input, omitted_count) = if self.group_wait_candidate_count < MAX_GROUP_WAIT_CANDIDATES
+        {
             self.selector.select(incident_id, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES)
         } else {
             self.selector.select_parents_only(incident_id, MAX_EVIDENCE_CANDIDATES)

@@ -15,8 +15,11 @@ impl ChangesBuilder<'_> {
     ) {
         let members: Vec<&Candidate> =
             planned_group.member_ids().filter_map(|id| self.candidates.get(&id)).copied().collect();
-        let previous_id =
-            self.context.previous_groups.get(&(planned_group.lead, planned_group.is_low_priority)).copied();
+        let previous_id = self
+            .context
+            .previous_groups
+            .get(&(planned_group.lead, planned_group.is_low_priority))
+            .copied();
         let group = StoredGroup {
             // Reopen the earlier group that had the same primary incident, if there is one.
             id: previous_id.unwrap_or_else(new_id),
@@ -40,12 +43,19 @@ impl ChangesBuilder<'_> {
         };
 
         self.changes.new_groups.insert(planned_group.lead, group.clone());
-        let incidents = planned_group.suppressed.iter().copied().chain([planned_group.lead]).collect();
+        let incidents =
+            planned_group.suppressed.iter().copied().chain([planned_group.lead]).collect();
         self.changes.memberships.push(Membership { group: group.id, incidents });
-        self.group_evidence.insert(planned_group.lead, self.selector.group_evidence(planned_group, self.now));
+        self.group_evidence
+            .insert(planned_group.lead, self.selector.group_evidence(planned_group, self.now));
         self.groups.insert(group.id, group);
 
-        if self.plan.announcements.iter().all(|announcement| announcement.incident_id != planned_group.lead) {
+        if self
+            .plan
+            .announcements
+            .iter()
+            .all(|announcement| announcement.incident_id != planned_group.lead)
+        {
             let summary = format!("Leads a group: {}", planned_group.summary);
             let evidence = self.announcement_evidence(planned_group.lead);
             self.add_timeline_note(planned_group.lead, "grouped", summary, evidence);

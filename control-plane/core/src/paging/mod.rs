@@ -57,8 +57,8 @@ pub use alerts::{
 };
 pub use cause::{Cause, CauseKind, shared_causes};
 pub use changes::{
-    Membership, PagingChanges, PostponedNotification, ProcessedNotification, Settlement, SuppressedNotice,
-    TimelineNote,
+    Membership, PagingChanges, PostponedNotification, ProcessedNotification, Settlement,
+    SuppressedNotice, TimelineNote,
 };
 pub use concern::{EvidenceScope, EvidenceSelector, GroupEvidence, SuppressionReason};
 pub use decide::{DecisionContext, changes_from_plan};
@@ -238,7 +238,7 @@ pub struct Group {
     /// Number of open incidents in the group, excluding those that are only included because they
     /// depend on a member.
     #[serde(rename = "unresolved")]
-pub unresolved_count: u32,
+    pub unresolved_count: u32,
     /// The severity shared by the group's members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,

@@ -75,12 +75,19 @@ pub(super) struct DependencyGraph<'a>(BTreeMap<&'a str, &'a Candidate>);
 
 impl<'a> DependencyGraph<'a> {
     pub(super) fn new(candidates: &'a [Candidate]) -> Self {
-        let mut open_candidates: Vec<_> = candidates.iter().filter(|candidate| !candidate.resolved).collect();
+        let mut open_candidates: Vec<_> =
+            candidates.iter().filter(|candidate| !candidate.resolved).collect();
         // Sort outages last, so that they replace warnings for the same monitor in the map.
         open_candidates.sort_by_key(|candidate| {
-            candidate.paged || candidate.pending.iter().any(|notification| !notification.is_low_priority)
+            candidate.paged
+                || candidate.pending.iter().any(|notification| !notification.is_low_priority)
         });
-        Self(open_candidates.into_iter().map(|candidate| (candidate.name.as_str(), candidate)).collect())
+        Self(
+            open_candidates
+                .into_iter()
+                .map(|candidate| (candidate.name.as_str(), candidate))
+                .collect(),
+        )
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&'a Candidate> {

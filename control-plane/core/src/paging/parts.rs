@@ -62,7 +62,10 @@ impl DeferredBatches {
             .values()
             .filter(|candidate| candidate.resolved && is_resolution_pending(candidate, now));
         let waiting_ids = waiting_candidates.map(|candidate| candidate.incident_id);
-        Self { excluded_ids: batches.iter().flatten().copied().chain(waiting_ids).collect(), batches }
+        Self {
+            excluded_ids: batches.iter().flatten().copied().chain(waiting_ids).collect(),
+            batches,
+        }
     }
 
     /// Returns the input and plan for the first transaction. A group stays open if any of its
@@ -86,16 +89,18 @@ fn deferrable_by_group(
     independent_candidates: &BTreeMap<IncidentId, &Candidate>,
 ) -> BTreeMap<Option<GroupId>, Vec<IncidentId>> {
     let mut group_by_incident = BTreeMap::new();
-    let updates = plan
-        .announcements
-        .iter()
-        .filter(|announcement| announcement.kind != NoticeKind::Opened && !announcement.opening_included);
+    let updates = plan.announcements.iter().filter(|announcement| {
+        announcement.kind != NoticeKind::Opened && !announcement.opening_included
+    });
     for id in updates
         .map(|decision| decision.incident_id)
         .chain(plan.dismissals.iter().map(|decision| decision.incident_id))
     {
-        group_by_incident
-            .extend(independent_candidates.get(&id).and_then(|candidate| Some((id, Some(candidate.group?)))));
+        group_by_incident.extend(
+            independent_candidates
+                .get(&id)
+                .and_then(|candidate| Some((id, Some(candidate.group?)))),
+        );
     }
 
     for suppression in plan
@@ -110,7 +115,9 @@ fn deferrable_by_group(
 
     for join in &plan.joins {
         if let GroupRef::Existing(group) = join.group
-            && independent_candidates.get(&join.incident_id).is_some_and(|candidate| !candidate.resolved)
+            && independent_candidates
+                .get(&join.incident_id)
+                .is_some_and(|candidate| !candidate.resolved)
         {
             group_by_incident.insert(join.incident_id, Some(group));
         }

@@ -50,7 +50,8 @@ impl RecipientResolver {
     ) -> Vec<ChannelId> {
         let attributes = snapshot.routing_attributes(incident);
         let is_channel = incident.subject_kind == SubjectKind::Channel;
-        if let Some(affected) = snapshot.affected_monitors.get(&incident.id).filter(|_| !is_channel) {
+        if let Some(affected) = snapshot.affected_monitors.get(&incident.id).filter(|_| !is_channel)
+        {
             return self.channels_for_platform_incident(&attributes, affected);
         }
         let channels = self.resolve(snapshot.configured_channels(incident), &attributes);

@@ -169,16 +169,19 @@ impl ParentFacts {
 impl PagingSnapshot {
     /// Builds the planner's input, leaving [`Input::population`] empty.
     pub fn planner_input(&self, now: Timestamp) -> Input {
-        let mut notifications_by_incident: BTreeMap<IncidentId, Vec<PendingNotification>> = BTreeMap::new();
+        let mut notifications_by_incident: BTreeMap<IncidentId, Vec<PendingNotification>> =
+            BTreeMap::new();
         for notification in &self.pending_notifications {
             let PendingNotification { due_at, .. } = notification.pending;
             let due_at = if due_at - now > MAX_NOTIFICATION_DELAY { now } else { due_at };
-            let incident_notifications = notifications_by_incident.entry(notification.incident_id).or_default();
+            let incident_notifications =
+                notifications_by_incident.entry(notification.incident_id).or_default();
             incident_notifications.push(PendingNotification { due_at, ..notification.pending });
         }
 
-        let delayed_for_grouping = (self.pending_notifications.iter())
-            .filter(|notification| notification.suppression_reason.as_deref() == Some(WARNING_DELAY_REASON));
+        let delayed_for_grouping = (self.pending_notifications.iter()).filter(|notification| {
+            notification.suppression_reason.as_deref() == Some(WARNING_DELAY_REASON)
+        });
         let delayed_for_grouping: BTreeSet<IncidentId> =
             delayed_for_grouping.map(|notification| notification.incident_id).collect();
         let has_pending_notifications =
@@ -186,7 +189,8 @@ impl PagingSnapshot {
 
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
-            let mut notifications = notifications_by_incident.remove(&incident.id).unwrap_or_default();
+            let mut notifications =
+                notifications_by_incident.remove(&incident.id).unwrap_or_default();
             notifications.sort_by_key(|notification| notification.event_number);
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
             if is_down || !notifications.is_empty() || is_recent_warning(incident, now) {
@@ -257,7 +261,8 @@ impl PagingSnapshot {
             state: self.parents.get(name).map_or(ParentState::Unknown, ParentFacts::state),
         });
         let attributes = self.routing_attributes(incident);
-        let is_outage = incident.paged || notifications.iter().any(|notification| !notification.is_low_priority);
+        let is_outage = incident.paged
+            || notifications.iter().any(|notification| !notification.is_low_priority);
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
 
         // Match suppressions at the time of the failure, so that a silence starting after an outage
@@ -337,7 +342,8 @@ impl PagingSnapshot {
     /// Returns `true` if the monitor has no data only because regions are offline, which is
     /// reported by the regions' own incidents.
     fn is_covered_by_region_alert(&self, incident: &Incident) -> bool {
-        let mut regions_without_data = incident.regions.iter().filter(|region| region.state == "unknown");
+        let mut regions_without_data =
+            incident.regions.iter().filter(|region| region.state == "unknown");
         incident.monitor_id().is_some()
             && Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData
             && incident.cause.as_deref() != Some(TOO_FEW_REGIONS)

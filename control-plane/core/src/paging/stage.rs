@@ -118,7 +118,8 @@ pub(super) fn next_step<'a>(
     }
 
     // Certificate incidents and subjects other than monitors can escalate without a quorum.
-    match find_notification(NoticeKind::Widened, true).filter(|escalation| escalation.due_at <= now) {
+    match find_notification(NoticeKind::Widened, true).filter(|escalation| escalation.due_at <= now)
+    {
         Some(escalation) => {
             delay_for_suppression(candidate, now).unwrap_or(NotificationStep::Escalate {
                 event_number: escalation.event_number,

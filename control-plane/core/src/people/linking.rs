@@ -120,15 +120,40 @@ mod tests {
                 LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT },
                 keeps_role(Role::Owner),
             ),
-            (&claim_true, &dev_groups, LocalAccount { has_second_factor: true, ..LOCAL_ACCOUNT }, not_linked),
+            (
+                &claim_true,
+                &dev_groups,
+                LocalAccount { has_second_factor: true, ..LOCAL_ACCOUNT },
+                not_linked,
+            ),
             (&claim_absent, &dev_groups, LOCAL_ACCOUNT, not_linked),
             (&claim_absent, &dev_groups, LEGACY_ACCOUNT, editor),
             (&claim_false, &dev_groups, LEGACY_ACCOUNT, not_linked),
-            (&claim_absent, &dev_groups, LocalAccount { link_until: Some(NOW), ..LOCAL_ACCOUNT }, not_linked),
-            (&claim_absent, &dev_groups, LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT }, not_linked),
-            (&claim_absent, &dev_groups, LocalAccount { has_second_factor: true, ..LEGACY_ACCOUNT }, not_linked),
+            (
+                &claim_absent,
+                &dev_groups,
+                LocalAccount { link_until: Some(NOW), ..LOCAL_ACCOUNT },
+                not_linked,
+            ),
+            (
+                &claim_absent,
+                &dev_groups,
+                LocalAccount { role: Role::Owner, ..LEGACY_ACCOUNT },
+                not_linked,
+            ),
+            (
+                &claim_absent,
+                &dev_groups,
+                LocalAccount { has_second_factor: true, ..LEGACY_ACCOUNT },
+                not_linked,
+            ),
             (&claim_true, &claim_absent, LEGACY_ACCOUNT, Revoke(no_role)),
-            (&claim_true, &other_groups, LocalAccount { had_password: true, ..LEGACY_ACCOUNT }, Deny(no_role)),
+            (
+                &claim_true,
+                &other_groups,
+                LocalAccount { had_password: true, ..LEGACY_ACCOUNT },
+                Deny(no_role),
+            ),
         ] {
             let raw_claims =
                 json!({ "email": "a@example.com", "email_verified": verified, "groups": groups });

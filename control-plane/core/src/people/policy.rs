@@ -51,8 +51,13 @@ pub enum AccessDecision {
 
 impl AccessPolicy {
     /// Evaluates a user's claims. `current_membership` is `None` if the user has no account.
-    pub fn evaluate(&self, claims: &Claims, current_membership: Option<Membership>) -> AccessDecision {
-        if let Some(owner) = current_membership.filter(|membership| membership.role == Role::Owner) {
+    pub fn evaluate(
+        &self,
+        claims: &Claims,
+        current_membership: Option<Membership>,
+    ) -> AccessDecision {
+        if let Some(owner) = current_membership.filter(|membership| membership.role == Role::Owner)
+        {
             return AccessDecision::Allow(owner);
         }
 
@@ -147,7 +152,12 @@ mod tests {
             (None, json!({}), Some(group(Owner)), Allow(group(Owner))),
             (Some(Viewer), json!({}), Some(group(Admin)), Allow(default(Viewer))),
             (Some(Viewer), json!({}), Some(manual(Editor)), Allow(manual(Editor))),
-            (Some(Viewer), too_many_groups_claims.clone(), Some(group(Admin)), Deny(DenialReason::TooManyGroups)),
+            (
+                Some(Viewer),
+                too_many_groups_claims.clone(),
+                Some(group(Admin)),
+                Deny(DenialReason::TooManyGroups),
+            ),
             (None, too_many_groups_claims, None, Deny(DenialReason::TooManyGroups)),
         ] {
             let policy = AccessPolicy {

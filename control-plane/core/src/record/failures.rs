@@ -57,7 +57,8 @@ impl FailureFinder {
 /// Returns repairs that bring forward the end times of resolved incidents that never reached the
 /// quorum.
 pub fn end_time_repairs(
-    failures: &[RegionFailure], outages: &[Outage],
+    failures: &[RegionFailure],
+    outages: &[Outage],
     incidents: &[ExistingIncident],
     window: &Window,
     cause: RecomputeCause,

@@ -4,7 +4,7 @@ use super::Outage;
 use super::region::{TransitionsByRegion, transitions_until};
 use super::window::interval;
 use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
-use crate::recovery::{IncidentCloseReason, FailedRegion, Proof, ResolutionOutcome};
+use crate::recovery::{FailedRegion, IncidentCloseReason, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -36,7 +36,11 @@ impl<'a> OutageFinder<'a> {
 
     /// Processes an evaluation that takes effect at time `at`. Pass `None` while the monitor isn't
     /// being checked.
-    pub(super) fn observe(&mut self, current_state: Option<(&MonitorSpec, Evaluation)>, at: Timestamp) {
+    pub(super) fn observe(
+        &mut self,
+        current_state: Option<(&MonitorSpec, Evaluation)>,
+        at: Timestamp,
+    ) {
         self.has_recovered |= self.resolves_at.is_some_and(|resolves_at| resolves_at <= at);
         let healthy_state = current_state
             .as_ref()
@@ -46,13 +50,15 @@ impl<'a> OutageFinder<'a> {
         });
 
         let is_up = |region: &RegionView| region.state == RegionState::Up;
-        let is_all_up = healthy_state.is_some_and(|(_, evaluation)| evaluation.regions.iter().all(is_up));
+        let is_all_up =
+            healthy_state.is_some_and(|(_, evaluation)| evaluation.regions.iter().all(is_up));
         if is_all_up && let Some(last_outage) = self.outages.last_mut() {
             last_outage.all_up_at.get_or_insert(at);
         }
 
-        let is_down =
-            current_state.as_ref().is_some_and(|(_, evaluation)| evaluation.verdict == Verdict::Down);
+        let is_down = current_state
+            .as_ref()
+            .is_some_and(|(_, evaluation)| evaluation.verdict == Verdict::Down);
         self.down_until = (!is_down).then(|| self.down_until.unwrap_or(at));
         if let Some((_, evaluation)) = current_state.as_ref().filter(|_| is_down) {
             self.failed_regions =
@@ -73,10 +79,11 @@ impl<'a> OutageFinder<'a> {
                 });
             }
             (Some(outage), Some((_, evaluation))) if evaluation.verdict == Verdict::Down => {
-                outage.worst_evaluation =
-                    std::cmp::max_by_key(evaluation, outage.worst_evaluation.clone(), |candidate| {
-                        candidate.down
-                    });
+                outage.worst_evaluation = std::cmp::max_by_key(
+                    evaluation,
+                    outage.worst_evaluation.clone(),
+                    |candidate| candidate.down,
+                );
             }
             (Some(outage), Some((spec, evaluation)))
                 if !may_be_down(outage, &evaluation, self.states, at) =>

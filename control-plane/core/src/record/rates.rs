@@ -66,7 +66,9 @@ impl FailureRateTimeline {
             recent_checks.expire(Some(rule), at);
             recent_checks.record(region_id, check, rule);
             rates.update_rate(&recent_checks, at);
-            checks.keys().for_each(|id| rates.update_outage(*id, recent_checks.outage_since(*id), at));
+            checks
+                .keys()
+                .for_each(|id| rates.update_outage(*id, recent_checks.outage_since(*id), at));
         }
         rates
     }
@@ -74,10 +76,11 @@ impl FailureRateTimeline {
     fn update_rate(&mut self, recent_checks: &RecentChecks, at: Timestamp) {
         let previous_rate = self.changes.last().and_then(|(_, rate)| rate.as_ref());
         let current_rate = recent_checks.active_rate();
-        let is_unchanged =
-            current_rate == previous_rate.map(|rate| (&rate.affected_regions, rate.state, rate.since));
+        let is_unchanged = current_rate
+            == previous_rate.map(|rate| (&rate.affected_regions, rate.state, rate.since));
         if is_unchanged
-            && previous_rate.is_none_or(|rate| rate.undecided_regions == recent_checks.undecided_regions())
+            && previous_rate
+                .is_none_or(|rate| rate.undecided_regions == recent_checks.undecided_regions())
         {
             return;
         }
@@ -188,6 +191,7 @@ pub fn may_have_failure_rate(
 
     let is_enabled =
         history.revisions.iter().any(|revision| revision.spec.policy.failure_rate.0.is_some());
-    let is_degraded = stored_verdicts.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));
+    let is_degraded =
+        stored_verdicts.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));
     is_enabled && (is_degraded || checks_by_region.values_mut().any(is_intermittent))
 }

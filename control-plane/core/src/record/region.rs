@@ -155,12 +155,14 @@ pub(super) fn compute_transitions(
 /// the monitor has since been paused, given another target or removed from the region.
 pub(super) fn effective_revision(
     history: &History,
-    region_id: RegionId, revision_number: i64,
+    region_id: RegionId,
+    revision_number: i64,
     at: Timestamp,
 ) -> Option<&Revision> {
     let checked_revision = history.revision(revision_number)?;
     let latest_revision = history.revisions.iter().rfind(|revision| revision.created_at <= at);
-    let Some(newer_revision) = latest_revision.filter(|revision| revision.number > revision_number) else {
+    let Some(newer_revision) = latest_revision.filter(|revision| revision.number > revision_number)
+    else {
         return Some(checked_revision);
     };
 
@@ -170,7 +172,8 @@ pub(super) fn effective_revision(
     let has_region =
         spec.runs_in_all_regions() || listed_regions.any(|region| region.id == region_id);
     let is_running = !newer_revision.deleted && spec.enabled;
-    (is_running && has_region && spec.has_same_target(&checked_revision.spec)).then_some(newer_revision)
+    (is_running && has_region && spec.has_same_target(&checked_revision.spec))
+        .then_some(newer_revision)
 }
 
 /// Reason code for a failure that is ignored because its agent was considered unreliable.
@@ -209,8 +212,10 @@ impl<'a> RegionTimeline<'a> {
         let mut previous_check = None;
         if let Some((last_check, previous_revision)) = self.last_check {
             // `StreakCounter` requires consecutive slot numbers and increasing start times.
-            (check.slot, check.started_at) =
-                (last_check.slot + 1, check.started_at.max(last_check.started_at + TimeDelta::MILLISECOND));
+            (check.slot, check.started_at) = (
+                last_check.slot + 1,
+                check.started_at.max(last_check.started_at + TimeDelta::MILLISECOND),
+            );
             previous_check = Some(last_check);
             if revision.number > previous_revision.number {
                 previous_check = self.switch_revision(revision, last_check, &check);

@@ -57,10 +57,15 @@ pub fn plan_repairs<'a>(
 
     let mut repairs = Vec::new();
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
-        let matched_outages = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
+        let matched_outages =
+            outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
         let matched_outages: Vec<&Outage> = matched_outages.map(|(outage, _)| outage).collect();
-        let (earlier_outages, retained_outages) =
-            matched_outages.split_at(notified_outage_index(incident, &matched_outages, window, cause));
+        let (earlier_outages, retained_outages) = matched_outages.split_at(notified_outage_index(
+            incident,
+            &matched_outages,
+            window,
+            cause,
+        ));
         repairs.extend(repairs_for_incident(incident, retained_outages, window, cause));
         repairs.extend(earlier_outages.iter().copied().map(IncidentRepair::CreateMissing));
     }
@@ -113,7 +118,9 @@ fn repairs_for_incident<'a>(
     window: &Window,
     cause: RecomputeCause,
 ) -> Vec<IncidentRepair<'a>> {
-    let (Some(&first_outage), Some(&last_outage)) = (outages.first(), outages.last()) else { return Vec::new() };
+    let (Some(&first_outage), Some(&last_outage)) = (outages.first(), outages.last()) else {
+        return Vec::new();
+    };
     let (started_at, recovered_at) = observed_span(incident, first_outage, last_outage, window);
     let update_span = |recovered_at| IncidentRepair::UpdateSpan {
         incident_id: incident.id,
@@ -190,7 +197,8 @@ pub(super) fn overlaps(incident: &ExistingIncident, outage: &Outage) -> bool {
 /// include other outages before or after the window.
 fn observed_span(
     incident: &ExistingIncident,
-    first_outage: &Outage, last: &Outage,
+    first_outage: &Outage,
+    last: &Outage,
     window: &Window,
 ) -> (Option<Timestamp>, Option<Timestamp>) {
     let range = &window.range;

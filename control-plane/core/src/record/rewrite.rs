@@ -70,9 +70,14 @@ pub fn plan_rewrite(
     changes.dedup_by_key(|(_, verdict)| *verdict);
     changes.remove(0);
 
-    let replaced_verdicts = stored_verdicts.iter().filter(|(at, _)| (range.start..=range.end).contains(at));
+    let replaced_verdicts =
+        stored_verdicts.iter().filter(|(at, _)| (range.start..=range.end).contains(at));
     HistoryRewrite {
-        corrections: find_corrections(&clip_to_range(stored_verdicts, range), computed_verdicts, range),
+        corrections: find_corrections(
+            &clip_to_range(stored_verdicts, range),
+            computed_verdicts,
+            range,
+        ),
         differs_since: (last_verdict != live_verdict).then_some(since),
         changes: (!replaced_verdicts.eq(&changes)).then_some(changes),
     }
@@ -83,7 +88,8 @@ fn find_corrections(
     computed_verdicts: &[VerdictChange],
     range: &Range<Timestamp>,
 ) -> Vec<Correction> {
-    let boundaries = stored_verdicts.iter().chain(computed_verdicts).map(|(at, _)| *at).chain([range.end]);
+    let boundaries =
+        stored_verdicts.iter().chain(computed_verdicts).map(|(at, _)| *at).chain([range.end]);
     let boundaries: Vec<Timestamp> =
         boundaries.collect::<BTreeSet<Timestamp>>().into_iter().collect();
     let segments = boundaries.windows(2).map(|pair| Correction {
@@ -93,7 +99,8 @@ fn find_corrections(
     });
 
     let is_notable = |correction: &Correction| {
-        let was_checked = correction.old_verdict.is_some() || correction.new_verdict == Some(Verdict::Down);
+        let was_checked =
+            correction.old_verdict.is_some() || correction.new_verdict == Some(Verdict::Down);
         correction.old_verdict != correction.new_verdict
             && was_checked
             && correction.range.end - correction.range.start >= MIN_CORRECTION

@@ -16,14 +16,16 @@ use std::collections::BTreeSet;
 
 pub(super) fn compute_verdicts(
     history: &History,
-    states: &TransitionsByRegion, rates: &FailureRateTimeline,
+    states: &TransitionsByRegion,
+    rates: &FailureRateTimeline,
     stored_verdicts: &[VerdictChange],
     window: &Window,
 ) -> VerdictHistory {
     let mut change_times: BTreeSet<Timestamp> = history.change_times().into_iter().collect();
     change_times.extend(states.values().flatten().map(|transition| transition.at));
     change_times.extend(rates.change_times());
-    change_times.extend(stored_verdicts.iter().map(|(since, _)| *since).chain([window.read_range.start]));
+    change_times
+        .extend(stored_verdicts.iter().map(|(since, _)| *since).chain([window.read_range.start]));
 
     let mut changes = Vec::new();
     let mut outage_finder = OutageFinder::new(states);
@@ -59,9 +61,10 @@ pub(super) fn compute_verdicts(
     let start = window.range.start;
     let mut outages = outage_finder.outages;
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > start));
-    if let (Some(first_outage), Some((since, Some(Verdict::Down)))) =
-        (outages.first_mut().filter(|first| first.started_at <= start), change_at(stored_verdicts, start))
-    {
+    if let (Some(first_outage), Some((since, Some(Verdict::Down)))) = (
+        outages.first_mut().filter(|first| first.started_at <= start),
+        change_at(stored_verdicts, start),
+    ) {
         first_outage.started_at = first_outage.started_at.min(since);
     }
 
@@ -84,7 +87,8 @@ fn regions_disagreed(
 
 fn evaluate_at(
     history: &History,
-    states: &TransitionsByRegion, rates: &FailureRateTimeline,
+    states: &TransitionsByRegion,
+    rates: &FailureRateTimeline,
     spec: &MonitorSpec,
     at: Timestamp,
 ) -> Evaluation {

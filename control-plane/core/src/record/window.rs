@@ -94,11 +94,15 @@ impl RecomputeRequest {
         now: Timestamp,
     ) -> Option<Window> {
         let oldest_revision = revisions.first()?;
-        let earlier_revision_count = revisions.partition_point(|revision| revision.created_at <= self.from);
+        let earlier_revision_count =
+            revisions.partition_point(|revision| revision.created_at <= self.from);
         // Include the revision before the active one, because it may have produced the most recent
         // checks.
-        let specs =
-            || revisions[earlier_revision_count.saturating_sub(2)..].iter().map(|revision| &revision.spec);
+        let specs = || {
+            revisions[earlier_revision_count.saturating_sub(2)..]
+                .iter()
+                .map(|revision| &revision.spec)
+        };
         let margin = specs().map(influence_span).max()?;
         let start = self.from.saturating_sub(margin).max(earliest_computable_time(
             oldest_revision,
@@ -156,14 +160,15 @@ impl Window {
         retained_from: Timestamp,
         now: Timestamp,
     ) -> Self {
-        let Some((oldest_revision, latest_revision)) = revisions.first().zip(revisions.last()) else {
+        let Some((oldest_revision, latest_revision)) = revisions.first().zip(revisions.last())
+        else {
             return self.clone();
         };
         let margin = interval(&latest_revision.spec).saturating_mul(RATE_INFLUENCE_INTERVALS);
-        let earliest_start = earliest_computable_time(oldest_revision, retained_from, margin).min(self.range.start);
+        let earliest_start =
+            earliest_computable_time(oldest_revision, retained_from, margin).min(self.range.start);
         let start = self.range.start.saturating_sub(margin).max(earliest_start);
-        let read_from =
-            start.saturating_sub(margin).max(retained_from).min(self.read_range.start);
+        let read_from = start.saturating_sub(margin).max(retained_from).min(self.read_range.start);
         let read_until = self
             .range
             .end

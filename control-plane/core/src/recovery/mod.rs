@@ -3,6 +3,6 @@
 mod end;
 mod proof;
 
-pub use end::{IncidentCloseReason, EndKind, ResolutionOutcome, StoredResolution};
+pub use end::{EndKind, IncidentCloseReason, ResolutionOutcome, StoredResolution};
 pub(crate) use proof::Observation;
 pub use proof::{FailedRegion, Proof};

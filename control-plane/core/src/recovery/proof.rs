@@ -41,7 +41,10 @@ impl Proof {
 
     /// Returns proof of recovery if the checks from any of `failed_regions` have improved. If that
     /// list is empty, any region that is up or degraded is sufficient.
-    pub(crate) fn from_regions(failed_regions: &[FailedRegion], regions: &[RegionView]) -> Option<Self> {
+    pub(crate) fn from_regions(
+        failed_regions: &[FailedRegion],
+        regions: &[RegionView],
+    ) -> Option<Self> {
         let has_improved = |view: &RegionView| {
             let previous_state = failed_regions
                 .iter()
@@ -62,7 +65,9 @@ impl FailedRegion {
     /// Returns the `regions` that are in one of the given `states`.
     pub fn filter_by_state(regions: &[RegionView], states: &[RegionState]) -> Vec<Self> {
         let matching_regions = regions.iter().filter(|view| states.contains(&view.state));
-        matching_regions.map(|view| Self { region: view.region.clone(), state: view.state }).collect()
+        matching_regions
+            .map(|view| Self { region: view.region.clone(), state: view.state })
+            .collect()
     }
 }
 

@@ -18,7 +18,8 @@ pub fn select_group_labels<'a>(
     value_counts: &BTreeMap<&'a str, usize>,
     max_groups: usize,
 ) -> Vec<&'a str> {
-    let labels_by_count: BTreeSet<_> = value_counts.iter().map(|(label, count)| (*count, *label)).collect();
+    let labels_by_count: BTreeSet<_> =
+        value_counts.iter().map(|(label, count)| (*count, *label)).collect();
     let selected_labels = labels_by_count.into_iter().scan(0, |group_count, (count, label)| {
         *group_count += count;
         (*group_count <= max_groups).then_some(label)

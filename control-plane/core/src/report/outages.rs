@@ -55,7 +55,8 @@ pub fn list_outages<'a>(
 
         // A flapping monitor has several outages in one incident. Attribute the acknowledgement to
         // the first outage only.
-        let new_incident = incident.filter(|_| !reported_outages.last().is_some_and(has_same_incident));
+        let new_incident =
+            incident.filter(|_| !reported_outages.last().is_some_and(has_same_incident));
         let acknowledged_at = new_incident.and_then(|incident| incident.acknowledged_at);
         let is_unrecovered = incident.is_some_and(|incident| incident.is_unrecovered);
         let has_recovered = (matches!(timeline.state_at(range.end), State::Up | State::Degraded)

@@ -54,7 +54,10 @@ impl ReportTotals {
 
         for period in periods {
             let time_spent = corrected_timeline.time_spent(period.clone());
-            let checked_time = time_spent.known_time() + time_spent.unknown + time_spent.maintenance + time_spent.excluded;
+            let checked_time = time_spent.known_time()
+                + time_spent.unknown
+                + time_spent.maintenance
+                + time_spent.excluded;
             self.time_spent += time_spent;
             self.measured_time += measured_timeline.time_spent(period.clone());
             self.unchecked_time += period.end - period.start - checked_time;

@@ -34,7 +34,10 @@ impl RowValidator {
     ) -> Self {
         let mut assignments_by_revision: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for assignment in assignments {
-            assignments_by_revision.entry((assignment.monitor_id, assignment.revision)).or_default().push(assignment);
+            assignments_by_revision
+                .entry((assignment.monitor_id, assignment.revision))
+                .or_default()
+                .push(assignment);
         }
         Self { assignments: assignments_by_revision, confirmations, undated_boot, now }
     }
@@ -223,7 +226,8 @@ impl RowValidator {
     /// An unreachable agent doesn't learn that a monitor was edited, so it keeps checking the old
     /// revision.
     fn has_later_assignment(&self, ended_assignment: &AssignedSlots, due_at: Timestamp) -> bool {
-        let later_revisions = (ended_assignment.monitor_id, ended_assignment.revision + 1)..=(ended_assignment.monitor_id, i64::MAX);
+        let later_revisions = (ended_assignment.monitor_id, ended_assignment.revision + 1)
+            ..=(ended_assignment.monitor_id, i64::MAX);
         let mut later_assignments =
             self.assignments.range(later_revisions).flat_map(|(_, assignments)| assignments);
         later_assignments.any(|assignment| {
@@ -266,12 +270,14 @@ impl RowValidator {
             )?;
         } else {
             let started_in_slot = |assignment: &AssignedSlots| {
-                let earliest_start = assignment.slots.due_at(row.slot).saturating_sub(MAX_CLOCK_SKEW);
+                let earliest_start =
+                    assignment.slots.due_at(row.slot).saturating_sub(MAX_CLOCK_SKEW);
                 let latest_start = assignment
                     .slots
                     .due_at(row.slot.saturating_add(1))
                     .saturating_add(MAX_CLOCK_SKEW);
-                (earliest_start..=latest_start).contains(&TimestampMicros::from_micros(row.started_us).floor_millis())
+                (earliest_start..=latest_start)
+                    .contains(&TimestampMicros::from_micros(row.started_us).floor_millis())
             };
             ensure(
                 assignments.iter().any(started_in_slot),

@@ -24,8 +24,9 @@ impl HostBoot {
     /// Converts a row's boot-relative times to control plane time, and assigns it the slot that was
     /// in progress at its due time.
     pub fn resolve_times(self, row: &ResultRow, validator: &RowValidator) -> ResultRow {
-        let to_absolute =
-            |micros_since_boot: i64| self.booted_at.to_micros().saturating_add(Micros::from_micros(micros_since_boot));
+        let to_absolute = |micros_since_boot: i64| {
+            self.booted_at.to_micros().saturating_add(Micros::from_micros(micros_since_boot))
+        };
         let started_at = to_absolute(row.started_us);
         let ended_at = to_absolute(row.ended_us);
         let due_at = to_absolute(row.due_us).floor_millis();

@@ -8,7 +8,10 @@ use hyperverge_protocol::probes::flow::FlowStep;
 
 /// Returns the first field in `new_spec` that changes the destination or transport security of the
 /// secrets in `stored_spec`.
-pub(super) fn first_changed_field(new_spec: &MonitorSpec, stored_spec: &MonitorSpec) -> Option<&'static str> {
+pub(super) fn first_changed_field(
+    new_spec: &MonitorSpec,
+    stored_spec: &MonitorSpec,
+) -> Option<&'static str> {
     let proxy = |spec: &MonitorSpec| redact(spec).http.proxy;
     // Ignore the client key, which doesn't affect who receives the secrets.
     let tls = |spec: &MonitorSpec| TlsOptions { key: None, ..spec.tls.clone() };
@@ -18,7 +21,11 @@ pub(super) fn first_changed_field(new_spec: &MonitorSpec, stored_spec: &MonitorS
 
     [
         ("kind", new_spec.kind != stored_spec.kind),
-        ("target", origin(new_spec.kind, &new_spec.target) != origin(stored_spec.kind, &stored_spec.target)),
+        (
+            "target",
+            origin(new_spec.kind, &new_spec.target)
+                != origin(stored_spec.kind, &stored_spec.target),
+        ),
         ("network", new_spec.network != stored_spec.network),
         ("http.proxy", proxy(new_spec) != proxy(stored_spec)),
         ("http.verify", new_spec.http.verify != stored_spec.http.verify),
@@ -26,7 +33,10 @@ pub(super) fn first_changed_field(new_spec: &MonitorSpec, stored_spec: &MonitorS
         ("tcp.tls", new_spec.tcp.tls != stored_spec.tcp.tls),
         ("login.security", new_spec.login.security != stored_spec.login.security),
         ("dns", dns_server(new_spec) != dns_server(stored_spec)),
-        ("http.auth.oauth2.token_url", has_new_token_url(&new_spec.http.auth, &stored_spec.http.auth)),
+        (
+            "http.auth.oauth2.token_url",
+            has_new_token_url(&new_spec.http.auth, &stored_spec.http.auth),
+        ),
         ("flow.steps", has_new_flow_destination(new_spec, stored_spec)),
         ("grpc.tls", new_spec.grpc.tls != stored_spec.grpc.tls),
     ]

@@ -129,7 +129,8 @@ fn hex_contains_secret(digits: &str, login_started: &mut bool) -> bool {
     let is_binary =
         text.contains(|c: char| !c.is_ascii() || c.is_control() && !"\r\n\t".contains(c));
     let mut printable_runs = text.split(|c: char| !c.is_ascii_graphic());
-    let has_embedded_text = is_binary && printable_runs.any(|run| run.len() >= MIN_EMBEDDED_TEXT_LEN);
+    let has_embedded_text =
+        is_binary && printable_runs.any(|run| run.len() >= MIN_EMBEDDED_TEXT_LEN);
     *login_started |= has_embedded_text;
     has_embedded_text || !secret_spans(&text, login_started).is_empty()
 }

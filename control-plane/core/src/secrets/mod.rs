@@ -76,7 +76,7 @@ pub fn restore(
     };
 
     let restored_spec = restore_fields(new_spec.clone(), stored_spec);
-    let unresolved_fields = self::fields_with_marker(&restored_spec);
+    let unresolved_fields = fields_with_marker(&restored_spec);
     if !unresolved_fields.is_empty() {
         return reject(
             unresolved_fields,

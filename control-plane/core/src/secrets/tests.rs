@@ -89,7 +89,8 @@ fn secret_cannot_move_to_another_field() {
     }
 
     let lowercase_header = json!({"http": {"method": "POST", "headers": {"x-token": MARKER}}});
-    let restored = restore(spec_with(lowercase_header), Some(&stored_spec)).expect("the same header");
+    let restored =
+        restore(spec_with(lowercase_header), Some(&stored_spec)).expect("the same header");
     assert_eq!(restored.http.headers["x-token"], "a");
 }
 
@@ -100,7 +101,9 @@ fn stored_secret_is_not_reused_when_destination_changes() {
         let mut merged_fields = json!({"http": {"auth": {"bearer": "s3cret"}}});
         for (name, value) in overrides.as_object().expect("an object") {
             match value.as_object().filter(|_| name == "http") {
-                Some(fields) => fields.iter().for_each(|(k, v)| merged_fields["http"][k] = v.clone()),
+                Some(fields) => {
+                    fields.iter().for_each(|(k, v)| merged_fields["http"][k] = v.clone())
+                }
                 None => merged_fields[name] = value.clone(),
             }
         }
@@ -143,7 +146,9 @@ fn stored_secret_is_not_reused_when_destination_changes() {
 /// Each list entry keeps its own secret when the list is reordered.
 #[test]
 fn reordered_list_entries_keep_their_secrets() {
-    let spec_with_body = |spec_with_body: &str| spec_with(json!({"http": {"method": "POST", "body": spec_with_body}}));
+    let spec_with_body = |spec_with_body: &str| {
+        spec_with(json!({"http": {"method": "POST", "body": spec_with_body}}))
+    };
     let ann = r#"{"user":"ann","password":"a"}"#;
     let bob = r#"{"user":"bob","password":"b"}"#;
     let stored_spec = spec_with_body(&format!("[{ann},{bob}]"));
@@ -153,8 +158,9 @@ fn reordered_list_entries_keep_their_secrets() {
         assert!(restored.is_err() || restored == Ok(spec_with_body(&entries)));
     }
 
-    let with_query =
-        |query: &str| spec_with_body(&json!({"variables": {"password": "a"}, "query": query}).to_string());
+    let with_query = |query: &str| {
+        spec_with_body(&json!({"variables": {"password": "a"}, "query": query}).to_string())
+    };
     let stored_spec = with_query("mutation($password: String!) { login(password: $password) }");
     let edited_spec = redact(&with_query("mutation($password: String!) { post(text: $password) }"));
     assert!(restore(edited_spec, Some(&stored_spec)).is_err());
@@ -183,7 +189,8 @@ fn editing_surrounding_text_cannot_reveal_secret() {
 
     let login =
         json!([{"expect": "login:"}, {"send": "me\r\n"}, {"expect": "word:"}, {"send": "a\r\n"}]);
-    let stored_spec = spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
+    let stored_spec =
+        spec_with(json!({"kind": "tcp", "target": "a.test:23", "tcp": {"steps": login}}));
     let redacted_steps =
         json!([{"send": format!("{MARKER}\r\n")}, {"send": format!("{MARKER}\r\n")}]);
     let edited_spec =

@@ -1,7 +1,7 @@
 //! Aggregates one region's results into chart points.
 
 use super::steps::Distribution;
-use super::{UTC_DAY_LENGTH, DurationBucket, QuarterDaySummary};
+use super::{DurationBucket, QuarterDaySummary, UTC_DAY_LENGTH};
 use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 

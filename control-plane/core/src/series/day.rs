@@ -252,7 +252,9 @@ fn encode_row(check: &PackedCheck, is_exact: bool, attributes_index: i64) -> [i6
     let mut arrival_remainder = check.arrival_delay.as_millis().rem_euclid(ARRIVAL_RESOLUTION_MS);
     let (mut lag, mut lag_remainder) = match check.encoded_lag {
         sentinel @ ..2 => (sentinel, 0),
-        encoded_lag => (2 + (encoded_lag - 2) / LAG_RESOLUTION_MS, (encoded_lag - 2) % LAG_RESOLUTION_MS),
+        encoded_lag => {
+            (2 + (encoded_lag - 2) / LAG_RESOLUTION_MS, (encoded_lag - 2) % LAG_RESOLUTION_MS)
+        }
     };
     if !is_exact {
         // Round the arrival time down and the agent's lag up, so that a check never appears to have

@@ -20,7 +20,8 @@ pub struct RegionStateSpan {
 pub fn build_state_spans(
     checks: Vec<StoredCheck>,
     max_gap: TimeDelta,
-    from: Timestamp, to: Timestamp,
+    from: Timestamp,
+    to: Timestamp,
 ) -> Vec<RegionStateSpan> {
     let mut spans: Vec<RegionStateSpan> = Vec::new();
     let mut last_check_at = from;
@@ -41,7 +42,13 @@ pub fn build_state_spans(
         };
         push_span(
             &mut spans,
-            RegionStateSpan { from: checked_at, to: checked_at, state, reason: row.reason, message: row.message },
+            RegionStateSpan {
+                from: checked_at,
+                to: checked_at,
+                state,
+                reason: row.reason,
+                message: row.message,
+            },
         );
     }
 

@@ -2,14 +2,15 @@
 
 use super::columns::UnpackError;
 use super::steps::Distribution;
-use super::{UTC_DAY_LENGTH, DaySegment, DurationBucket};
+use super::{DaySegment, DurationBucket, UTC_DAY_LENGTH};
 use crate::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
 
 /// Number of six-hour periods in a day.
 pub const QUARTERS_PER_DAY: usize = 4;
-const QUARTER_DAY: Micros = Micros::from_micros(UTC_DAY_LENGTH.as_micros() / QUARTERS_PER_DAY as i64);
+const QUARTER_DAY: Micros =
+    Micros::from_micros(UTC_DAY_LENGTH.as_micros() / QUARTERS_PER_DAY as i64);
 /// Number of half-hourly medians stored for each six-hour period.
 const HALF_HOURS_PER_QUARTER: usize = 12;
 

@@ -56,7 +56,8 @@ impl LeafPage {
             let mut cell = [encode_varint(*payload), vec![1]].concat();
             cell.resize(cell.len() + payload, b'r');
             cell.resize(cell.len().max(4), b'r');
-            let gap = if *gap < 4 && fragmented_bytes + gap > MAX_FRAGMENTED_BYTES { 0 } else { *gap };
+            let gap =
+                if *gap < 4 && fragmented_bytes + gap > MAX_FRAGMENTED_BYTES { 0 } else { *gap };
             if content_start < pointers_end + 2 + gap + cell.len()
                 || *payload > layout.usable_size - 35
             {

@@ -96,13 +96,17 @@ pub fn plan_changes(
         .filter_map(|(occurrence, is_next)| is_next.then_some(occurrence))
         .collect();
     for old_occurrence in obsolete_announcements {
-        let successors =
-            unannounced_occurrences.iter().enumerate().filter(|(_, candidate)| candidate.can_replace(old_occurrence, now));
-        let nearest_successor = successors.min_by_key(|(_, candidate)| candidate.time.start.abs_diff(old_occurrence.time.start));
+        let successors = unannounced_occurrences
+            .iter()
+            .enumerate()
+            .filter(|(_, candidate)| candidate.can_replace(old_occurrence, now));
+        let nearest_successor = successors
+            .min_by_key(|(_, candidate)| candidate.time.start.abs_diff(old_occurrence.time.start));
         changes.push(match nearest_successor.map(|(index, _)| index) {
-            Some(index) => {
-                AnnouncementChange::Reschedule(old_occurrence.time.clone(), unannounced_occurrences.remove(index))
-            }
+            Some(index) => AnnouncementChange::Reschedule(
+                old_occurrence.time.clone(),
+                unannounced_occurrences.remove(index),
+            ),
             None => AnnouncementChange::Withdraw(old_occurrence.time.clone()),
         });
     }
@@ -110,7 +114,10 @@ pub fn plan_changes(
     if page.published && page.maintenance != MaintenanceNotice::Hidden {
         let remaining_capacity = MAX_ANNOUNCEMENTS.saturating_sub(announced.len());
         changes.extend(
-            unannounced_occurrences.into_iter().take(remaining_capacity).map(AnnouncementChange::Announce),
+            unannounced_occurrences
+                .into_iter()
+                .take(remaining_capacity)
+                .map(AnnouncementChange::Announce),
         );
     }
     changes
@@ -209,7 +216,8 @@ pub fn withdrawal_update(post: &Post, now: Timestamp) -> Option<Update> {
     let cancelled = !post.is_in_progress(now);
     let text = if cancelled { "This work will not take place." } else { "This work has ended." };
     let posted_at = next_update_at(post, now);
-    let update = Update { at: posted_at, state: PostState::Resolved, text: text.to_owned(), cancelled };
+    let update =
+        Update { at: posted_at, state: PostState::Resolved, text: text.to_owned(), cancelled };
     post.ended_at(now).is_none().then_some(update)
 }
 

@@ -91,7 +91,8 @@ impl Appearance {
 
         for (index, text) in self.embed_in.iter().enumerate().take(MAX_EMBED_ORIGINS) {
             if parse_embed_origin(text).is_none() {
-                let message = "must be a site, such as https://example.com or https://*.example.com";
+                let message =
+                    "must be a site, such as https://example.com or https://*.example.com";
                 problems.push(FieldProblem::new(format!("embed_in[{index}]"), message));
             }
         }

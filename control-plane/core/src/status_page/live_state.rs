@@ -86,14 +86,19 @@ impl StatusMonitorData {
         let outages =
             self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
         let start = outages.map(|incident| incident.started_at).fold(self.since, Timestamp::min);
-        let recorded_outage = self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
+        let recorded_outage =
+            self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
         let start = recorded_outage.map_or(start, |outage| outage.start);
 
         if self.history.maintenance.iter().any(|window| (start..=now).contains(&window.end)) {
             return State::Down;
         }
         match self.history.verdicts.state_at(start - TimeDelta::MILLISECOND) {
-            previous_state if previous_state < State::Unresolved && now - start < DISRUPTION_DELAY => previous_state,
+            previous_state
+                if previous_state < State::Unresolved && now - start < DISRUPTION_DELAY =>
+            {
+                previous_state
+            }
             _ => State::Down,
         }
     }

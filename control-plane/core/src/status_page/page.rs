@@ -104,8 +104,10 @@ impl StatusPage {
     /// Returns the groups, preceded by an unnamed group for any ungrouped components. Older
     /// versions expect this representation.
     pub fn sections(&self) -> Vec<ComponentGroup> {
-        let unnamed_group = ComponentGroup { name: String::new(), components: self.ungrouped.clone() };
-        let unnamed_group = Some(unnamed_group).filter(|unnamed_group| !unnamed_group.components.is_empty());
+        let unnamed_group =
+            ComponentGroup { name: String::new(), components: self.ungrouped.clone() };
+        let unnamed_group =
+            Some(unnamed_group).filter(|unnamed_group| !unnamed_group.components.is_empty());
         unnamed_group.into_iter().chain(self.groups.iter().cloned()).collect()
     }
 

@@ -41,7 +41,8 @@ pub struct RegionResponseTimes {
 impl RegionResponseTimes {
     /// Returns the median of the half-hourly values, in microseconds.
     pub fn median(&self) -> Option<Micros> {
-        let mut sorted_medians: Vec<Micros> = self.half_hour_medians.iter().flatten().copied().collect();
+        let mut sorted_medians: Vec<Micros> =
+            self.half_hour_medians.iter().flatten().copied().collect();
         sorted_medians.sort_unstable();
         sorted_medians.get(sorted_medians.len() / 2).copied()
     }

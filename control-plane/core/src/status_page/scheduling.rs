@@ -35,11 +35,12 @@ impl DeliveryLimits {
         }
 
         let has_capacity = |new_attempts: &usize| {
-            let (org_limit, total_limit) = match (page_attempts + new_attempts, org_attempts + new_attempts) {
-                (_, 0) => (self.per_organisation, self.total),
-                (0, _) => (self.per_organisation, self.total * 3 / 4),
-                _ => (self.per_organisation / 2, self.total / 2),
-            };
+            let (org_limit, total_limit) =
+                match (page_attempts + new_attempts, org_attempts + new_attempts) {
+                    (_, 0) => (self.per_organisation, self.total),
+                    (0, _) => (self.per_organisation, self.total * 3 / 4),
+                    _ => (self.per_organisation / 2, self.total / 2),
+                };
             org_attempts + new_attempts < org_limit && total_attempts + new_attempts < total_limit
         };
         (0..self.per_page.saturating_sub(page_attempts)).take_while(has_capacity).count()

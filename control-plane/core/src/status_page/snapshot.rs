@@ -1,7 +1,7 @@
 //! Computes the content of a status page at a point in time.
 
 use super::live_state::component_state;
-use super::{ComponentStateOverride, StatusMonitorData, Post, PostKind, StatusPage};
+use super::{ComponentStateOverride, Post, PostKind, StatusMonitorData, StatusPage};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{ManualCorrection, MonitorHistory, TimeSpent, Timeline};
 use crate::words::words;
@@ -196,8 +196,9 @@ fn corrections_since(monitors: &[&StatusMonitorData], since: Timestamp) -> Vec<M
         .iter()
         .flat_map(|monitor| &monitor.history.corrections)
         .filter(|correction| correction.time.end > since);
-    let sorted: BTreeMap<_, _> =
-        recent_corrections.map(|correction| ((correction.time.start, correction.id), correction)).collect();
+    let sorted: BTreeMap<_, _> = recent_corrections
+        .map(|correction| ((correction.time.start, correction.id), correction))
+        .collect();
     sorted.into_values().cloned().collect()
 }
 
@@ -260,14 +261,18 @@ fn overall_status(
 
 /// Returns the state and headline when nothing is disrupted or under maintenance.
 fn status_without_disruption(components: &[&ComponentStatus]) -> (ComponentState, String) {
-    let unknown_components = components.iter().filter(|component| component.state == ComponentState::Unknown);
-    let names =
-        match unknown_components.map(|component| component.name.as_str()).collect::<Vec<_>>().as_slice() {
-            [] => return (ComponentState::Up, "Everything is up".to_owned()),
-            [name] => (*name).to_owned(),
-            [first, second] => format!("{first} and {second}"),
-            unknown_names => format!("{} of {} components", unknown_names.len(), components.len()),
-        };
+    let unknown_components =
+        components.iter().filter(|component| component.state == ComponentState::Unknown);
+    let names = match unknown_components
+        .map(|component| component.name.as_str())
+        .collect::<Vec<_>>()
+        .as_slice()
+    {
+        [] => return (ComponentState::Up, "Everything is up".to_owned()),
+        [name] => (*name).to_owned(),
+        [first, second] => format!("{first} and {second}"),
+        unknown_names => format!("{} of {} components", unknown_names.len(), components.len()),
+    };
     (ComponentState::Unknown, format!("There is no data for {names}"))
 }
 
@@ -329,11 +334,16 @@ mod tests {
         };
         let evaluation = Some(evaluate(vec![view], Quorum::Majority));
         let partly_failing_monitor = StatusMonitorData { evaluation, ..slow_monitor.clone() };
-        let states = [&slow_monitor, &partly_failing_monitor].map(|monitor| component_state(&[monitor], false, NOW));
+        let states = [&slow_monitor, &partly_failing_monitor]
+            .map(|monitor| component_state(&[monitor], false, NOW));
         assert_eq!(states, [ComponentState::Up, ComponentState::Degraded]);
     }
 
-    fn snapshot_with(page: &StatusPage, monitor: StatusMonitorData, posts: Vec<Post>) -> PageSnapshot {
+    fn snapshot_with(
+        page: &StatusPage,
+        monitor: StatusMonitorData,
+        posts: Vec<Post>,
+    ) -> PageSnapshot {
         let healthy_monitor = monitor_with_verdict(Verdict::Up, NOW - 9 * DAY);
         build_snapshot(
             page,
@@ -368,12 +378,14 @@ mod tests {
             [(NOW - ms(119_999), "Everything is up"), (NOW - ms(120_000), "Shop is disrupted")]
         {
             assert_eq!(
-                snapshot_with(&page, monitor_with_verdict(Verdict::Down, since), Vec::new()).headline,
+                snapshot_with(&page, monitor_with_verdict(Verdict::Down, since), Vec::new())
+                    .headline,
                 headline
             );
         }
         assert_eq!(
-            snapshot_with(&page, monitor_with_verdict(Verdict::Unknown, ts(0)), Vec::new()).headline,
+            snapshot_with(&page, monitor_with_verdict(Verdict::Unknown, ts(0)), Vec::new())
+                .headline,
             "Everything is up"
         );
     }
@@ -429,7 +441,10 @@ mod tests {
         assert_eq!((snapshot.state, snapshot.past_posts.len()), (ComponentState::Up, 1));
 
         let unlinked_incident = test_post(PostKind::Incident, &[], PostState::Identified);
-        assert_eq!(snapshot_with(&page, up_monitor(), vec![unlinked_incident]).headline, "Payments fail");
+        assert_eq!(
+            snapshot_with(&page, up_monitor(), vec![unlinked_incident]).headline,
+            "Payments fail"
+        );
 
         let maintenance = test_post(PostKind::Maintenance, &["Mail"], PostState::Scheduled);
         let snapshot = snapshot_with(&page, up_monitor(), vec![maintenance]);
@@ -462,7 +477,8 @@ mod tests {
     #[test]
     fn component_uptime_follows_worst_monitor() {
         let page = test_page(ComponentStateOverride::Automatic);
-        let snapshot = snapshot_with(&page, monitor_with_verdict(Verdict::Down, NOW - DAY), Vec::new());
+        let snapshot =
+            snapshot_with(&page, monitor_with_verdict(Verdict::Down, NOW - DAY), Vec::new());
         let shop = &snapshot.groups[0].1[0];
         assert_eq!(shop.uptime, Some(0.9));
         assert_eq!(shop.days.len(), 90);

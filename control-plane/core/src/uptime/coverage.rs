@@ -29,8 +29,11 @@ impl HistoryCoverage {
             .cloned()
             .chain(self.reported_through.map(|at| at..Timestamp::MAX));
         let stale_periods = gaps.map(|gap| gap.start.saturating_add(self.stale_after)..gap.end);
-        let unobserved_periods = Vec::from_iter(stale_periods.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
-        Timeline::from_verdicts(changes).overlay(&unobserved_periods, State::Unknown).mark_unresolved_outages()
+        let unobserved_periods =
+            Vec::from_iter(stale_periods.chain(self.overdue_at.map(|at| at..Timestamp::MAX)));
+        Timeline::from_verdicts(changes)
+            .overlay(&unobserved_periods, State::Unknown)
+            .mark_unresolved_outages()
     }
 }
 

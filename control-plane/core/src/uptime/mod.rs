@@ -44,7 +44,8 @@ impl TimeSpent {
         let known_time = self.known_time();
         // Use integer division, so that the result is exactly 1 only if there was no downtime.
         (known_time > TimeDelta::ZERO).then(|| {
-            (i128::from(available_time.as_millis()) * 1_000_000 / i128::from(known_time.as_millis())) as f64
+            (i128::from(available_time.as_millis()) * 1_000_000
+                / i128::from(known_time.as_millis())) as f64
                 / 1e6
         })
     }
@@ -99,7 +100,8 @@ pub fn reconstruct_changes(
     let mut verdicts: Vec<(Timestamp, Verdict)> = Vec::new();
     for incident in incidents {
         // Backdate the first event's verdict to the start of the incident.
-        let first_change = incident.verdicts.first().map(|(_, verdict)| (incident.started_at, *verdict));
+        let first_change =
+            incident.verdicts.first().map(|(_, verdict)| (incident.started_at, *verdict));
         verdicts.extend(first_change.into_iter().chain(incident.verdicts.iter().skip(1).copied()));
         verdicts.extend(incident.resolved_at.map(|at| (at, Verdict::Up)));
     }
@@ -111,7 +113,8 @@ pub fn reconstruct_changes(
         let initial_verdict =
             first_index.checked_sub(1).map_or(Verdict::Up, |index| verdicts[index].1);
         changes.push((period.start, Some(initial_verdict)));
-        let verdicts_in_period = verdicts[first_index..].iter().take_while(|(at, _)| *at < period.end);
+        let verdicts_in_period =
+            verdicts[first_index..].iter().take_while(|(at, _)| *at < period.end);
         changes.extend(verdicts_in_period.map(|(at, verdict)| (*at, Some(*verdict))));
         changes.push((period.end, None));
     }

@@ -156,7 +156,8 @@ impl Timeline {
         &self,
         range: Range<Timestamp>,
     ) -> impl Iterator<Item = (Range<Timestamp>, State)> {
-        let first_index = self.0.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
+        let first_index =
+            self.0.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
         let changes = &self.0[first_index..];
         let ends = changes.iter().skip(1).map(|next| next.0).chain([Timestamp::MAX]);
         let spans = changes.iter().zip(ends).map(|((start, state), end)| (*start..end, *state));

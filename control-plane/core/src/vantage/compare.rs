@@ -49,7 +49,9 @@ impl<'a> ComparedResult<'a> {
             observation,
             has_trusted_peer: peers.iter().any(|(_, trusted)| *trusted),
             has_peer_evidence: failing_peers + healthy_peers > 0,
-            is_contradicted: observation.failing_since.is_some() && most_peers_are_healthy && !reaches_quorum,
+            is_contradicted: observation.failing_since.is_some()
+                && most_peers_are_healthy
+                && !reaches_quorum,
         }
     }
 
@@ -140,14 +142,16 @@ impl<'a> AgentResults<'a> {
                 contradicted_count += 1;
                 unrelated_targets.add(result.target);
             }
-            contradicted_count * 5 >= (index + 1) * 4 && unrelated_targets.count() >= MIN_UNRELATED_TARGETS
+            contradicted_count * 5 >= (index + 1) * 4
+                && unrelated_targets.count() >= MIN_UNRELATED_TARGETS
         })
     }
 
     /// Returns `true` if at least half of the agent's results are failures on targets that other
     /// agents find healthy.
     fn has_widespread_failures(&self, criterion: DistinctBy) -> bool {
-        let contradicted_results = || self.comparable_results().filter(|result| result.is_contradicted);
+        let contradicted_results =
+            || self.comparable_results().filter(|result| result.is_contradicted);
         contradicted_results().count() * 2 >= self.comparable_results().count()
             && count_unrelated(contradicted_results().map(|result| result.target), criterion)
                 >= MIN_UNRELATED_TARGETS
@@ -165,7 +169,11 @@ pub(super) struct FleetComparison<'a> {
 }
 
 impl<'a> FleetComparison<'a> {
-    pub(super) fn new(input: &'a TrustInput, trusted_agents: &BTreeSet<&'a str>, now: Timestamp) -> Self {
+    pub(super) fn new(
+        input: &'a TrustInput,
+        trusted_agents: &BTreeSet<&'a str>,
+        now: Timestamp,
+    ) -> Self {
         let mut results_by_agent: BTreeMap<&str, AgentResults<'_>> = BTreeMap::new();
         let reference_agents = if trusted_agents.is_empty() {
             input.agents.iter().map(|agent| agent.id.as_str()).collect()
@@ -224,13 +232,15 @@ impl<'a> FleetComparison<'a> {
             // No other agent checks the same targets, so evaluate all of this agent's observations.
             0 => {
                 let newer_results = results.0.iter().filter(is_newer);
-                let faulty_results =
-                    newer_results.clone().filter(|result| result.observation.failing_since.is_some());
+                let faulty_results = newer_results
+                    .clone()
+                    .filter(|result| result.observation.failing_since.is_some());
                 (results.0.len(), newer_results.count(), faulty_results.count())
             }
             comparable_count => {
                 let newer_results = results.comparable_results().filter(is_newer);
-                let faulty_results = newer_results.clone().filter(|result| result.indicates_fault(distrusted_at));
+                let faulty_results =
+                    newer_results.clone().filter(|result| result.indicates_fault(distrusted_at));
                 (comparable_count, newer_results.count(), faulty_results.count())
             }
         };

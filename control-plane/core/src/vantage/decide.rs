@@ -124,7 +124,8 @@ impl FleetSnapshot {
             if let Some(observation) =
                 observation.filter(|observation| observation.failing_since.is_none())
             {
-                let last_healthy_at = last_healthy.entry(entry.monitor_id).or_insert(observation.at);
+                let last_healthy_at =
+                    last_healthy.entry(entry.monitor_id).or_insert(observation.at);
                 *last_healthy_at = (*last_healthy_at).max(observation.at);
             }
         }
@@ -165,7 +166,8 @@ impl FleetSnapshot {
         let to_target = |assignments: &[AssignmentState]| {
             let monitor_id = assignments.first()?.monitor_id;
             let FleetMonitor { revision, spec, host } = self.monitors.get(&monitor_id)?;
-            let current_assignments = assignments.iter().filter(|entry| entry.assignment.revision == *revision);
+            let current_assignments =
+                assignments.iter().filter(|entry| entry.assignment.revision == *revision);
             let stale_after = Thresholds::from_spec(spec).stale_after;
             Some(ObservedTarget {
                 host: host.clone(),
@@ -186,9 +188,11 @@ impl FleetSnapshot {
     /// Returns the number of failing regions needed to mark the monitor as down.
     fn quorum_size(&self, spec: &MonitorSpec) -> u32 {
         let configured_regions = spec.regions.iter().map(String::as_str);
-        let public_regions = self.regions.iter().filter(|(id, _)| !self.private_regions.contains(id));
+        let public_regions =
+            self.regions.iter().filter(|(id, _)| !self.private_regions.contains(id));
         let region_count =
-            voting_region_names(configured_regions, public_regions.map(|(_, name)| name.as_str())).len();
+            voting_region_names(configured_regions, public_regions.map(|(_, name)| name.as_str()))
+                .len();
         spec.policy.quorum.votes(u32::try_from(region_count).unwrap_or(u32::MAX))
     }
 }

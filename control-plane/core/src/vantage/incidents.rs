@@ -35,7 +35,8 @@ pub fn distrusted_condition(
 pub fn trusted_condition(
     input: &TrustInput,
     (kind, id): (SubjectKind, &str),
-    name: &str, distrusted_at: Timestamp,
+    name: &str,
+    distrusted_at: Timestamp,
     now: Timestamp,
 ) -> Condition {
     let duration = format_elapsed(now - distrusted_at);
@@ -47,10 +48,9 @@ pub fn trusted_condition(
     }
 
     let is_subject_agent = |agent: &str| {
-        input
-            .agents
-            .iter()
-            .any(|enrolled_agent| enrolled_agent.id == agent && belongs_to_subject(enrolled_agent, kind, id))
+        input.agents.iter().any(|enrolled_agent| {
+            enrolled_agent.id == agent && belongs_to_subject(enrolled_agent, kind, id)
+        })
     };
     let observations = input.targets.iter().flat_map(|target| &target.observations);
     let last_observed_at = observations

@@ -117,8 +117,11 @@ pub struct ObservedTarget {
 /// plus the timeout. It is capped at [`MAX_SUDDEN_FAILURE_AGE`].
 pub fn peer_check_timeout(spec: &MonitorSpec) -> TimeDelta {
     let to_time_delta = |span: Span| TimeDelta::from_std(span.0);
-    let start_delay =
-        if spec.policy.confirm { to_time_delta(spec.timeout()) } else { to_time_delta(spec.interval) };
+    let start_delay = if spec.policy.confirm {
+        to_time_delta(spec.timeout())
+    } else {
+        to_time_delta(spec.interval)
+    };
     start_delay
         .saturating_add(to_time_delta(spec.timeout()))
         .saturating_add(DELIVERY_OVERHEAD)
@@ -144,7 +147,11 @@ impl AgentObservation {
     ///
     /// `confirmed_at` is the request time of the latest confirmation check that succeeded. It is
     /// needed because successes on a steadily healthy target aren't stored anywhere else.
-    pub fn new(agent: String, observation: LastObservation, confirmed_at: Option<Timestamp>) -> Self {
+    pub fn new(
+        agent: String,
+        observation: LastObservation,
+        confirmed_at: Option<Timestamp>,
+    ) -> Self {
         let LastObservation { failing_since, healthy_since, at } = observation;
         let confirmed_at = confirmed_at.filter(|_| failing_since.is_none());
         Self {
@@ -186,14 +193,14 @@ pub struct AgentFault {
     pub id: String,
     /// Number of monitors that fail for this agent or region but are healthy for other agents.
     #[serde(rename = "contradicted")]
-pub contradicted_count: u32,
+    pub contradicted_count: u32,
     /// Number of this agent's or region's monitors that other agents also check.
     #[serde(rename = "compared")]
-pub compared_count: u32,
+    pub compared_count: u32,
     /// Number of targets that fail only for this agent or region and are unrelated to each other by
     /// name and network.
     #[serde(rename = "unrelated")]
-pub unrelated_count: u32,
+    pub unrelated_count: u32,
     /// Start of the earliest failure on a target that other agents find healthy.
     pub since: Option<Timestamp>,
 }
@@ -245,7 +252,8 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     for agent in &input.agents {
         let Some(distrusted_at) = agent.distrusted_at else { continue };
         if now - distrusted_at >= MIN_DISTRUST_DURATION
-            && (!agent.has_assignments || updated_comparison.has_recovered(&agent.id, distrusted_at))
+            && (!agent.has_assignments
+                || updated_comparison.has_recovered(&agent.id, distrusted_at))
         {
             plan.to_trust.push(agent.id.clone());
         }
@@ -258,10 +266,13 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
         .filter(|agent| !plan.to_trust.contains(&agent.id))
         .map(|agent| agent.id.as_str());
     let faulty_subjects = incident_subjects(input, &faulty_agent_ids.collect());
-    let subjects_without_incident = faulty_subjects.iter().filter(|subject| !input.open_incidents.contains(*subject));
-    plan.incidents_to_open =
-        subjects_without_incident.map(|subject| summarise_fault(input, subject, &initial_comparison)).collect();
-    plan.incidents_to_resolve = input.open_incidents.difference(&faulty_subjects).cloned().collect();
+    let subjects_without_incident =
+        faulty_subjects.iter().filter(|subject| !input.open_incidents.contains(*subject));
+    plan.incidents_to_open = subjects_without_incident
+        .map(|subject| summarise_fault(input, subject, &initial_comparison))
+        .collect();
+    plan.incidents_to_resolve =
+        input.open_incidents.difference(&faulty_subjects).cloned().collect();
     plan
 }
 
@@ -314,11 +325,16 @@ fn summarise_fault(
         subject: *subject,
         id: id.clone(),
         contradicted_count: to_u32(contradicted_results.len()),
-        compared_count: to_u32(agent_results.iter().map(|results| results.comparable_results().count()).sum()),
+        compared_count: to_u32(
+            agent_results.iter().map(|results| results.comparable_results().count()).sum(),
+        ),
         unrelated_count: to_u32(count_unrelated(
             contradicted_results.iter().map(|result| result.target),
             comparison.criterion,
         )),
-        since: contradicted_results.iter().filter_map(|result| result.observation.failing_since).min(),
+        since: contradicted_results
+            .iter()
+            .filter_map(|result| result.observation.failing_since)
+            .min(),
     }
 }

@@ -114,8 +114,9 @@ fn check_times_align_to_50_ms_with_many_monitors() {
     let [unaligned, aligned] =
         [unaligned, aligned].map(|input| plan(&input, ts(1_000_000)).to_start);
     assert_eq!(aligned.len(), 600);
-    let first_due =
-        |assignments: &[NewAssignment]| assignments.iter().map(|a| a.slots.due_at(a.first_slot)).min();
+    let first_due = |assignments: &[NewAssignment]| {
+        assignments.iter().map(|a| a.slots.due_at(a.first_slot)).min()
+    };
     for (unaligned, aligned) in unaligned.chunks(3).zip(aligned.chunks(3)) {
         assert!(
             aligned.iter().all(|assignment| assignment.slots.anchor_ms % ms(50) == ms(0)),
@@ -146,7 +147,10 @@ fn reassigned_monitor_continues_schedule_without_gap() {
     assert_eq!((handover.to_end.len(), handover.to_start.len()), (1, 1));
     let assignment_end = &handover.to_end[0];
     let new_assignment = &handover.to_start[0];
-    assert_eq!((assignment_end.reason, new_assignment.reason), (Reason::AgentSilent, Reason::AgentSilent));
+    assert_eq!(
+        (assignment_end.reason, new_assignment.reason),
+        (Reason::AgentSilent, Reason::AgentSilent)
+    );
     assert_eq!(assignment_end.last_slot + 1, new_assignment.first_slot);
     assert_eq!(new_assignment.slots, original_assignment.slots);
     assert_ne!(new_assignment.agent_id, original_assignment.agent_id);
@@ -253,7 +257,8 @@ fn assignments_restart_immediately_after_clock_set_back() {
     // The assignment is still active, but its agent is offline.
     let mut offline_agent_input = active_input.clone();
     for agent in &mut offline_agent_input.agents {
-        let is_assigned = offline_agent_input.current.iter().any(|current| current.agent_id == agent.id);
+        let is_assigned =
+            offline_agent_input.current.iter().any(|current| current.agent_id == agent.id);
         agent.health = if is_assigned { Health::Offline } else { Health::Healthy };
     }
     assert_starts_now(&offline_agent_input, &plan(&offline_agent_input, ts(now)));
@@ -401,7 +406,13 @@ fn monitor_is_flagged_when_too_few_regions_can_check_it() {
     apply_plan(&mut input, &initial_plan);
 
     let input_without_monitors = PlannerInput { monitors: Vec::new(), ..input.clone() };
-    assert_eq!(monitors_without_votes(&input_without_monitors, &plan(&input_without_monitors, ts(1_200_000))), monitor_1);
+    assert_eq!(
+        monitors_without_votes(
+            &input_without_monitors,
+            &plan(&input_without_monitors, ts(1_200_000))
+        ),
+        monitor_1
+    );
 
     let ban_region_agents = |input: &mut PlannerInput, region: u128| {
         let region = RegionId::from_u128(100 + region);
@@ -431,7 +442,10 @@ fn monitor_is_flagged_when_too_few_regions_can_check_it() {
     // New regions without agents join the `*` wildcard and outnumber the regions that have agents.
     let mut five_region_input = input.clone();
     five_region_input.regions.extend([region(3), region(4)]);
-    assert_eq!(monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))), monitor_1);
+    assert_eq!(
+        monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))),
+        monitor_1
+    );
     five_region_input.monitors[0].quorum = Quorum::All;
     assert_eq!(
         monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))),
@@ -445,5 +459,8 @@ fn monitor_is_flagged_when_too_few_regions_can_check_it() {
         "one would do"
     );
     five_region_input.monitors[0].enabled = false;
-    assert_eq!(monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))), no_monitors);
+    assert_eq!(
+        monitors_without_votes(&five_region_input, &plan(&five_region_input, ts(1_510_000))),
+        no_monitors
+    );
 }

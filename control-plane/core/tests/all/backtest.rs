@@ -210,7 +210,8 @@ fn disabling_monitor_resolves_incident() {
         deleted: false,
     });
     let current_spec = spec_with_policy(json!({}));
-    let outages = run(&stored_history, ReplayPolicy::Override(&current_spec), ms(0), Timestamp::MAX);
+    let outages =
+        run(&stored_history, ReplayPolicy::Override(&current_spec), ms(0), Timestamp::MAX);
     assert_eq!(outages[0].resolved_at, Some(ts(created_at)));
     assert!(outages[0].summary.contains("disabled"), "{}", outages[0].summary);
 }
@@ -220,7 +221,10 @@ fn backtest_classifies_how_proposed_policy_changes_each_alert() {
     let differences = |patterns, policy| -> Vec<(Difference, String)> {
         let baseline = replay_outages(patterns, json!({}));
         let comparisons = compare(&replay_outages(patterns, policy), &baseline);
-        comparisons.into_iter().map(|comparison| (comparison.difference, comparison.reason)).collect()
+        comparisons
+            .into_iter()
+            .map(|comparison| (comparison.difference, comparison.reason))
+            .collect()
     };
 
     let all_regions = ["..xx.....", "..xx.....", "..xx....."];

@@ -358,7 +358,8 @@ fn region_states_determine_monitor_state_and_outage_extent() {
         "two silent and one down of 3"
     );
 
-    let recovered_regions = [region_view(D, Some(5)), region_view(O, Some(70)), region_view(O, None)];
+    let recovered_regions =
+        [region_view(D, Some(5)), region_view(O, Some(70)), region_view(O, None)];
     assert_eq!(evaluate(recovered_regions.to_vec(), Quorum::Majority).since, Some(ts(70)));
 }
 
@@ -388,7 +389,10 @@ fn each_quorum_type_requires_expected_number_of_failing_regions() {
             missing_data[3].state = U;
             let known_down_count = down_count.min(3);
             let evaluation = evaluate(missing_data, quorum);
-            let verdict = match (known_down_count >= required_count, known_down_count + 1 >= required_count) {
+            let verdict = match (
+                known_down_count >= required_count,
+                known_down_count + 1 >= required_count,
+            ) {
                 (true, _) => Verdict::Down,
                 (false, true) => Verdict::Unknown,
                 (false, false) => Verdict::Up,

@@ -153,7 +153,10 @@ fn incident_close_and_region_offline_decisions_replay_identically() {
         close_unrecovered("shop", &labels, &incident, IncidentCloseReason::Disabled, NOW).unwrap();
     let input = json!({ "name": "shop", "labels": labels, "ending": IncidentCloseReason::Disabled, "open": incident });
     let evidence = evidence_json(input, &closing_change);
-    assert_eq!(replay_decision(&stored_event(&closing_change, &evidence)).result, ReplayOutcome::Same);
+    assert_eq!(
+        replay_decision(&stored_event(&closing_change, &evidence)).result,
+        ReplayOutcome::Same
+    );
 
     let agent = |id: &str, heartbeat_age_ms: i64| liveness::Agent {
         id: id.to_owned(),
@@ -283,17 +286,26 @@ fn explanation_covers_each_notification_state() {
     assert_eq!(explain_states(&[Up; 3], NotificationState::NoIncident), up_message);
     let unconfirmed_message = "No notification yet: shop was down in 1 of 3 regions, and its quorum is 2; \
                        region region-2 had no data (no agent online).";
-    assert_eq!(explain_states(&[Down, Up, Unknown], NotificationState::NoIncident), unconfirmed_message);
+    assert_eq!(
+        explain_states(&[Down, Up, Unknown], NotificationState::NoIncident),
+        unconfirmed_message
+    );
     let delayed_message =
         "No notification yet: shop was down in 3 of 3 regions; the notification waited: x.";
-    assert_eq!(explain_states(&[Down; 3], NotificationState::Delayed { reason: "x" }), delayed_message);
+    assert_eq!(
+        explain_states(&[Down; 3], NotificationState::Delayed { reason: "x" }),
+        delayed_message
+    );
     let no_recipients = "Nobody was notified: shop was down in 3 of 3 regions; x.";
     assert_eq!(
         explain_states(&[Down; 3], NotificationState::NotNotified { reason: "x" }),
         no_recipients
     );
     let notified_message = "People had been notified at 12:00; shop was down in 3 of 3 regions.";
-    assert_eq!(explain_states(&[Down; 3], NotificationState::Notified { at: "12:00" }), notified_message);
+    assert_eq!(
+        explain_states(&[Down; 3], NotificationState::Notified { at: "12:00" }),
+        notified_message
+    );
     let low_priority_message = "Only a low-priority notification had been sent, at 12:00: shop was down in 1 of 3 \
                  regions, and its quorum is 2.";
     assert_eq!(

@@ -52,7 +52,9 @@ impl Fleet {
         for (tick, at) in (0..).zip(span.step_by(10_000)) {
             let has_failed = self.run_check(tick % 3, at + 1, false, should_fail);
             let needs_confirmation = has_failed && at - self.confirmed_at >= INTERVAL;
-            if needs_confirmation || (tick % 2 == 0 && self.recent_checks.needs_extra_checks(&self.rule)) {
+            if needs_confirmation
+                || (tick % 2 == 0 && self.recent_checks.needs_extra_checks(&self.rule))
+            {
                 self.confirmed_at = if needs_confirmation { at } else { self.confirmed_at };
                 for region in 0..3 {
                     if self.run_check(region, at + 100, true, should_fail) && needs_confirmation {
@@ -83,8 +85,10 @@ impl Fleet {
             failure: None,
         };
         self.recent_checks.record(RegionId::from_u128(region), &check, &self.rule);
-        self.transitions
-            .extend((had_high_failure_rate != self.recent_checks.active_rate().is_some()).then_some(started_at));
+        self.transitions.extend(
+            (had_high_failure_rate != self.recent_checks.active_rate().is_some())
+                .then_some(started_at),
+        );
         has_failed
     }
 

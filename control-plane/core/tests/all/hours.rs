@@ -54,7 +54,8 @@ fn invalid_hours_and_escalations_report_field_paths() {
         "hours": [{ "from": "9am", "until": "24:01", "time_zone": "Berlin" }],
         "escalate": [{ "after": "10m", "channels": [] }, { "after": "5m", "channels": ["a"] }],
     }));
-    let fields: Vec<String> = invalid_route.validate().into_iter().map(|problem| problem.field).collect();
+    let fields: Vec<String> =
+        invalid_route.validate().into_iter().map(|problem| problem.field).collect();
     let expected = [
         "escalate[0].channels",
         "escalate[1].after",

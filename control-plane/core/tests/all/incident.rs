@@ -7,8 +7,8 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::incident::flap::{FlapRule, Transition};
 use hyperverge_control_core::incident::{
-    Change, IncidentCloseReason, EventKind, FailureRule, Finding, Input, NotificationRequest, OpenIncident,
-    OutagePhase, close_unrecovered, plan,
+    Change, EventKind, FailureRule, Finding, IncidentCloseReason, Input, NotificationRequest,
+    OpenIncident, OutagePhase, close_unrecovered, plan,
 };
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::AlertLevel;
@@ -35,7 +35,11 @@ fn evaluate_states(states: &[RegionState]) -> Evaluation {
     evaluate(regions, Quorum::Majority)
 }
 
-fn plan_change(open_incident: Option<OpenIncident>, states: &[RegionState], now: i64) -> Option<Change> {
+fn plan_change(
+    open_incident: Option<OpenIncident>,
+    states: &[RegionState],
+    now: i64,
+) -> Option<Change> {
     plan(&incident_input(open_incident, evaluate_states(states)), ts(now)).change
 }
 
@@ -61,7 +65,11 @@ fn incident_input(open_incident: Option<OpenIncident>, evaluation: Evaluation) -
 }
 
 /// Applies `change` as the store would, returning the incident if it is still open.
-fn apply_change(open_incident: Option<&OpenIncident>, change: &Change, now: i64) -> Option<OpenIncident> {
+fn apply_change(
+    open_incident: Option<&OpenIncident>,
+    change: &Change,
+    now: i64,
+) -> Option<OpenIncident> {
     if change.kind() == EventKind::Resolved {
         return None;
     }
@@ -85,7 +93,8 @@ fn apply_change(open_incident: Option<&OpenIncident>, change: &Change, now: i64)
         opened_at: open_incident.map_or(ts(now), |incident| incident.opened_at),
         changed_at: ts(now),
         phase,
-        is_flapping: change.is_flapping_after(open_incident.is_some_and(|incident| incident.is_flapping)),
+        is_flapping: change
+            .is_flapping_after(open_incident.is_some_and(|incident| incident.is_flapping)),
         max_down_scope: widest_scope.max(down_scope),
         has_open_warning: false,
         stays_warning: false,
@@ -128,7 +137,9 @@ impl IncidentFixture {
 
         if let Some(incident) = &mut self.open_incident {
             match self.is_silenced {
-                true if incident.phase == OutagePhase::Due => incident.phase = OutagePhase::Suppressed,
+                true if incident.phase == OutagePhase::Due => {
+                    incident.phase = OutagePhase::Suppressed
+                }
                 true => {}
                 false => mark_announced(incident),
             }
@@ -142,7 +153,9 @@ impl IncidentFixture {
         let already_notified = level
             .zip(self.notified_level)
             .is_some_and(|(current, previous)| !current.exceeds(previous));
-        if notification.is_low_priority || (notification.kind == NoticeKind::Widened && already_notified) {
+        if notification.is_low_priority
+            || (notification.kind == NoticeKind::Widened && already_notified)
+        {
             return None;
         }
         self.notified_level = level;
@@ -174,9 +187,17 @@ fn second_outage_within_open_incident_notifies() {
     ] {
         let mut fixture = IncidentFixture::default();
         assert_eq!(fixture.observe_and_notify(&first_outage, 0), Some(Opened));
-        assert_eq!(fixture.observe_and_notify(&partial_recovery, MINUTE), None, "{partial_recovery:?}");
+        assert_eq!(
+            fixture.observe_and_notify(&partial_recovery, MINUTE),
+            None,
+            "{partial_recovery:?}"
+        );
         let notice = fixture.observe_and_notify(&second_outage, DAY);
-        assert_eq!(notice, Some(Widened), "{first_outage:?} {partial_recovery:?} {second_outage:?}");
+        assert_eq!(
+            notice,
+            Some(Widened),
+            "{first_outage:?} {partial_recovery:?} {second_outage:?}"
+        );
         assert_eq!(fixture.observe_and_notify(&[O, O, O], DAY + MINUTE), Some(Resolved));
     }
 }
@@ -187,7 +208,8 @@ fn flap_detection_limits_repeated_outage_notifications() {
     let mut notification_count = 0;
     for minute in 0..30 {
         let states = if minute % 2 == 0 { [D, D, D] } else { [D, O, O] };
-        notification_count += i64::from(fixture.observe_and_notify(&states, minute * MINUTE).is_some());
+        notification_count +=
+            i64::from(fixture.observe_and_notify(&states, minute * MINUTE).is_some());
     }
     assert_eq!(notification_count, 3, "the fourth turn within half an hour is one too many");
     fixture.observe(&[D, O, O], 30 * MINUTE);
@@ -212,8 +234,10 @@ fn single_region_failure_after_unconfirmed_outage_is_not_flapping() {
         };
         let incident_plan = plan(&input, now);
         let change = incident_plan.change.unwrap();
-        (fixture.open_incident, fixture.flap_transitions) =
-            (apply_change(fixture.open_incident.as_ref(), &change, now.as_millis()), incident_plan.transitions);
+        (fixture.open_incident, fixture.flap_transitions) = (
+            apply_change(fixture.open_incident.as_ref(), &change, now.as_millis()),
+            incident_plan.transitions,
+        );
         change.kind()
     };
 
@@ -229,8 +253,10 @@ fn regional_failure_ends_at_first_successful_check() {
     fixture.observe(&[D, O, O], 2_000);
     let mut regions = evaluate_states(&[O, O, O]).regions;
     regions[0].since = Some(ts(41_000));
-    let recovery_plan =
-        plan(&incident_input(fixture.open_incident, evaluate(regions, Quorum::Majority)), ts(71_000));
+    let recovery_plan = plan(
+        &incident_input(fixture.open_incident, evaluate(regions, Quorum::Majority)),
+        ts(71_000),
+    );
     let summary = recovery_plan.change.unwrap().summary;
     assert!(summary.starts_with("shop is up again after 40s"), "{summary}");
 }
@@ -244,15 +270,17 @@ fn outage_starts_when_quorum_is_reached() {
         evaluate(regions, Quorum::Majority)
     };
 
-    let local_failure = plan(&incident_input(None, failing_since([Some(1_000), None, None])), ts(2_000))
-        .change
-        .unwrap();
+    let local_failure =
+        plan(&incident_input(None, failing_since([Some(1_000), None, None])), ts(2_000))
+            .change
+            .unwrap();
     let open_incident = apply_change(None, &local_failure, 2_000);
     assert_eq!(local_failure.started_at, ts(1_000));
 
     let later = DAY + 2_000;
     let all_failing = failing_since([Some(1_000), Some(DAY), Some(DAY + 1_000)]);
-    let escalation = plan(&incident_input(open_incident.clone(), all_failing), ts(later)).change.unwrap();
+    let escalation =
+        plan(&incident_input(open_incident.clone(), all_failing), ts(later)).change.unwrap();
     assert_eq!(
         escalation.started_at,
         ts(DAY),
@@ -270,9 +298,13 @@ fn outage_starts_when_quorum_is_reached() {
         &incident_input(Some(open_incident.clone()), failing_since([Some(1_000), None, None])),
         ts(later + 1),
     );
-    let open_incident = apply_change(Some(&open_incident), &partial_recovery_plan.change.unwrap(), later + 1).unwrap();
+    let open_incident =
+        apply_change(Some(&open_incident), &partial_recovery_plan.change.unwrap(), later + 1)
+            .unwrap();
     let relapse_evaluation = failing_since([Some(1_000), None, Some(2 * DAY)]);
-    let relapse = plan(&incident_input(Some(open_incident), relapse_evaluation), ts(2 * DAY + 5)).change.unwrap();
+    let relapse = plan(&incident_input(Some(open_incident), relapse_evaluation), ts(2 * DAY + 5))
+        .change
+        .unwrap();
     assert_eq!(relapse.started_at, ts(DAY), "people know it since then");
 }
 
@@ -308,7 +340,10 @@ fn incident_opens_in_one_region_then_spreads_and_resolves() {
     let expected_intent =
         NotificationRequest { kind: NoticeKind::Opened, due_at: ts(15_000), is_low_priority: true };
     assert_eq!(local_failure.intent, Some(expected_intent), "for routes that name local incidents");
-    assert_eq!(local_failure.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
+    assert_eq!(
+        local_failure.summary,
+        "shop fails in 1 of 3 regions (region-0): connection refused"
+    );
     assert_eq!(local_failure.started_at, ts(1_000));
     let open_incident = apply_change(None, &local_failure, 10_000);
 
@@ -375,10 +410,16 @@ fn only_config_changes_close_outage_without_recovery() {
         (&[D, D, O], 2, Quorum::Majority, Some(IncidentCloseReason::RegionsRemoved)),
         (&[D, D, O], 0, Quorum::All, Some(IncidentCloseReason::QuorumRaised)),
     ] {
-        let evaluation = evaluate(evaluate_states(states).regions.split_off(removed_region_count), quorum);
-        let input = Input { rule: rule(quorum), ..incident_input(Some(open_incident.clone()), evaluation) };
+        let evaluation =
+            evaluate(evaluate_states(states).regions.split_off(removed_region_count), quorum);
+        let input =
+            Input { rule: rule(quorum), ..incident_input(Some(open_incident.clone()), evaluation) };
         let end = plan(&input, ts(DAY)).change.and_then(|change| change.details().end);
-        assert_eq!(end.map(|end| end.reason), reason.map(Some), "{states:?} without {removed_region_count}");
+        assert_eq!(
+            end.map(|end| end.reason),
+            reason.map(Some),
+            "{states:?} without {removed_region_count}"
+        );
     }
 }
 
@@ -386,7 +427,8 @@ fn only_config_changes_close_outage_without_recovery() {
 fn spread_to_all_regions_is_notified_separately_only_after_first_alert() {
     let opening_change = plan_change(None, &[D, D, O], 0).unwrap();
     let mut open_incident = apply_change(None, &opening_change, 0).unwrap();
-    let change_before_notification = plan_change(Some(open_incident.clone()), &[D, D, D], 1).unwrap();
+    let change_before_notification =
+        plan_change(Some(open_incident.clone()), &[D, D, D], 1).unwrap();
     assert_eq!(change_before_notification.intent, None, "the opening will tell it");
 
     mark_announced(&mut open_incident);
@@ -423,7 +465,9 @@ fn closing_single_region_incident_sends_low_priority_notification() {
         close_unrecovered("shop", &BTreeMap::new(), incident, reason, ts(9)).unwrap()
     };
     assert!(
-        close(&local_incident, IncidentCloseReason::Disabled).intent.is_some_and(|intent| intent.is_low_priority)
+        close(&local_incident, IncidentCloseReason::Disabled)
+            .intent
+            .is_some_and(|intent| intent.is_low_priority)
     );
     let pending_outage = apply_change(None, &plan_change(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let closing_change = close(&pending_outage, IncidentCloseReason::Deleted);
@@ -492,7 +536,11 @@ fn flap_count_ignores_transitions_outside_window() {
         fixture.observe(&states, now + minute * MINUTE);
     }
     let delayed_resolution = fixture.observe(&[O, O, O], now + 3 * MINUTE).unwrap();
-    assert!(delayed_resolution.reasons[1].contains("3 times within 30m"), "{:?}", delayed_resolution.reasons);
+    assert!(
+        delayed_resolution.reasons[1].contains("3 times within 30m"),
+        "{:?}",
+        delayed_resolution.reasons
+    );
 }
 
 #[test]
@@ -527,16 +575,22 @@ fn incident_caused_by_faulty_agent_closes_unless_users_were_notified() {
     evaluation.regions[0].reason = Some("discredited".into());
     let evaluation_without_agent = evaluate(evaluation.regions, Quorum::Any);
     assert_eq!(evaluation_without_agent.verdict, Verdict::Unknown);
-    let closing_change = plan(&incident_input(Some(open_incident.clone()), evaluation_without_agent.clone()), ts(1_000))
-        .change
-        .unwrap();
+    let closing_change = plan(
+        &incident_input(Some(open_incident.clone()), evaluation_without_agent.clone()),
+        ts(1_000),
+    )
+    .change
+    .unwrap();
     assert_eq!(
         (closing_change.kind(), closing_change.intent.unwrap().is_low_priority),
         (EventKind::Resolved, true)
     );
 
     let notified_incident = OpenIncident { phase: OutagePhase::Announced, ..open_incident };
-    assert_eq!(plan(&incident_input(Some(notified_incident), evaluation_without_agent), ts(1_000)).change, None);
+    assert_eq!(
+        plan(&incident_input(Some(notified_incident), evaluation_without_agent), ts(1_000)).change,
+        None
+    );
 }
 
 proptest! {
@@ -598,7 +652,8 @@ fn warning_summary_lists_degraded_and_down_causes() {
     let expected_suffix =
         format!("too slow; it fails in {}: connection refused", regions[0].region);
     let evaluation = evaluate(regions, Quorum::Majority);
-    let opening_change = plan(&incident_input(None, evaluation), ts(1_000)).change.expect("an incident");
+    let opening_change =
+        plan(&incident_input(None, evaluation), ts(1_000)).change.expect("an incident");
     assert_eq!(opening_change.cause.as_deref(), Some("latency"));
     assert!(opening_change.summary.ends_with(&expected_suffix), "{}", opening_change.summary);
 }

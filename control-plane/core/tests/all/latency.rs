@@ -75,8 +75,14 @@ fn gradual_latency_increase_is_detected() {
 #[test]
 fn persistent_slowdown_becomes_new_baseline() {
     let rebaselined_at = |minute| [(30, Some((minute, SlowdownEndReason::Adopted)))];
-    assert_eq!(slowdown_minutes(Kind::Http, &[(30, 80), (2_000, 900)]), rebaselined_at(30 + 24 * 60));
-    assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 900)]), rebaselined_at(30 + 24 * 60));
+    assert_eq!(
+        slowdown_minutes(Kind::Http, &[(30, 80), (2_000, 900)]),
+        rebaselined_at(30 + 24 * 60)
+    );
+    assert_eq!(
+        slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 900)]),
+        rebaselined_at(30 + 24 * 60)
+    );
     assert_eq!(slowdown_minutes(Kind::Icmp, &[(30, 80), (2_000, 90)]), rebaselined_at(120));
 }
 

@@ -20,9 +20,12 @@ fn monthly_schedule(day: &str, zone: &str) -> Recurrence {
 /// duration in minutes.
 fn format_occurrences(day: &str, requested: &Range<Timestamp>) -> String {
     let schedule = monthly_schedule(day, "Europe/Berlin");
-    let first_occurrence = schedule.first_occurrence(requested, requested.start).expect("an occurrence");
-    let times = schedule
-        .occurrences(&first_occurrence, &(requested.start..requested.start + TimeDelta::from_days(200)));
+    let first_occurrence =
+        schedule.first_occurrence(requested, requested.start).expect("an occurrence");
+    let times = schedule.occurrences(
+        &first_occurrence,
+        &(requested.start..requested.start + TimeDelta::from_days(200)),
+    );
     let format_range = |time: &Range<Timestamp>| {
         let start = jiff::Timestamp::from_millisecond(time.start.as_millis()).expect("a time");
         format!(

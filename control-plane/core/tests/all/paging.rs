@@ -75,7 +75,8 @@ fn unrelated_incidents_notify_separately() {
         plan_candidates(vec![down_candidate(1, "a.example"), down_candidate(2, "b.example")]);
     assert_eq!(plan.announcements.len(), 2);
     assert!(
-        plan.new_groups.is_empty() && plan.announcements.iter().all(|announcement| announcement.group.is_none())
+        plan.new_groups.is_empty()
+            && plan.announcements.iter().all(|announcement| announcement.group.is_none())
     );
 }
 
@@ -102,7 +103,8 @@ fn incidents_on_same_host_share_one_notification() {
 
 #[test]
 fn incidents_starting_far_apart_are_not_grouped() {
-    let old_incident = Candidate { started_at: NOW - ms(900_000), ..down_candidate(1, "edge.example") };
+    let old_incident =
+        Candidate { started_at: NOW - ms(900_000), ..down_candidate(1, "edge.example") };
     assert_eq!(
         plan_candidates(vec![old_incident, down_candidate(2, "edge.example")]).announcements.len(),
         2
@@ -133,7 +135,11 @@ fn incident_notified_on_its_own_is_not_added_to_group() {
         pending: Vec::new(),
         ..down_candidate(number, "edge.example")
     };
-    let plan = plan_candidates(vec![notified_incident(1), notified_incident(2), down_candidate(3, "edge.example")]);
+    let plan = plan_candidates(vec![
+        notified_incident(1),
+        notified_incident(2),
+        down_candidate(3, "edge.example"),
+    ]);
     assert_eq!((plan.new_groups[0].lead, &plan.new_groups[0].members), (id(1), &vec![id(3)]));
 }
 
@@ -182,7 +188,8 @@ fn late_incident_joins_group_without_new_announcement() {
         ..Input::default()
     };
     assert!(plan(&one_unresolved_input, NOW).closed_groups.is_empty());
-    let mut all_resolved_input = Input { groups: vec![Group { unresolved_count: 0, ..group }], ..one_unresolved_input };
+    let mut all_resolved_input =
+        Input { groups: vec![Group { unresolved_count: 0, ..group }], ..one_unresolved_input };
     assert_eq!(plan(&all_resolved_input, NOW).closed_groups, [GroupId::from_u128(77)]);
     all_resolved_input.candidates[1].pending[0].due_at = NOW + ms(1_000);
     assert!(plan(&all_resolved_input, NOW).closed_groups.is_empty(), "an end waits for its record");
@@ -197,7 +204,8 @@ fn second_failure_in_same_network_notifies_separately() {
         Candidate { attributes, paged, pending, ..down_candidate(number, "") }
     };
 
-    let two_incidents = plan_candidates(vec![incident_in_network(1, true), incident_in_network(2, false)]);
+    let two_incidents =
+        plan_candidates(vec![incident_in_network(1, true), incident_in_network(2, false)]);
     assert_eq!(
         (
             two_incidents.new_groups.len(),
@@ -206,13 +214,17 @@ fn second_failure_in_same_network_notifies_separately() {
         ),
         (0, 0, id(2))
     );
-    let three_incidents =
-        plan_candidates(vec![incident_in_network(1, true), incident_in_network(2, false), incident_in_network(3, false)]);
+    let three_incidents = plan_candidates(vec![
+        incident_in_network(1, true),
+        incident_in_network(2, false),
+        incident_in_network(3, false),
+    ]);
     assert_eq!(
         (three_incidents.new_groups[0].members.len(), three_incidents.announcements.len()),
         (2, 0)
     );
-    let simultaneous_plan = plan_candidates(vec![incident_in_network(1, false), incident_in_network(2, false)]);
+    let simultaneous_plan =
+        plan_candidates(vec![incident_in_network(1, false), incident_in_network(2, false)]);
     assert_eq!(
         (simultaneous_plan.new_groups.len(), simultaneous_plan.announcements.len()),
         (1, 1),
@@ -253,7 +265,10 @@ fn dependent_monitor_alerts_are_merged_into_parent_alert() {
         (parent_down_plan.announcements.len(), parent_down_plan.announcements[0].incident_id),
         (1, id(1))
     );
-    assert_eq!(parent_down_plan.suppressions[0].explanation, "it depends on monitor-1, which is down");
+    assert_eq!(
+        parent_down_plan.suppressions[0].explanation,
+        "it depends on monitor-1, which is down"
+    );
     assert_eq!(parent_down_plan.new_groups[0].suppressed, [id(2)]);
     assert_eq!(
         parent_down_plan.new_groups[0].summary,
@@ -266,7 +281,8 @@ fn dependent_monitor_alerts_are_merged_into_parent_alert() {
         ParentState::Confirming { until: NOW + ms(9_000) },
     )]);
     assert!(
-        parent_confirming_plan.announcements.is_empty() && parent_confirming_plan.suppressions[0].until <= NOW + ms(1_000)
+        parent_confirming_plan.announcements.is_empty()
+            && parent_confirming_plan.suppressions[0].until <= NOW + ms(1_000)
     );
 
     let parent_just_recovered = child_candidate(
@@ -468,7 +484,10 @@ fn partial_recovery_downgrades_pending_alert_to_low_priority() {
         verdict: Verdict::Up,
         pending: vec![
             pending_intent(1, Opened, NOW),
-            PendingNotification { is_low_priority: true, ..pending_intent(2, Opened, NOW + ms(1_000)) },
+            PendingNotification {
+                is_low_priority: true,
+                ..pending_intent(2, Opened, NOW + ms(1_000))
+            },
         ],
         ..down_candidate(1, "a.example")
     };
@@ -497,7 +516,10 @@ fn incidents_are_not_grouped_by_healthy_parent_monitor() {
         |state| plan_candidates(vec![child_candidate(2, 1, state), child_candidate(3, 1, state)]);
     let healthy_parent_plan =
         plan_with_parent(ParentState::Healthy { since: NOW - ms(90_000), last_healthy_at: None });
-    assert_eq!((healthy_parent_plan.new_groups.len(), healthy_parent_plan.announcements.len()), (0, 2));
+    assert_eq!(
+        (healthy_parent_plan.new_groups.len(), healthy_parent_plan.announcements.len()),
+        (0, 2)
+    );
     let unknown_parent_plan = plan_with_parent(ParentState::Unknown);
     assert_eq!(
         (unknown_parent_plan.new_groups[0].cause.kind, unknown_parent_plan.announcements.len()),
@@ -513,7 +535,12 @@ fn incidents_are_not_grouped_by_healthy_parent_monitor() {
             is_low_priority: false,
             ..low_priority_group(1)
         };
-        let primary_incident = Candidate { paged: true, group: Some(group.id), pending: Vec::new(), ..primary_incident };
+        let primary_incident = Candidate {
+            paged: true,
+            group: Some(group.id),
+            pending: Vec::new(),
+            ..primary_incident
+        };
         plan_with_group(vec![primary_incident, child_candidate(9, 1, ParentState::Unknown)], group)
     };
     let sibling_group_plan = plan_late_child(child_candidate(2, 1, ParentState::Unknown));
@@ -534,10 +561,14 @@ fn common_cause_detection_ignores_old_incidents() {
     };
     let cause = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".to_owned() };
     let old_incident = incident_in_network(1, NOW - ms(90_000_000));
-    let recent_incidents = [incident_in_network(2, NOW - ms(6_000)), incident_in_network(3, NOW - ms(3_000))];
+    let recent_incidents =
+        [incident_in_network(2, NOW - ms(6_000)), incident_in_network(3, NOW - ms(3_000))];
     let candidates = [&[old_incident.clone()][..], &recent_incidents[..]].concat();
     assert_eq!(shared_causes(&candidates).get(&cause), Some(&(2, NOW - ms(6_000))));
-    assert!(shared_causes(&[old_incident, recent_incidents[0].clone()]).is_empty(), "one beside an old one is alone");
+    assert!(
+        shared_causes(&[old_incident, recent_incidents[0].clone()]).is_empty(),
+        "one beside an old one is alone"
+    );
 }
 
 #[test]
@@ -548,7 +579,8 @@ fn incident_opened_and_resolved_during_silence_sends_no_notification() {
         id: SuppressionId::from_u128(9),
         name: "work".into(),
     };
-    let silenced_incident = Candidate { suppression: Some(suppression), ..down_candidate(1, "a.example") };
+    let silenced_incident =
+        Candidate { suppression: Some(suppression), ..down_candidate(1, "a.example") };
     let plan = plan_candidates(vec![silenced_incident.clone()]);
     assert_eq!(plan.suppressions[0].explanation, "suppressed by the silence work");
 
@@ -567,14 +599,19 @@ fn incident_opened_and_resolved_during_silence_sends_no_notification() {
         ..resolved_incident.clone()
     };
     assert_eq!(plan_candidates(vec![almost_due]).announcements.len(), 0);
-    let unsilenced_plan = plan_candidates(vec![Candidate { suppression: None, ..resolved_incident.clone() }]);
+    let unsilenced_plan =
+        plan_candidates(vec![Candidate { suppression: None, ..resolved_incident.clone() }]);
     assert!(
-        unsilenced_plan.announcements[0].opening_included && unsilenced_plan.announcements[0].kind == Resolved
+        unsilenced_plan.announcements[0].opening_included
+            && unsilenced_plan.announcements[0].kind == Resolved
     );
 
     // An announced outage always gets a recovery notification, even during a silence.
-    let notified_incident =
-        Candidate { paged: true, pending: vec![pending_intent(2, Resolved, NOW)], ..resolved_incident };
+    let notified_incident = Candidate {
+        paged: true,
+        pending: vec![pending_intent(2, Resolved, NOW)],
+        ..resolved_incident
+    };
     assert_eq!(plan_candidates(vec![notified_incident]).announcements.len(), 1);
 }
 
@@ -583,7 +620,10 @@ fn outage_is_not_grouped_under_low_priority_incident() {
     let low_priority = |number| Candidate {
         verdict: Verdict::Up,
         scope: Scope::Local,
-        pending: vec![PendingNotification { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
+        pending: vec![PendingNotification {
+            is_low_priority: true,
+            ..pending_intent(1, Opened, NOW)
+        }],
         ..down_candidate(number, "edge.example")
     };
     let plan =
@@ -659,7 +699,10 @@ fn low_priority_incident_does_not_join_outage_group() {
     let low_priority = Candidate {
         verdict: Verdict::Up,
         scope: Scope::Local,
-        pending: vec![PendingNotification { is_low_priority: true, ..pending_intent(1, Opened, NOW) }],
+        pending: vec![PendingNotification {
+            is_low_priority: true,
+            ..pending_intent(1, Opened, NOW)
+        }],
         ..down_candidate(3, "edge.example")
     };
     let outage_group = Group { is_low_priority: false, ..low_priority_group(2) };
@@ -730,13 +773,15 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
             let verdict =
                 [Verdict::Down, Verdict::Up, Verdict::Unknown, Verdict::Degraded][verdict];
             let intents =
-                (1..).zip(intents).map(|(event, (kind, due_offset_secs, low_priority))| PendingNotification {
-                    is_low_priority: low_priority && kind != 1,
-                    ..pending_intent(
-                        event,
-                        [Opened, Widened, Resolved][usize::from(kind)],
-                        NOW + ms(due_offset_secs * 1_000),
-                    )
+                (1..).zip(intents).map(|(event, (kind, due_offset_secs, low_priority))| {
+                    PendingNotification {
+                        is_low_priority: low_priority && kind != 1,
+                        ..pending_intent(
+                            event,
+                            [Opened, Widened, Resolved][usize::from(kind)],
+                            NOW + ms(due_offset_secs * 1_000),
+                        )
+                    }
                 });
             let parent_states = [
                 ParentState::Unknown,
@@ -777,10 +822,15 @@ fn past_outage_detected_late_is_not_grouped_with_ongoing_outage() {
         pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
         ..down_candidate(1, "edge.example")
     };
-    let input =
-        Input { candidates: vec![late_outage, down_candidate(2, "edge.example")], ..Input::default() };
+    let input = Input {
+        candidates: vec![late_outage, down_candidate(2, "edge.example")],
+        ..Input::default()
+    };
     let announcements = plan(&input, NOW).announcements;
-    let sent: Vec<_> = announcements.iter().map(|announcement| (announcement.incident_id, announcement.kind, announcement.group)).collect();
+    let sent: Vec<_> = announcements
+        .iter()
+        .map(|announcement| (announcement.incident_id, announcement.kind, announcement.group))
+        .collect();
     assert_eq!(sent, [(id(2), Opened, None), (id(1), Resolved, None)]);
 }
 

@@ -24,7 +24,8 @@ impl MonitorFixture {
     fn run_round(&mut self, regions: Range<i64>, should_fail: impl Fn(i64, i64) -> bool) {
         let id = |region: i64| RegionId::from_u128(region.unsigned_abs().into());
         let region_ids = Vec::from_iter(regions.clone().map(|region| Some(id(region))));
-        let rule = FailureRateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &region_ids).unwrap();
+        let rule =
+            FailureRateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &region_ids).unwrap();
         self.round += 1;
         for region in regions {
             let slot = self.round;
@@ -59,9 +60,9 @@ fn failure_rate_persists_when_regions_change() {
         (0..80).for_each(|_| monitor.run_round(old_regions.clone(), should_fail));
         for round in 0..200 {
             monitor.run_round(new_regions.clone(), should_fail);
-            let percent = monitor
-                .failure_percent()
-                .unwrap_or_else(|| panic!("{old_regions:?} {new_regions:?}: it ends in round {round}"));
+            let percent = monitor.failure_percent().unwrap_or_else(|| {
+                panic!("{old_regions:?} {new_regions:?}: it ends in round {round}")
+            });
             assert!((25..45).contains(&percent), "{old_regions:?} {new_regions:?}: {percent}");
             let added_count = usize::try_from(new_regions.end - old_regions.end).unwrap();
             assert!(round > 0 || monitor.recent_checks.undecided_regions().len() == added_count);

@@ -57,8 +57,11 @@ fn degraded_and_unknown_incidents_use_monitor_channels() {
         ..outage_attributes()
     };
     let no_data = IncidentAttributes { verdict: Verdict::Unknown, ..degraded_incident.clone() };
-    let unconfirmed_incident =
-        IncidentAttributes { verdict: Verdict::Unknown, scope: Scope::Local, ..outage_attributes() };
+    let unconfirmed_incident = IncidentAttributes {
+        verdict: Verdict::Unknown,
+        scope: Scope::Local,
+        ..outage_attributes()
+    };
     for facts in [&degraded_incident, &no_data, &unconfirmed_incident] {
         assert!(!facts.is_low_priority(), "{facts:?}");
         assert!(route_matches(&json!({}), facts), "{facts:?}");
@@ -74,8 +77,11 @@ fn degraded_and_unknown_incidents_use_monitor_channels() {
 
 #[test]
 fn route_matches_on_labels_severity_scope_and_subject() {
-    let local_incident =
-        IncidentAttributes { scope: Scope::Local, severity: Severity::Warning, ..outage_attributes() };
+    let local_incident = IncidentAttributes {
+        scope: Scope::Local,
+        severity: Severity::Warning,
+        ..outage_attributes()
+    };
     let agent_incident = IncidentAttributes {
         subject: SubjectKind::Agent,
         labels: Labels::new(),
@@ -242,7 +248,8 @@ fn suppression(
 
 #[test]
 fn suppression_matches_on_monitor_names_and_labels() {
-    let region_incident = IncidentAttributes { subject: SubjectKind::Region, ..outage_attributes() };
+    let region_incident =
+        IncidentAttributes { subject: SubjectKind::Region, ..outage_attributes() };
     for (json, expected) in [
         (json!({}), false),
         (json!({ "monitors": ["checkout"] }), true),

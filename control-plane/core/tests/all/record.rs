@@ -195,8 +195,15 @@ fn history_excludes_agent_only_while_revoked_or_faulty() {
     let regions = ["....xxxxxxxxxxxx....", "..                  "];
     let mut revoked_agent_history = build_history(&regions, &[]);
     let region_id = RegionId::from_u128(1);
-    revoked_agent_history.revocations.push(Revocation { region_id, from: ts(8 * SECOND), until: None });
-    assert_eq!(format_verdicts(&compute_full_history(revoked_agent_history, 20).changes, 20), "....????xxxxxxxx....");
+    revoked_agent_history.revocations.push(Revocation {
+        region_id,
+        from: ts(8 * SECOND),
+        until: None,
+    });
+    assert_eq!(
+        format_verdicts(&compute_full_history(revoked_agent_history, 20).changes, 20),
+        "....????xxxxxxxx...."
+    );
 
     let mut faulty_agent_history = build_history(&["..xxxxxx.."], &[]);
     let agent_id = "agent-0".to_owned();
@@ -206,7 +213,10 @@ fn history_excludes_agent_only_while_revoked_or_faulty() {
         from: ts(4 * SECOND),
         until: until.map(ts),
     });
-    assert_eq!(format_verdicts(&compute_full_history(faulty_agent_history, 10).changes, 10), "..xx?????.");
+    assert_eq!(
+        format_verdicts(&compute_full_history(faulty_agent_history, 10).changes, 10),
+        "..xx?????."
+    );
 }
 
 #[test]
@@ -214,7 +224,10 @@ fn revoking_agent_with_unsent_results_leaves_no_gap_in_history() {
     let mut history = build_history(&["..xxxxxxxxxxxxxx....", "..xxx               "], &[]);
     let region_id = RegionId::from_u128(1);
     history.revocations.push(Revocation { region_id, from: ts(7 * SECOND), until: None });
-    assert_eq!(format_verdicts(&compute_full_history(history, 20).changes, 20), "..xxxxxxxxxxxxxx....");
+    assert_eq!(
+        format_verdicts(&compute_full_history(history, 20).changes, 20),
+        "..xxxxxxxxxxxxxx...."
+    );
 }
 
 #[test]
@@ -227,7 +240,10 @@ fn successful_checks_stored_only_as_counts_end_outage() {
         first_slot: 5,
         last_slot: 19,
     });
-    assert_eq!(format_verdicts(&compute_full_history(history, 20).changes, 20), "..xxx...............");
+    assert_eq!(
+        format_verdicts(&compute_full_history(history, 20).changes, 20),
+        "..xxx..............."
+    );
 }
 
 #[test]
@@ -252,14 +268,29 @@ fn second_outage_in_late_results_gets_separate_incident() {
         recovered_at: Some(ts(end * SECOND)),
     };
 
-    let late_repairs =
-        plan_repairs(&verdict_history.outages, &incidents, &full_window(20), RecomputeCause::LateResults);
-    assert_eq!(late_repairs, [span_repair(6), IncidentRepair::CreateMissing(&verdict_history.outages[1])]);
+    let late_repairs = plan_repairs(
+        &verdict_history.outages,
+        &incidents,
+        &full_window(20),
+        RecomputeCause::LateResults,
+    );
     assert_eq!(
-        plan_repairs(&verdict_history.outages, &incidents, &full_window(20), RecomputeCause::StateChange),
+        late_repairs,
+        [span_repair(6), IncidentRepair::CreateMissing(&verdict_history.outages[1])]
+    );
+    assert_eq!(
+        plan_repairs(
+            &verdict_history.outages,
+            &incidents,
+            &full_window(20),
+            RecomputeCause::StateChange
+        ),
         late_repairs
     );
-    assert_eq!(plan_repairs(&verdict_history.outages, &[], &full_window(20), RecomputeCause::Upgrade), []);
+    assert_eq!(
+        plan_repairs(&verdict_history.outages, &[], &full_window(20), RecomputeCause::Upgrade),
+        []
+    );
 
     let partial_outages = compute_full_history(build_history(&["..xxxx....xx"], &[]), 12).outages;
     assert_eq!(
@@ -380,10 +411,12 @@ fn missed_outage_gets_incident_unless_brief() {
     }];
     let mut history = build_history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
     let outages = compute_full_history(history.clone(), 10).outages;
-    let repairs = plan_repairs(&outages, &local_incidents, &full_window(10), RecomputeCause::StateChange);
+    let repairs =
+        plan_repairs(&outages, &local_incidents, &full_window(10), RecomputeCause::StateChange);
     assert_eq!(repairs, [IncidentRepair::CreateMissing(&outages[0])]);
 
-    let resolved_late = [ExistingIncident { ended_at: Some(ts(60 * SECOND)), ..local_incidents[0].clone() }];
+    let resolved_late =
+        [ExistingIncident { ended_at: Some(ts(60 * SECOND)), ..local_incidents[0].clone() }];
     let shortening_repair = IncidentRepair::UpdateSpan {
         incident_id: id,
         started_at: None,
@@ -391,7 +424,8 @@ fn missed_outage_gets_incident_unless_brief() {
     };
     let failures = compute_full_history(history.clone(), 10).failures;
     let end_repairs = end_time_repairs(
-        &failures, &outages,
+        &failures,
+        &outages,
         &resolved_late,
         &full_window(10),
         RecomputeCause::LateResults,
@@ -406,7 +440,10 @@ fn missed_outage_gets_incident_unless_brief() {
     }
     let outages = compute_full_history(history, 10).outages;
     assert_eq!((outages[0].started_at, outages[0].ended_at), (ts(5_500), Some(ts(7_000))));
-    assert_eq!(plan_repairs(&outages, &local_incidents, &full_window(10), RecomputeCause::StateChange), []);
+    assert_eq!(
+        plan_repairs(&outages, &local_incidents, &full_window(10), RecomputeCause::StateChange),
+        []
+    );
 }
 
 #[test]
@@ -425,7 +462,8 @@ fn local_incident_ends_when_failing_regions_recover() {
             is_local,
         };
         match end_time_repairs(
-            &failures, &outages,
+            &failures,
+            &outages,
             &[incident],
             &full_window(20),
             RecomputeCause::StateChange,
@@ -496,7 +534,10 @@ fn history_repair_ignores_incident_after_recomputed_range() {
         is_rate: false,
         is_local: false,
     };
-    assert_eq!(plan_repairs(&outages, &[later_incident], &full_window(6), RecomputeCause::StateChange), []);
+    assert_eq!(
+        plan_repairs(&outages, &[later_incident], &full_window(6), RecomputeCause::StateChange),
+        []
+    );
 }
 
 #[test]

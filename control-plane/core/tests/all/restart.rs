@@ -100,7 +100,8 @@ fn no_data_timeout_excludes_time_when_results_were_delayed() {
     let opens_incident = |results_delayed_until| {
         let mut snapshot_without_data =
             MonitorSnapshot { incident: None, results_delayed_until, ..snapshot(EDITED_AT, true) };
-        (snapshot_without_data.state.verdict, snapshot_without_data.state.since) = (Verdict::Unknown, EDITED_AT);
+        (snapshot_without_data.state.verdict, snapshot_without_data.state.since) =
+            (Verdict::Unknown, EDITED_AT);
         evaluate(&mut snapshot_without_data, &[], ms(0), now).change.is_some()
     };
     assert_eq!(
@@ -148,7 +149,8 @@ fn first_failure_of_daily_check_schedules_early_recheck() {
         let mut daily_snapshot = MonitorSnapshot { incident: None, ..snapshot(now, true) };
         let spec =
             json!({ "name": "shop", "target": "https://example.com/", "interval": interval });
-        daily_snapshot.monitor.spec = Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap());
+        daily_snapshot.monitor.spec =
+            Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap());
         let row = json!({ "revision": 2, "state": "up", "failures": failures, "successes": 0,
             "newest_slot": 101, "newest_at": now, "observed_at": now });
         daily_snapshot.monitor.regions[0].row = Some(serde_json::from_value(row).unwrap());

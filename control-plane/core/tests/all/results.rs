@@ -28,7 +28,8 @@ fn new_validator(has_boot_relative_times: bool) -> RowValidator {
         max_failures: 2,
         requested_at: ts(40_600),
     };
-    let other_monitor_request = ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..request };
+    let other_monitor_request =
+        ConfirmationOrder { monitor_id: MonitorId::from_u128(9), ..request };
     let requests = [
         (ConfirmationId::from_u128(7), request),
         (ConfirmationId::from_u128(8), other_monitor_request),
@@ -173,7 +174,8 @@ fn confirmation_result_requires_prior_request() {
         assert_eq!(rejected_field(validator.validate_row(&row)), Some(expected_field), "{row:?}");
     }
 
-    let boot_relative_error = rejected_field(boot_relative_validator().validate_row(&confirmation_row()));
+    let boot_relative_error =
+        rejected_field(boot_relative_validator().validate_row(&confirmation_row()));
     assert_eq!(boot_relative_error, Some("burst_id"));
 }
 
@@ -181,7 +183,8 @@ fn confirmation_result_requires_prior_request() {
 fn results_with_boot_relative_times_are_validated_but_not_evaluated() {
     let validator = new_validator(true);
     let mut boot_relative_row = scheduled_row(0);
-    (boot_relative_row.due_us, boot_relative_row.started_us, boot_relative_row.ended_us) = (0, 5, 9);
+    (boot_relative_row.due_us, boot_relative_row.started_us, boot_relative_row.ended_us) =
+        (0, 5, 9);
     assert!(validator.validate_row(&boot_relative_row).unwrap().report.is_none());
     boot_relative_row.revision = 9;
     assert_eq!(rejected_field(validator.validate_row(&boot_relative_row)), Some("monitor_id"));

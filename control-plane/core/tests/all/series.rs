@@ -5,7 +5,7 @@ use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{
-    Chart, UTC_DAY_LENGTH, DaySegment, DaySummary, DurationBucket, PointState, StoredCheck,
+    Chart, DaySegment, DaySummary, DurationBucket, PointState, StoredCheck, UTC_DAY_LENGTH,
     build_state_spans, unpack_timings,
 };
 use hyperverge_control_core::time::{Micros, TimeDelta};

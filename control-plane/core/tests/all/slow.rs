@@ -96,7 +96,8 @@ fn check_report(symbol: char, slot: i64, started_at: i64) -> SlotReport {
 fn apply_change(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
     let previous_incident = snapshot.incident.take();
     let down_scope = (change.verdict == Verdict::Down).then_some(change.scope);
-    let max_down_scope = previous_incident.as_ref().and_then(|incident| incident.max_down_scope).max(down_scope);
+    let max_down_scope =
+        previous_incident.as_ref().and_then(|incident| incident.max_down_scope).max(down_scope);
     let incident_json = json!({ "verdict": change.verdict, "scope": change.scope, "cause": change.cause,
         "regions": change.regions, "started_at": change.started_at, "changed_at": now,
         "opened_at": previous_incident.map_or(now, |open| open.opened_at.as_millis()), "widest_down": max_down_scope,
@@ -128,7 +129,10 @@ fn run_rounds(recover_after: u32, rounds: &str) -> Vec<Change> {
 
             let monitor_changes = evaluate(&mut snapshot, &[reports], ms(0), ts(now));
             snapshot.state = monitor_changes.state.unwrap_or(snapshot.state);
-            monitor_changes.change.iter().for_each(|change| apply_change(&mut snapshot, change, now));
+            monitor_changes
+                .change
+                .iter()
+                .for_each(|change| apply_change(&mut snapshot, change, now));
             changes.extend(monitor_changes.change);
         }
     }
@@ -163,7 +167,10 @@ fn last_region_to_recover_opens_no_new_incident() {
         let changes = run_rounds(recover_after, "sss sss sss ... ... ... ...");
         assert_eq!(filter_by_kind(&changes, EventKind::Opened).len(), 1, "{changes:#?}");
         let last_change = changes.last().unwrap();
-        assert_eq!((last_change.kind(), last_change.verdict), (EventKind::Resolved, Verdict::Degraded));
+        assert_eq!(
+            (last_change.kind(), last_change.verdict),
+            (EventKind::Resolved, Verdict::Degraded)
+        );
         assert!(!last_change.summary.contains("still"), "{}", last_change.summary);
     }
 }

@@ -53,7 +53,10 @@ fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
     MonitorSnapshot { monitor, state, incident, results_delayed_until: None }
 }
 
-fn secs_until_next_evaluation(mut snapshot: MonitorSnapshot, rechecks: RecheckAvailability) -> Option<i64> {
+fn secs_until_next_evaluation(
+    mut snapshot: MonitorSnapshot,
+    rechecks: RecheckAvailability,
+) -> Option<i64> {
     let mut changes = evaluate(&mut snapshot, &[], ms(0), NOW);
     assert_eq!(changes.change, None);
     rechecks.plan(&snapshot, &mut changes, NOW);
@@ -71,8 +74,12 @@ fn ongoing_outage_is_not_reevaluated_until_next_deadline() {
 
 #[test]
 fn outage_is_evaluated_before_results_go_stale() {
-    let skip_for_age =
-        |age| secs_until_next_evaluation(snapshot("down", NOW - ms(age)), RecheckAvailability::RateLimited);
+    let skip_for_age = |age| {
+        secs_until_next_evaluation(
+            snapshot("down", NOW - ms(age)),
+            RecheckAvailability::RateLimited,
+        )
+    };
     assert_eq!([35_000, 75_000, 85_000].map(skip_for_age), [Some(25), Some(8), None]);
 }
 

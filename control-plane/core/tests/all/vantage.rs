@@ -4,8 +4,8 @@ use crate::units::ms;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::{
-    Agent, AgentObservation, MAX_SUDDEN_FAILURE_AGE, MIN_DISTRUST_DURATION, ObservedTarget, TrustInput,
-    TrustPlan, plan_trust,
+    Agent, AgentObservation, MAX_SUDDEN_FAILURE_AGE, MIN_DISTRUST_DURATION, ObservedTarget,
+    TrustInput, TrustPlan, plan_trust,
 };
 use std::collections::BTreeSet;
 
@@ -273,13 +273,18 @@ fn faulty_agent_can_recover_with_few_comparable_targets() {
     assert_eq!(plan_trust(&few_shared_targets, NOW).to_trust, ["a"]);
 
     // Four of the ten targets were blocking the agent long before its fault.
-    let mut blocked_agent_input = mark_first_agent_faulty(fleet_input(|agent, site| agent == 0 && site < 4));
+    let mut blocked_agent_input =
+        mark_first_agent_faulty(fleet_input(|agent, site| agent == 0 && site < 4));
     for target in &mut blocked_agent_input.targets[..4] {
         target.observations[0].failing_since = Some(distrusted_at - ms(3_600_000));
     }
     assert_eq!(plan_trust(&blocked_agent_input, NOW).to_trust, ["a"]);
-    let recent_failures_input = mark_first_agent_faulty(fleet_input(|agent, site| agent == 0 && site < 4));
-    assert!(plan_trust(&recent_failures_input, NOW).to_trust.is_empty(), "these came with the fault");
+    let recent_failures_input =
+        mark_first_agent_faulty(fleet_input(|agent, site| agent == 0 && site < 4));
+    assert!(
+        plan_trust(&recent_failures_input, NOW).to_trust.is_empty(),
+        "these came with the fault"
+    );
 }
 
 #[test]

@@ -34,9 +34,14 @@ pub(super) async fn validate_rows(
     let orders = load_confirmation_orders(tx, verified).await?;
     let boot_id = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let mut eligibility_changes = EligibilityChanges::new(&agent_assignments);
-    let assigned_monitors = agent_assignments.into_iter().map(|assignment| assignment.assigned_slots);
-    let validator =
-        RowValidator::new(assigned_monitors, orders, verified.lacks_timestamps().then_some(boot_id), now);
+    let assigned_monitors =
+        agent_assignments.into_iter().map(|assignment| assignment.assigned_slots);
+    let validator = RowValidator::new(
+        assigned_monitors,
+        orders,
+        verified.lacks_timestamps().then_some(boot_id),
+        now,
+    );
     let reference_boot = verified.reference_boot();
 
     let mut accepted = AcceptedRows { rows: Vec::new(), missed_ranges: Vec::new(), rejected: 0 };
@@ -47,15 +52,27 @@ pub(super) async fn validate_rows(
         match validator.validate_row(timestamped_row.as_ref().unwrap_or(row)) {
             Ok(validated_row) => {
                 if let Some(SlotReport::Check(check)) = &validated_row.report {
-                    eligibility_changes.record_check((validated_row.row.monitor_id, validated_row.row.revision), check);
+                    eligibility_changes.record_check(
+                        (validated_row.row.monitor_id, validated_row.row.revision),
+                        check,
+                    );
                     if timestamped_row.is_some()
                         || now - validated_row.row.ended.to_millis() > LATE_RESULT_THRESHOLD
                     {
-                        reports.invalidate_history(source, validated_row.row.monitor_id, check.started_at);
+                        reports.invalidate_history(
+                            source,
+                            validated_row.row.monitor_id,
+                            check.started_at,
+                        );
                     }
                 }
                 let report = validated_row.report.filter(|report| !report.is_too_old(now));
-                reports.add(source, validated_row.row.monitor_id, validated_row.row.revision, report);
+                reports.add(
+                    source,
+                    validated_row.row.monitor_id,
+                    validated_row.row.revision,
+                    report,
+                );
                 accepted.rows.push(validated_row.row);
             }
             Err(error) => {
@@ -75,7 +92,12 @@ pub(super) async fn validate_rows(
                 {
                     reports.invalidate_history(source, validated_range.range.monitor_id, due_at);
                 }
-                reports.add(source, validated_range.range.monitor_id, validated_range.range.revision, validated_range.report);
+                reports.add(
+                    source,
+                    validated_range.range.monitor_id,
+                    validated_range.range.revision,
+                    validated_range.report,
+                );
                 accepted.missed_ranges.push(validated_range.range);
             }
             Err(error) => {
@@ -93,9 +115,15 @@ pub(super) async fn validate_rows(
     }
 
     let agent = (source.region_id, source.agent_id.as_str());
-    votes::record_eligibility(tx, source.organisation_id, agent, &eligibility_changes.first_checks).await?;
-    assignments::record_rejections(tx, source.organisation_id, agent, &eligibility_changes.rejection_changes)
+    votes::record_eligibility(tx, source.organisation_id, agent, &eligibility_changes.first_checks)
         .await?;
+    assignments::record_rejections(
+        tx,
+        source.organisation_id,
+        agent,
+        &eligibility_changes.rejection_changes,
+    )
+    .await?;
     Ok(accepted)
 }
 

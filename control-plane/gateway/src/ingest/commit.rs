@@ -39,7 +39,8 @@ pub(super) async fn store_batches(
     reports: &mut PendingReports,
     now: Timestamp,
 ) -> Result<Vec<CommitOutcome>, StoreError> {
-    let mut remaining_batches: Vec<(usize, &VerifiedBatch)> = group.into_iter().enumerate().collect();
+    let mut remaining_batches: Vec<(usize, &VerifiedBatch)> =
+        group.into_iter().enumerate().collect();
     let mut outcomes = BTreeMap::new();
     while !remaining_batches.is_empty() {
         let mut agent_ids = BTreeSet::new();
@@ -62,7 +63,9 @@ pub(super) async fn store_batches(
         }
 
         let stored_batches = write::insert_batches(tx, &new_batches, reports, now).await?;
-        for ((index, (verified, _)), batch) in indices.into_iter().zip(new_batches).zip(stored_batches) {
+        for ((index, (verified, _)), batch) in
+            indices.into_iter().zip(new_batches).zip(stored_batches)
+        {
             outcomes.insert(index, CommitOutcome::Stored(batch_outcome(verified, &batch)));
         }
     }
@@ -76,7 +79,8 @@ async fn check_sequence(
     verified_batch: &VerifiedBatch,
     lane: Option<&LockedLane>,
 ) -> Result<Option<CommitOutcome>, StoreError> {
-    let Some(lane) = lane.filter(|lane| lane.organisation_id == verified_batch.source.organisation_id)
+    let Some(lane) =
+        lane.filter(|lane| lane.organisation_id == verified_batch.source.organisation_id)
     else {
         let rejection =
             IngestRejection::new(RefusalCode::NotEnrolled, "this agent is not enrolled");

@@ -64,7 +64,8 @@ async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
         let key = |pending: &PendingBatch| {
             (pending.verified_batch.source.organisation_id, pending.verified_batch.db_lane())
         };
-        let agent_ordering = a.verified_batch.source.agent_id.cmp(&b.verified_batch.source.agent_id);
+        let agent_ordering =
+            a.verified_batch.source.agent_id.cmp(&b.verified_batch.source.agent_id);
         agent_ordering.then_with(|| key(a).cmp(&key(b)))
     });
 

@@ -40,7 +40,8 @@ pub(super) async fn lock_and_record_repeated_failures(
         for (&(monitor_id, revision), reports) in region_reports {
             let Some(outage) = ongoing_outages.remove(&monitor_id) else { continue };
             if let Some(update) = outage.apply_repeated_reports(
-                region_id, revision,
+                region_id,
+                revision,
                 stored_rows.get(&monitor_id),
                 reports,
                 now,

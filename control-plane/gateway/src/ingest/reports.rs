@@ -67,8 +67,12 @@ impl PendingReports {
             senders.insert(monitor_id, source.agent_id.clone());
         }
 
-        if let SlotReport::Check(CheckReport { confirmation: Some(confirmation), outcome, .. }) = &report {
-            let results_by_confirmation = self.confirmation_results.entry(source.organisation_id).or_default();
+        if let SlotReport::Check(CheckReport {
+            confirmation: Some(confirmation), outcome, ..
+        }) = &report
+        {
+            let results_by_confirmation =
+                self.confirmation_results.entry(source.organisation_id).or_default();
             let regions = results_by_confirmation.entry(confirmation.id).or_default();
             let tally = regions.entry(source.region_id).or_default();
             match outcome {
@@ -90,8 +94,9 @@ impl PendingReports {
         start_time: Timestamp,
     ) {
         let monitors = self.outdated_history.entry(source.organisation_id).or_default();
-        let outdated_range =
-            monitors.entry(monitor_id).or_insert(OutdatedHistory { from: start_time, is_late: true });
+        let outdated_range = monitors
+            .entry(monitor_id)
+            .or_insert(OutdatedHistory { from: start_time, is_late: true });
         outdated_range.from = outdated_range.from.min(start_time);
     }
 
@@ -154,7 +159,8 @@ impl PendingReports {
             .collect();
 
         for organisation_id in organisations {
-            let mut outdated_ranges = self.outdated_history.remove(&organisation_id).unwrap_or_default();
+            let mut outdated_ranges =
+                self.outdated_history.remove(&organisation_id).unwrap_or_default();
             let locked_states = self.lock_monitors_to_evaluate(tx, organisation_id, now).await?;
 
             let mut monitors = Vec::new();
@@ -173,11 +179,24 @@ impl PendingReports {
                 );
             }
 
-            record::mark_outdated(tx, organisation_id, &outdated_ranges, record::RecalculationReason::Backlog, now)
+            record::mark_outdated(
+                tx,
+                organisation_id,
+                &outdated_ranges,
+                record::RecalculationReason::Backlog,
+                now,
+            )
+            .await?;
+            if let Some(results_by_confirmation) =
+                self.confirmation_results.remove(&organisation_id)
+            {
+                confirmation_stats.completed_count += confirmations::record_results(
+                    tx,
+                    organisation_id,
+                    &results_by_confirmation,
+                    now,
+                )
                 .await?;
-            if let Some(results_by_confirmation) = self.confirmation_results.remove(&organisation_id) {
-                confirmation_stats.completed_count +=
-                    confirmations::record_results(tx, organisation_id, &results_by_confirmation, now).await?;
             }
             confirmation_stats
                 .add(confirm::request_checks(tx, organisation_id, &monitors, now).await?);
@@ -201,7 +220,8 @@ impl PendingReports {
             }
 
             let region = (organisation_id, *region_id);
-            let non_routine_senders = self.non_routine_senders.get(&region).cloned().unwrap_or_default();
+            let non_routine_senders =
+                self.non_routine_senders.get(&region).cloned().unwrap_or_default();
             let routine_ids: BTreeSet<MonitorId> = reports
                 .keys()
                 .map(|(monitor_id, _)| *monitor_id)
@@ -209,7 +229,14 @@ impl PendingReports {
                 .collect();
             let routine_ids = routine_ids.into_iter().collect();
             candidates.extend(
-                states::find_monitors_affected_by_success(tx, organisation_id, *region_id, routine_ids, now).await?,
+                states::find_monitors_affected_by_success(
+                    tx,
+                    organisation_id,
+                    *region_id,
+                    routine_ids,
+                    now,
+                )
+                .await?,
             );
             candidates.extend(non_routine_senders.into_keys());
             reports_by_region.push((*region_id, reports));
@@ -244,9 +271,7 @@ impl PendingReports {
                 region_id,
                 reports: self.by_region.get_mut(&region)?.remove(&key)?,
                 previous_check: previous_checks.and_then(|checks| checks.get(&key)).copied(),
-                failing_agent: senders
-                    .and_then(|agents| agents.get(&monitor.monitor_id))
-                    .cloned(),
+                failing_agent: senders.and_then(|agents| agents.get(&monitor.monitor_id)).cloned(),
             })
         });
         reports.collect()

@@ -45,7 +45,8 @@ impl VerifiedBatch {
         };
 
         let number = batch.number;
-        let malformed_batch_error = |message: &str| malformed_error(message).for_batch(lane, number);
+        let malformed_batch_error =
+            |message: &str| malformed_error(message).for_batch(lane, number);
         if hex::encode(&batch.agent_id) != source.agent_id {
             return Err(malformed_batch_error("agent_id must name the key that signed"));
         }

@@ -36,7 +36,8 @@ pub(super) async fn insert_batches(
     let mut accepted_batches = Vec::new();
     for &(verified, content_version) in new_batches {
         let source = &verified.source;
-        let region_assignments = assignments_by_region.get_mut(&(source.organisation_id, source.region_id));
+        let region_assignments =
+            assignments_by_region.get_mut(&(source.organisation_id, source.region_id));
         let agent_assignments = region_assignments
             .and_then(|by_agent| by_agent.remove(&source.agent_id))
             .unwrap_or_default();
@@ -94,11 +95,18 @@ pub(super) async fn insert_batches(
 ///
 /// Returns `None` if the batch was produced under outdated assignments. Such a batch doesn't cover
 /// monitors added since then, which would wrongly be considered healthy.
-fn batch_watermark(verified_batch: &VerifiedBatch, content_version: Option<i64>) -> Option<Timestamp> {
+fn batch_watermark(
+    verified_batch: &VerifiedBatch,
+    content_version: Option<i64>,
+) -> Option<Timestamp> {
     let assignments_version = i64::try_from(verified_batch.batch.set_version).unwrap_or(0);
     let is_current = content_version.is_none_or(|current| assignments_version >= current);
-    if is_current && !verified_batch.batch.undated { verified_batch.batch.complete_through_ms } else { None }
-        .map(Timestamp::from_millis)
+    if is_current && !verified_batch.batch.undated {
+        verified_batch.batch.complete_through_ms
+    } else {
+        None
+    }
+    .map(Timestamp::from_millis)
 }
 
 async fn load_assignments(

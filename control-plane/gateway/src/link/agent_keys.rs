@@ -71,7 +71,8 @@ pub(super) async fn store_next_key(
     agent: &Agent,
     envelope: &Envelope,
 ) -> Result<Result<(), Refusal>, StoreError> {
-    let reject_as_malformed = |message| Ok(Err(refusal::malformed(&FieldProblem::new("next_key", message))));
+    let reject_as_malformed =
+        |message| Ok(Err(refusal::malformed(&FieldProblem::new("next_key", message))));
     let announcement = NextKey::decode(envelope.payload.clone()).ok();
     let announcement = announcement.filter(|next_key| hex::encode(&next_key.agent_id) == agent.id);
     let key = announcement.and_then(|next_key| identity::public_key(&next_key.public_key).ok());

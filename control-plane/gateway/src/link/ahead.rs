@@ -41,11 +41,15 @@ pub(super) async fn reconcile(
 ) -> Result<Divergence, StoreError> {
     let mut divergence = Divergence::default();
     for stored_cursor in agents::lane_cursors(tx, organisation_id, agent_id).await? {
-        let reported_cursor = hello.lanes.iter().find(|reported_cursor| i64::from(reported_cursor.lane) == stored_cursor.lane);
+        let reported_cursor = hello
+            .lanes
+            .iter()
+            .find(|reported_cursor| i64::from(reported_cursor.lane) == stored_cursor.lane);
         let Some(reported_cursor) = reported_cursor else { continue };
         let next_number = i64::try_from(reported_cursor.next_number).unwrap_or(0);
         if next_number > stored_cursor.next_number
-            && agents::advance_lane(tx, organisation_id, agent_id, stored_cursor.lane, next_number).await?
+            && agents::advance_lane(tx, organisation_id, agent_id, stored_cursor.lane, next_number)
+                .await?
         {
             divergence.lost_batches.push(LostBatches {
                 lane: reported_cursor.lane(),

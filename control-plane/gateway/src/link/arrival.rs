@@ -49,7 +49,8 @@ pub(super) async fn serve_connection(
             Ok(admitted_agent) => {
                 drop(permit);
                 let end;
-                (end, send) = run_session(gateway, key, &hello, &admitted_agent, send, recv, stop).await;
+                (end, send) =
+                    run_session(gateway, key, &hello, &admitted_agent, send, recv, stop).await;
                 end
             }
         },
@@ -216,9 +217,9 @@ async fn run_session(
 
     let assignments_version = i64::try_from(hello.set_version).unwrap_or(i64::MAX);
     if assignments_version > 0 {
-        gateway
-            .registry
-            .update_report(&agent.id, session_id, |report| report.accepted_assignments_version = Some(assignments_version));
+        gateway.registry.update_report(&agent.id, session_id, |report| {
+            report.accepted_assignments_version = Some(assignments_version)
+        });
     }
 
     let welcome = Welcome {
@@ -274,7 +275,9 @@ impl<'g> SessionGuard<'g> {
 
 impl Drop for SessionGuard<'_> {
     fn drop(&mut self) {
-        self.gateway.registry.unregister(&self.admitted_agent.agent.id, self.admitted_agent.session_id);
+        self.gateway
+            .registry
+            .unregister(&self.admitted_agent.agent.id, self.admitted_agent.session_id);
         self.gateway.shared.metrics.link_agents_connected.dec();
     }
 }

@@ -24,7 +24,11 @@ pub(super) struct DatabaseHealth {
 impl DatabaseHealth {
     pub(super) fn new(dialect: Dialect) -> Self {
         let now = || Mutex::new(clock::monotonic());
-        Self { last_write_at: now(), last_flush_at: now(), has_replicas: dialect == Dialect::Postgres }
+        Self {
+            last_write_at: now(),
+            last_flush_at: now(),
+            has_replicas: dialect == Dialect::Postgres,
+        }
     }
 
     /// Records a successful database write.

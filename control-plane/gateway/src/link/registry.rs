@@ -159,7 +159,8 @@ impl Registry {
         for PendingReport { agent_id, session_id, report, .. } in pending_reports {
             self.update_report(&agent_id, session_id, |current| {
                 current.heartbeat_skew = current.heartbeat_skew.or(report.heartbeat_skew);
-                current.accepted_assignments_version = current.accepted_assignments_version.or(report.accepted_assignments_version);
+                current.accepted_assignments_version =
+                    current.accepted_assignments_version.or(report.accepted_assignments_version);
                 current.trusted_keys = current.trusted_keys.take().or(report.trusted_keys);
                 current.sent_confirmations.extend(report.sent_confirmations);
             });
@@ -250,7 +251,9 @@ mod tests {
         assert_eq!(*new_signals.eviction.borrow(), None);
 
         registry.unregister("a", first_session_id);
-        registry.update_report("a", first_session_id, |report| report.accepted_assignments_version = Some(1));
+        registry.update_report("a", first_session_id, |report| {
+            report.accepted_assignments_version = Some(1)
+        });
         assert_eq!(registry.len(), 1);
         assert!(registry.take_reports().is_empty(), "the older one cannot speak for the newer");
 
@@ -267,10 +270,12 @@ mod tests {
         registry.update_report("a", session, |report| {
             report.heartbeat_skew = Some(TimeDelta::from_millis(5))
         });
-        registry.update_report("a", session, |report| report.accepted_assignments_version = Some(7));
+        registry
+            .update_report("a", session, |report| report.accepted_assignments_version = Some(7));
 
         let pending_reports = registry.take_reports();
-        registry.update_report("a", session, |report| report.accepted_assignments_version = Some(8));
+        registry
+            .update_report("a", session, |report| report.accepted_assignments_version = Some(8));
         registry.requeue_reports(pending_reports);
 
         let report = registry.take_reports().remove(0).report;

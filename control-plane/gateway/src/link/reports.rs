@@ -24,8 +24,9 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
             Ok(current_sessions) => {
                 is_failing = false;
                 gateway.db_health.record_flush();
-                for superseded_report in
-                    pending_reports.iter().filter(|report| !current_sessions.contains(&report.session_id))
+                for superseded_report in pending_reports
+                    .iter()
+                    .filter(|report| !current_sessions.contains(&report.session_id))
                 {
                     gateway.registry.evict(
                         &superseded_report.agent_id,

@@ -124,7 +124,8 @@ async fn refresh_sessions(gateway: &Gateway) -> Result<(), StoreError> {
     for (agent_id, key_id) in agents::rotated_keys(&mut tx, ids.clone()).await? {
         gateway.registry.evict_if_key_changed(&agent_id, &key_id);
     }
-    for (agent_id, version) in assignments::latest_assignment_versions(&mut tx, ids.clone()).await? {
+    for (agent_id, version) in assignments::latest_assignment_versions(&mut tx, ids.clone()).await?
+    {
         gateway.registry.announce_assignments_version(&agent_id, version);
     }
 

@@ -76,7 +76,8 @@ impl<'g> Session<'g> {
         send: Writer,
         hello: &Hello,
     ) -> Self {
-        let set_delivery = AssignmentDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
+        let set_delivery =
+            AssignmentDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
         let supports_address_updates =
             hello.capabilities.iter().any(|capability| capability == ADDRESSES_CAPABILITY);
         let mut settings = gateway.shared.watch_settings();
@@ -281,7 +282,11 @@ impl<'g> Session<'g> {
 
     fn update_report(&self, update: impl FnOnce(&mut super::registry::Report)) {
         let admitted_agent = self.admitted_agent;
-        self.gateway.registry.update_report(&admitted_agent.agent.id, admitted_agent.session_id, update);
+        self.gateway.registry.update_report(
+            &admitted_agent.agent.id,
+            admitted_agent.session_id,
+            update,
+        );
     }
 
     /// Waits for in-flight batches to commit and acknowledges them if the agent is still reading.

@@ -49,8 +49,9 @@ impl AssignmentDelivery {
         self.not_before = Some(now + DELAY_PER_KILOBYTE * kilobytes);
         self.is_postponed = false;
         let previous_resend = self.next_resend.filter(|_| version == self.sent_version);
-        let backoff = previous_resend
-            .map_or(ASSIGNMENTS_RESEND_BACKOFF.0, |(_, backoff)| (2 * backoff).min(ASSIGNMENTS_RESEND_BACKOFF.1));
+        let backoff = previous_resend.map_or(ASSIGNMENTS_RESEND_BACKOFF.0, |(_, backoff)| {
+            (2 * backoff).min(ASSIGNMENTS_RESEND_BACKOFF.1)
+        });
         (self.sent_version, self.next_resend) = (version, Some((now + backoff, backoff)));
     }
 
@@ -73,7 +74,11 @@ impl AssignmentDelivery {
     }
 
     fn due_at(&self) -> Option<Instant> {
-        if self.is_postponed { self.not_before } else { self.not_before.max(Some(self.next_resend?.0)) }
+        if self.is_postponed {
+            self.not_before
+        } else {
+            self.not_before.max(Some(self.next_resend?.0))
+        }
     }
 
     /// Waits until the assignments are due to be sent or resent.

@@ -85,12 +85,7 @@ impl ScrapeJob {
         }
     }
 
-    fn load_file_sd_targets(
-        &mut self,
-        name: &str,
-        document: &Document,
-        output: &mut ImportOutput,
-    ) {
+    fn load_file_sd_targets(&mut self, name: &str, document: &Document, output: &mut ImportOutput) {
         for pattern in self.file_sd_configs.iter().flat_map(|config| &config.files) {
             for file in files::read_matching(pattern, document, name, output) {
                 let file_path = file.path.display().to_string();

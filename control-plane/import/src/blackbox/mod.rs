@@ -92,8 +92,8 @@ pub(super) fn import(documents: &[Document], output: &mut ImportOutput) {
 
     for RawJob { job, document, global_timing } in entries {
         let name = string_field_or(&job, "job_name", "job");
-        if let Some(job) = output
-            .parse_section::<ScrapeJob>(&name, &job, |key, _| IGNORED_JOB_KEYS.contains(&key))
+        if let Some(job) =
+            output.parse_section::<ScrapeJob>(&name, &job, |key, _| IGNORED_JOB_KEYS.contains(&key))
         {
             job.import_targets(&name, document, &global_timing, &mut modules, output);
         }

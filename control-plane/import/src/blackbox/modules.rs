@@ -41,8 +41,11 @@ impl ModuleRegistry {
 
         let missing_module_error =
             || format!("the whole monitor: the module `{name}` is missing or unreadable");
-        let (module, is_partial) =
-            self.parsed_modules.get(name).and_then(Option::as_ref).ok_or_else(missing_module_error)?;
+        let (module, is_partial) = self
+            .parsed_modules
+            .get(name)
+            .and_then(Option::as_ref)
+            .ok_or_else(missing_module_error)?;
         let mut draft = module.convert(target)?;
         draft.set_interval_and_timeout(None, module.timeout.clone());
         if *is_partial {

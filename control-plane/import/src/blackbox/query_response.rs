@@ -33,7 +33,8 @@ pub(super) fn to_tcp_steps(exchanges: &[QueryResponse]) -> Result<Vec<Step>, Str
             let pattern = format!("{flags}{pattern}");
             match steps.last_mut() {
                 Some(Step::ExpectRegex(previous_pattern)) => {
-                    *previous_pattern = format!("(?:{previous_pattern}){SKIP_LINES_PATTERN}(?:{pattern})")
+                    *previous_pattern =
+                        format!("(?:{previous_pattern}){SKIP_LINES_PATTERN}(?:{pattern})")
                 }
                 _ => steps.push(Step::ExpectRegex(pattern)),
             }

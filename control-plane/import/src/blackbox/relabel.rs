@@ -75,7 +75,8 @@ impl RelabelRules {
             }
 
             let anchored_pattern = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
-            let regex = Regex::new(&anchored_pattern).map_err(|_| "`regex` is no regular expression")?;
+            let regex =
+                Regex::new(&anchored_pattern).map_err(|_| "`regex` is no regular expression")?;
             Ok::<_, String>((rule, regex))
         };
 

@@ -88,8 +88,10 @@ impl AlertProviders {
 
             let threshold =
                 |explicit: Option<u32>, fallback| explicit.or(fallback).filter(|count| *count > 0);
-            let failure_threshold = threshold(alert.failure_threshold, default_alert.failure_threshold);
-            let success_threshold = threshold(alert.success_threshold, default_alert.success_threshold);
+            let failure_threshold =
+                threshold(alert.failure_threshold, default_alert.failure_threshold);
+            let success_threshold =
+                threshold(alert.success_threshold, default_alert.success_threshold);
             failure_thresholds.push(failure_threshold.unwrap_or(DEFAULT_FAILURE_THRESHOLD));
             success_thresholds.push(success_threshold.unwrap_or(DEFAULT_SUCCESS_THRESHOLD));
 

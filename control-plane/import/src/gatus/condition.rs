@@ -109,9 +109,10 @@ pub(super) fn parse_days(text: &str) -> Option<u32> {
 /// Splits a condition into `(placeholder, operator, value)`, swapping the operands if the
 /// placeholder is on the right. Exactly one side must contain a placeholder.
 pub(super) fn split_condition(condition: &str) -> Option<(String, &'static str, &str)> {
-    let ((left, right), (operator, swapped_operator)) = OPERATORS.into_iter().find_map(|operators| {
-        Some((condition.split_once(&format!(" {} ", operators.0))?, operators))
-    })?;
+    let ((left, right), (operator, swapped_operator)) =
+        OPERATORS.into_iter().find_map(|operators| {
+            Some((condition.split_once(&format!(" {} ", operators.0))?, operators))
+        })?;
     match (normalize_placeholder(left.trim()), normalize_placeholder(right.trim())) {
         (Some(left), None) => Some((left, operator, right.trim())),
         (None, Some(right)) => Some((right, swapped_operator, left.trim())),

@@ -40,7 +40,9 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
         let name = string_field_or(&entry, "name", "step");
         let values_to_store: BTreeMap<String, String> =
             lenient::from_value(&entry["store"]).unwrap_or_default();
-        suite.context.extend(values_to_store.keys().map(|key| (key.clone(), format!("{{{{{key}}}}}"))));
+        suite
+            .context
+            .extend(values_to_store.keys().map(|key| (key.clone(), format!("{{{{{key}}}}}"))));
         add_step(&name, &entry, &values_to_store, &mut draft)
             .map_err(|error| format!("the whole suite, because of `{name}`: {error}"))?;
     }

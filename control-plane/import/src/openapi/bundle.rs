@@ -63,7 +63,10 @@ impl Bundle {
             self.total_bytes <= MAX_BUNDLE_BYTES,
             "the document and its files have more than {MAX_BUNDLE_BYTES} bytes"
         );
-        ensure!(self.seen_urls.len() <= MAX_FILES, "the document refers to more than {MAX_FILES} files");
+        ensure!(
+            self.seen_urls.len() <= MAX_FILES,
+            "the document refers to more than {MAX_FILES} files"
+        );
 
         let content = content.map_err(|error| error.to_string());
         let file =

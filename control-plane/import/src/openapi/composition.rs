@@ -15,7 +15,12 @@ fn composed_schemas<'a>(document: Document<'a>, schema: &'a Value) -> Vec<&'a Va
         let referenced_schema =
             part["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
         let remaining_capacity = MAX_COMPOSED_SCHEMAS - parts.len();
-        parts.extend(referenced_schema.into_iter().chain(array_items(&part["allOf"])).take(remaining_capacity));
+        parts.extend(
+            referenced_schema
+                .into_iter()
+                .chain(array_items(&part["allOf"]))
+                .take(remaining_capacity),
+        );
         next_index += 1;
     }
     parts

@@ -167,9 +167,8 @@ impl<'a> Document<'a> {
     /// import report.
     pub(super) fn operations(self, output: &mut ImportOutput) -> Vec<Operation<'a>> {
         let mut operations = Vec::new();
-        let paths = self
-            .resolve(&self.root["paths"])
-            .map_err(|error| output.add_omission("paths", error));
+        let paths =
+            self.resolve(&self.root["paths"]).map_err(|error| output.add_omission("paths", error));
         for (path, item) in object_entries(paths.unwrap_or(&Value::Null)) {
             let item = match self.resolve(item) {
                 _ if path.starts_with("x-") => continue,

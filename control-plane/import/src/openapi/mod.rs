@@ -96,7 +96,8 @@ pub(crate) fn convert_into(
         options,
         servers: ServerSelector::new(
             document,
-            options.base_url.as_deref(), location,
+            options.base_url.as_deref(),
+            location,
             &get_operations,
         )?,
         values: ParameterValues::new(&options.values),

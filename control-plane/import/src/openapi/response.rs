@@ -51,7 +51,8 @@ pub(super) fn apply_expectations(
                 || (base_media_type(body).ends_with("json")
                     && (crate::lenient::is_empty(body.schema) || !is_json(document, body)))
         };
-        let media_types_are_known = !representations.is_empty() && !representations.iter().any(has_uncertain_media_type);
+        let media_types_are_known =
+            !representations.is_empty() && !representations.iter().any(has_uncertain_media_type);
         if !media_types_are_known {
             media_types = None;
         } else if let Some(known_media_types) = &mut media_types {

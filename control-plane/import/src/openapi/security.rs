@@ -111,7 +111,8 @@ impl<'a> CredentialSelector<'a> {
             Ok(schemes) => Some(schemes.iter().map(|(_, scheme)| scheme.rank()).max().unwrap_or(0)),
             Err(_) => Some(u8::MAX),
         };
-        let Some(best_index) = (0..candidates.len()).min_by_key(|index| rank(&candidates[*index])) else {
+        let Some(best_index) = (0..candidates.len()).min_by_key(|index| rank(&candidates[*index]))
+        else {
             return Ok(Vec::new());
         };
 
@@ -127,7 +128,9 @@ impl<'a> CredentialSelector<'a> {
         let chosen_name = describe(&candidates[best_index]);
         let first = candidates.iter().find(is_non_interactive).map(describe);
         if let Some(first) = first.filter(|first_name| {
-            self.preference == SchemePreference::Auto && !chosen_name.is_empty() && *first_name != chosen_name
+            self.preference == SchemePreference::Auto
+                && !chosen_name.is_empty()
+                && *first_name != chosen_name
         }) {
             let message = format!(
                 "`{chosen_name}` is used, although `{first}` comes first. --credentials chooses another"

@@ -44,7 +44,8 @@ pub(super) fn parse_base_url(text: &str) -> Result<Url, BaseUrlError> {
 impl ServerSelector {
     pub(super) fn new(
         document: Document<'_>,
-        override_url: Option<&str>, location: Option<&Url>,
+        override_url: Option<&str>,
+        location: Option<&Url>,
         operations: &[&Operation<'_>],
     ) -> Result<Self> {
         let override_url = override_url
@@ -63,7 +64,8 @@ impl ServerSelector {
             Version::OpenApi30 | Version::OpenApi31 => declared_servers(document.root),
         };
         let relative_server = || Server { is_relative: true, ..Server::default() };
-        selector.default_server = selector.pick_best(&document_servers).unwrap_or_else(relative_server);
+        selector.default_server =
+            selector.pick_best(&document_servers).unwrap_or_else(relative_server);
         selector.is_ambiguous = match &selector.override_url {
             Some(override_url) => {
                 override_url.path() == "/"

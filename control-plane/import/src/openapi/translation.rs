@@ -51,8 +51,14 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         support: &'p mut SchemaSupport,
         previous_pass_loss: TranslationLoss,
     ) -> Self {
-        let (definition_names, used_names, pending_definitions, omissions, has_formats, dropped_formats) =
-            Default::default();
+        let (
+            definition_names,
+            used_names,
+            pending_definitions,
+            omissions,
+            has_formats,
+            dropped_formats,
+        ) = Default::default();
         Self {
             document,
             support,
@@ -110,7 +116,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         let reference = source["$ref"].as_str();
         // Before OpenAPI 3.1, keywords alongside a `$ref` are ignored.
         if reference.is_none() || self.document.version == Version::OpenApi31 {
-            let write_only = &composition::write_only_properties(self.document, source) | inherited_write_only;
+            let write_only =
+                &composition::write_only_properties(self.document, source) | inherited_write_only;
             constraints = keyword::translate_constraints(fields, &write_only);
             self.output_bytes += json!(constraints).to_string().len() - "{}".len();
             for (keyword, value) in object_entries(source) {
@@ -122,7 +129,9 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
                     &write_only,
                     depth + 1,
                 )?);
-                if matches!(keyword, "not" | "if") && self.dropped_formats > previous_dropped_formats {
+                if matches!(keyword, "not" | "if")
+                    && self.dropped_formats > previous_dropped_formats
+                {
                     self.omissions
                         .insert(format!("`{keyword}` of the schema: its format is not checked"));
                 }
@@ -155,8 +164,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         let empty_set = BTreeSet::new();
         // With a discriminator, the branch is selected explicitly, so a value may be valid against
         // several branches.
-        let may_overlap =
-            self.previous_pass_loss > TranslationLoss::None || parent.get("discriminator").is_some();
+        let may_overlap = self.previous_pass_loss > TranslationLoss::None
+            || parent.get("discriminator").is_some();
         let keyword = match keyword {
             "oneOf" if may_overlap && parent.get("anyOf").is_some() => return Ok(None),
             "oneOf" if may_overlap => "anyOf",
@@ -175,7 +184,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
                 return Ok(None);
             }
             "allOf" | "anyOf" | "oneOf" | "prefixItems" if value.get(0).is_some() => {
-                let inherited_write_only = if keyword == "prefixItems" { &empty_set } else { write_only };
+                let inherited_write_only =
+                    if keyword == "prefixItems" { &empty_set } else { write_only };
                 array_items(value)
                     .map(|subschema| self.translate_schema(subschema, inherited_write_only, depth))
                     .collect::<Result<_, _>>()?
@@ -184,8 +194,10 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
                 let mut schemas = Map::new();
                 for (name, subschema) in object_entries(value) {
                     self.output_bytes += name.len() + "\"\":".len();
-                    schemas
-                        .insert(name.to_owned(), self.translate_schema(subschema, &empty_set, depth)?);
+                    schemas.insert(
+                        name.to_owned(),
+                        self.translate_schema(subschema, &empty_set, depth)?,
+                    );
                 }
                 schemas.into()
             }

@@ -108,15 +108,15 @@ pub(crate) fn convert_into(
     let mut reported_omissions = BTreeSet::new();
     for (entry, name) in entries.iter().zip(make_unique(&names)) {
         let mut script_omissions = Vec::new();
-        match request::convert(entry, requests.len(), name, &mut variables, &mut script_omissions)
-        {
+        match request::convert(entry, requests.len(), name, &mut variables, &mut script_omissions) {
             Ok(request) => requests.push(request),
             Err(error) => output.add_omission(&entry.title, error),
         }
         // A folder's script runs for each request in the folder, so report each unsupported
         // statement only once.
-        for (owner, description) in
-            script_omissions.into_iter().filter(|omission| reported_omissions.insert(omission.clone()))
+        for (owner, description) in script_omissions
+            .into_iter()
+            .filter(|omission| reported_omissions.insert(omission.clone()))
         {
             output.add_omission(&owner, description);
         }

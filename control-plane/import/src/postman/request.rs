@@ -32,7 +32,8 @@ pub(super) struct ConvertedRequest {
 /// `(script owner, description)` pairs.
 pub(super) fn convert(
     entry: &CollectionEntry<'_>,
-    position: usize, name: String,
+    position: usize,
+    name: String,
     variables: &mut Variables<'_>,
     script_omissions: &mut Vec<(String, String)>,
 ) -> Result<ConvertedRequest, String> {

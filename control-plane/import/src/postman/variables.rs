@@ -117,7 +117,8 @@ impl<'a> Variables<'a> {
     fn expand_into(
         &mut self,
         text: &str,
-        is_credential: bool, depth: usize,
+        is_credential: bool,
+        depth: usize,
         draft: &mut Draft,
         output: &mut String,
     ) -> Result<(), String> {
@@ -143,7 +144,8 @@ impl<'a> Variables<'a> {
                     draft.notes.extend(is_secret.then_some(PLAINTEXT_SECRET_NOTE));
                     self.expand_into(
                         &values::to_unquoted_string(&value),
-                        is_credential, depth - 1,
+                        is_credential,
+                        depth - 1,
                         draft,
                         output,
                     )?;

@@ -149,6 +149,7 @@ fn parse_documents(files: &[File], budget: &MemoryBudget) -> Result<Vec<Document
         let values = parse_file(file, file::parse, budget)?;
         parsed_documents.extend(values.into_iter().map(|value| (PathBuf::from(&file.name), value)));
     }
-    let origin = Origin::Upload { documents: Rc::from(parsed_documents.as_slice()), budget: budget.clone() };
+    let origin =
+        Origin::Upload { documents: Rc::from(parsed_documents.as_slice()), budget: budget.clone() };
     Ok(parsed_documents.into_iter().map(|(path, value)| origin.document(&path, value)).collect())
 }

@@ -107,11 +107,9 @@ pub(super) fn import_into(file: &Value, mut output: ImportOutput) -> ImportOutpu
     }
 
     for entry in &backup.pages {
-        let page = output.parse_section(
-            &string_field_or(entry, "name", "status page"),
-            entry,
-            |_, _| false,
-        );
+        let page =
+            output
+                .parse_section(&string_field_or(entry, "name", "status page"), entry, |_, _| false);
         output.pages.extend(page.map(|page| convert_status_page(page, &names)));
     }
     output
@@ -144,7 +142,8 @@ fn paused_group_descendants(entries: &[Value]) -> BTreeSet<String> {
     children.remove("");
 
     let paused_entries = entries.iter().filter(|entry| is_paused(entry));
-    let mut stack: Vec<String> = paused_entries.map(|entry| string_field_or(entry, "id", "")).collect();
+    let mut stack: Vec<String> =
+        paused_entries.map(|entry| string_field_or(entry, "id", "")).collect();
     let mut descendants = BTreeSet::new();
     while let Some(group) = stack.pop() {
         let child_ids = children.remove(&group).unwrap_or_default();

@@ -50,11 +50,15 @@ impl Channels {
         for entry in notifications {
             // Stored entries have their settings in a JSON string, whereas entries from the Uptime
             // Kuma API have them inline.
-            let parsed_config = entry["config"].as_str().and_then(|text| serde_json::from_str(text).ok());
+            let parsed_config =
+                entry["config"].as_str().and_then(|text| serde_json::from_str(text).ok());
             let settings: Value = parsed_config.unwrap_or_else(|| entry.clone());
             let name = string_field_or(entry, "name", "channel");
-            let channel =
-                Channel::new(&PROVIDER_MAPPINGS, &string_field_or(&settings, "type", ""), &settings);
+            let channel = Channel::new(
+                &PROVIDER_MAPPINGS,
+                &string_field_or(&settings, "type", ""),
+                &settings,
+            );
             let channel = channel.map(|mut channel| {
                 channel.enabled = lenient::from_value(&entry["active"]).unwrap_or(true);
                 channel

@@ -36,7 +36,9 @@ pub(crate) fn import_into(
     for row in &rows {
         let location = format!("line {}", row.line);
         match convert_row(row) {
-            Ok(draft) if !seen_entries.insert((draft.spec.target.clone(), row.get(Column::Name))) => {
+            Ok(draft)
+                if !seen_entries.insert((draft.spec.target.clone(), row.get(Column::Name))) =>
+            {
                 output.add_omission(&location, "an earlier line has the same URL");
             }
             Ok(draft) => drafts.push((location, draft)),
@@ -105,7 +107,9 @@ fn convert_row(row: &Row) -> Result<Draft, String> {
         .into_iter()
         .partition(|value| value.contains(|c: char| c.is_ascii_digit()));
     draft.omissions.extend(
-        non_numeric_cells.iter().map(|cell| format!("its status `{cell}`, which is no status of HTTP")),
+        non_numeric_cells
+            .iter()
+            .map(|cell| format!("its status `{cell}`, which is no status of HTTP")),
     );
     if let [cell] = numeric_cells[..] {
         let ranges = split_list(cell)

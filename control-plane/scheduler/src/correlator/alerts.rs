@@ -57,7 +57,10 @@ pub(super) async fn plan_alerts(
         primary_incident_ids.chain(changes.notes.iter().map(|note| note.incident_id)).collect();
     let changed_incidents = changed_ids.iter().filter_map(|id| incident_info.get_key_value(id));
     Ok(AlertPlan {
-        last_events: changed_incidents.clone().map(|(id, (last_event, _))| (*id, *last_event)).collect(),
+        last_events: changed_incidents
+            .clone()
+            .map(|(id, (last_event, _))| (*id, *last_event))
+            .collect(),
         monitors: changed_incidents.filter_map(|(_, (_, monitor))| *monitor).collect(),
         changes,
         handled_requests,
@@ -110,10 +113,8 @@ impl AlertPlan {
         groups::update(tx, organisation_id, changes.groups.iter().collect()).await?;
 
         marks::delete(tx, organisation_id, &handled_requests).await?;
-        let new_requests = changes.next_reconcile_at.into_iter().map(|(incident_id, due_at)| ReconcileRequest {
-            incident_id,
-            due_at,
-            announced_since: None,
+        let new_requests = changes.next_reconcile_at.into_iter().map(|(incident_id, due_at)| {
+            ReconcileRequest { incident_id, due_at, announced_since: None }
         });
         marks::insert(tx, organisation_id, &Vec::from_iter(new_requests)).await?;
 

@@ -61,9 +61,17 @@ impl<'a> NotificationRun<'a> {
     ) -> Result<AnnounceOutcome, StoreError> {
         let Self { organisation_id, now, .. } = *self;
         let is_included = |id: &IncidentId| !self.deferred_work.excluded_ids.contains(id);
-        let concurrent_changes = lock::lock_monitors(tx, organisation_id, &self.snapshot, is_included).await?;
+        let concurrent_changes =
+            lock::lock_monitors(tx, organisation_id, &self.snapshot, is_included).await?;
         if !concurrent_changes.incidents.is_empty() {
-            lock::refresh_snapshot(tx, organisation_id, &mut self.snapshot, concurrent_changes, now).await?;
+            lock::refresh_snapshot(
+                tx,
+                organisation_id,
+                &mut self.snapshot,
+                concurrent_changes,
+                now,
+            )
+            .await?;
         } else if self.deferred_work.excluded_ids.is_empty() {
             return write_plan(tx, self, &self.input, self.plan.clone()).await;
         }
@@ -85,8 +93,9 @@ impl<'a> NotificationRun<'a> {
         let concurrent_changes =
             lock::lock_monitors(tx, self.organisation_id, &self.snapshot, |id| batch.contains(id))
                 .await?;
-        let plan =
-            self.plan.filter_incidents(&|id| batch.contains(id) && !concurrent_changes.incidents.contains(id));
+        let plan = self.plan.filter_incidents(&|id| {
+            batch.contains(id) && !concurrent_changes.incidents.contains(id)
+        });
         write_plan(tx, self, &self.input, plan).await
     }
 }

@@ -101,7 +101,8 @@ async fn enqueue_rate_limited(
     for delivery in new_deliveries {
         if deliveries::insert(tx, delivery).await? {
             enqueued_count += 1;
-            let (total_count, minor_count) = counts.get(&delivery.channel_id).copied().unwrap_or_default();
+            let (total_count, minor_count) =
+                counts.get(&delivery.channel_id).copied().unwrap_or_default();
             let is_escalation = delivery
                 .notice
                 .follow_up

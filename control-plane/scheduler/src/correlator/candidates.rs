@@ -4,7 +4,8 @@
 //! depend on. These don't affect decisions about other incidents, so only some of them are loaded.
 
 use crate::limits::{
-    MAX_CONTEXT_ROWS, MAX_CORRELATED_INCIDENTS, MAX_CORRELATED_NOTIFICATIONS, MAX_NON_URGENT_NOTIFICATIONS,
+    MAX_CONTEXT_ROWS, MAX_CORRELATED_INCIDENTS, MAX_CORRELATED_NOTIFICATIONS,
+    MAX_NON_URGENT_NOTIFICATIONS,
 };
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_WINDOW};
@@ -28,8 +29,10 @@ pub(super) async fn load_pending_notifications(
     // A group must not close while a member's recovery notification is still pending, so load those
     // notifications if any group could close.
     let may_close_group = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
-    let limits =
-        NotificationBatchLimits { max_urgent: MAX_CORRELATED_NOTIFICATIONS, max_non_urgent: MAX_NON_URGENT_NOTIFICATIONS };
+    let limits = NotificationBatchLimits {
+        max_urgent: MAX_CORRELATED_NOTIFICATIONS,
+        max_non_urgent: MAX_NON_URGENT_NOTIFICATIONS,
+    };
     intents::load_next_batch(tx, organisation_id, may_close_group, now, limits).await
 }
 
@@ -80,6 +83,7 @@ pub(super) async fn load_parent_outages(
     }
 
     let ids = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
-    let missing_ids: Vec<MonitorId> = ids.into_values().filter(|id| !loaded_monitors.contains_key(id)).collect();
+    let missing_ids: Vec<MonitorId> =
+        ids.into_values().filter(|id| !loaded_monitors.contains_key(id)).collect();
     incidents::list_open_outages(tx, organisation_id, &missing_ids).await
 }

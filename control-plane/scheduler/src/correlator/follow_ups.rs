@@ -20,7 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// reconciliation fails.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let mut due_incidents = load_due_incidents(shared).await?;
-    let wildcard_requests = due_incidents.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
+    let wildcard_requests =
+        due_incidents.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
     let wildcard_organisations: Vec<OrganisationId> =
         wildcard_requests.map(|(organisation_id, _)| *organisation_id).collect();
     for organisation_id in &wildcard_organisations {
@@ -66,7 +67,9 @@ async fn acquire_lease_if_needed(
     organisation_id: OrganisationId,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    if !states::unhealthy_region_count_exceeds(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
+    if !states::unhealthy_region_count_exceeds(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD)
+        .await?
+    {
         return Ok(true);
     }
     drop(tx);

@@ -7,8 +7,8 @@ use crate::limits;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, PendingNotification, QueuedNotification,
-    is_certificate_related,
+    AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, PendingNotification,
+    QueuedNotification, is_certificate_related,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{load_affected_monitors, load_monitor_facts};
@@ -32,10 +32,12 @@ pub(super) async fn load_snapshot(
     lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<PagingSnapshot, StoreError> {
-    let pending_notifications = candidates::load_pending_notifications(tx, organisation_id, now).await?;
+    let pending_notifications =
+        candidates::load_pending_notifications(tx, organisation_id, now).await?;
     let pending_ids: BTreeSet<IncidentId> =
         pending_notifications.iter().map(|entry| entry.intent.incident_id).collect();
-    let loaded_incidents = candidates::load_incidents(tx, organisation_id, &pending_ids, now).await?;
+    let loaded_incidents =
+        candidates::load_incidents(tx, organisation_id, &pending_ids, now).await?;
     let mut incidents: BTreeMap<IncidentId, Incident> =
         loaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
 
@@ -45,13 +47,16 @@ pub(super) async fn load_snapshot(
     let primary_incidents = incidents::get_many(tx, organisation_id, missing_primary_ids).await?;
     incidents.extend(primary_incidents.into_iter().map(|incident| (incident.id, incident)));
 
-    let incidents_to_notify = incidents.values().filter(|incident| pending_ids.contains(&incident.id));
-    let pending_monitors: Vec<MonitorId> = incidents_to_notify.filter_map(Incident::monitor_id).collect();
+    let incidents_to_notify =
+        incidents.values().filter(|incident| pending_ids.contains(&incident.id));
+    let pending_monitors: Vec<MonitorId> =
+        incidents_to_notify.filter_map(Incident::monitor_id).collect();
     let monitors = load_monitors(
         tx,
         organisation_id,
         &incidents,
-        &pending_monitors, pending_ids.is_empty(),
+        &pending_monitors,
+        pending_ids.is_empty(),
         now,
     );
     let mut monitors = monitors.await?;
@@ -65,8 +70,7 @@ pub(super) async fn load_snapshot(
         if parents.is_empty() {
             break;
         }
-        monitors
-            .extend(self::load_monitors(tx, organisation_id, &parents, &[], false, now).await?);
+        monitors.extend(load_monitors(tx, organisation_id, &parents, &[], false, now).await?);
         incidents.extend(parents);
     }
 
@@ -95,7 +99,10 @@ pub(super) async fn load_snapshot(
         delivery_statuses: delivery_states,
         objectives: objectives::specs_for_incidents(tx, organisation_id, &incidents).await?,
         suppressions: suppressions::list_active(tx, organisation_id, now).await?,
-        pending_notifications: pending_notifications.into_iter().map(to_queued_notification).collect(),
+        pending_notifications: pending_notifications
+            .into_iter()
+            .map(to_queued_notification)
+            .collect(),
         incidents,
         monitors,
         groups,
@@ -121,7 +128,8 @@ async fn load_delivery_states(
     .await?;
 
     let best_state = |incident: &&Incident| {
-        let best_status = statuses_by_incident.get(&incident.id).and_then(|channels| channels.values().max());
+        let best_status =
+            statuses_by_incident.get(&incident.id).and_then(|channels| channels.values().max());
         // A grouped incident may have no alerts yet, because large groups are reconciled later.
         let fallback = if incident.group_id.is_some() {
             AlertDeliveryStatus::Pending
@@ -160,7 +168,8 @@ async fn load_open_groups(
     if !group_ids.is_empty() {
         let referenced_groups =
             groups::get_many(tx, organisation_id, group_ids.into_iter().collect()).await?;
-        loaded_groups.extend(referenced_groups.into_iter().filter(|group| group.resolved_at.is_none()));
+        loaded_groups
+            .extend(referenced_groups.into_iter().filter(|group| group.resolved_at.is_none()));
     }
 
     let groups: BTreeMap<GroupId, StoredGroup> =
@@ -184,7 +193,8 @@ pub(super) async fn load_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
-    pending_monitors: &[MonitorId], nothing_pending: bool,
+    pending_monitors: &[MonitorId],
+    nothing_pending: bool,
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
     let mut facts_by_id =
@@ -236,7 +246,8 @@ async fn load_parents(
         return Ok(BTreeMap::new());
     }
 
-    let ids_by_name = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
+    let ids_by_name =
+        monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
     let ids: Vec<MonitorId> = ids_by_name.values().copied().collect();
     let states = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
     let confirmations = confirmations::load_latest(tx, organisation_id, ids.clone(), now).await?;

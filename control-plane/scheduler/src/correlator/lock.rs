@@ -32,11 +32,17 @@ pub(super) async fn lock_monitors(
     let snapshot_notifications = group_by_incident(
         snapshot.pending_notifications.iter().filter(|intent| is_included(&intent.incident_id)),
     );
-    let pending_incidents = snapshot_notifications.keys().filter_map(|id| snapshot.incidents.get(id));
-    let groups = pending_incidents.clone().filter_map(|incident| snapshot.groups.get(&incident.group_id?));
-    let primary_incidents = groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
-    let monitor_ids: BTreeSet<MonitorId> =
-        pending_incidents.clone().chain(primary_incidents).filter_map(Incident::monitor_id).collect();
+    let pending_incidents =
+        snapshot_notifications.keys().filter_map(|id| snapshot.incidents.get(id));
+    let groups =
+        pending_incidents.clone().filter_map(|incident| snapshot.groups.get(&incident.group_id?));
+    let primary_incidents =
+        groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
+    let monitor_ids: BTreeSet<MonitorId> = pending_incidents
+        .clone()
+        .chain(primary_incidents)
+        .filter_map(Incident::monitor_id)
+        .collect();
     if monitor_ids.is_empty() {
         return Ok(ChangedIncidents::default());
     }
@@ -46,7 +52,8 @@ pub(super) async fn lock_monitors(
     let ids: Vec<IncidentId> = monitor_incidents.clone().map(|incident| incident.id).collect();
     let versions = incidents::load_versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::list_pending_for_incidents(tx, organisation_id, ids).await?;
-    let mut intents: Vec<QueuedNotification> = intents.into_iter().map(to_queued_notification).collect();
+    let mut intents: Vec<QueuedNotification> =
+        intents.into_iter().map(to_queued_notification).collect();
     let current_notifications = group_by_incident(intents.iter());
 
     let has_changed = |incident: &&Incident| {
@@ -73,13 +80,15 @@ pub(super) async fn refresh_snapshot(
     snapshot.incidents.retain(|id, _| !ids.contains(id));
     snapshot.fully_suppressed.retain(|id| !ids.contains(id));
 
-    let reloaded_incidents = incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
-    snapshot
-        .fully_suppressed
-        .extend(find_fully_suppressed(tx, organisation_id, &Vec::from_iter(&reloaded_incidents)).await?);
+    let reloaded_incidents =
+        incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
+    snapshot.fully_suppressed.extend(
+        find_fully_suppressed(tx, organisation_id, &Vec::from_iter(&reloaded_incidents)).await?,
+    );
     let pending_monitors: Vec<MonitorId> =
         reloaded_incidents.iter().filter_map(Incident::monitor_id).collect();
-    let incidents_by_id = reloaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
+    let incidents_by_id =
+        reloaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
     snapshot.monitors.extend(
         load_monitors(tx, organisation_id, &incidents_by_id, &pending_monitors, false, now).await?,
     );

@@ -254,19 +254,22 @@ pub async fn correlate_organisation(
     if !trust_changes.affected_monitors.is_empty() {
         // Also lock the monitors with pending notifications now, because locking them later could
         // deadlock.
-        let pending_notifications = candidates::load_pending_notifications(&mut tx, organisation_id, now).await?;
-        let mut monitors = monitors_to_lock(&mut tx, organisation_id, &pending_notifications).await?;
+        let pending_notifications =
+            candidates::load_pending_notifications(&mut tx, organisation_id, now).await?;
+        let mut monitors =
+            monitors_to_lock(&mut tx, organisation_id, &pending_notifications).await?;
         monitors.extend(&trust_changes.affected_monitors);
-        locked_states = states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
+        locked_states =
+            states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
     }
 
     trust::reset_states(&mut tx, organisation_id, &trust_changes).await?;
     let mut summary =
-        trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait, now)
-            .await?;
+        trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait, now).await?;
     locked_states.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));
     summary.merge(
-        evaluation::evaluate_locked(&mut tx, organisation_id, locked_states, group_wait, now).await?,
+        evaluation::evaluate_locked(&mut tx, organisation_id, locked_states, group_wait, now)
+            .await?,
     );
 
     let url = &shared.settings().server.public_url;
@@ -274,7 +277,8 @@ pub async fn correlate_organisation(
         announce::NotificationRun::prepare(&mut tx, organisation_id, &mut lazy_fleet, url, now)
             .await?;
     let outcome = notification_run.write_first_batch(&mut tx).await?;
-    let mut pause = pause::extend_lease_for_pause(&mut tx, &current_lease, started_at.elapsed()).await?;
+    let mut pause =
+        pause::extend_lease_for_pause(&mut tx, &current_lease, started_at.elapsed()).await?;
     tx.commit().await?;
     report_trust_changes(shared, &trust_changes, &summary);
     report::record_announcements(shared, &outcome);
@@ -286,12 +290,15 @@ pub async fn correlate_organisation(
         let renewed_lease = CORRELATOR
             .acquire_organisation_lease(&mut tx, organisation_id, current_lease.holder)
             .await?;
-        if renewed_lease.is_none_or(|new_lease| new_lease.fencing_token != current_lease.fencing_token) {
+        if renewed_lease
+            .is_none_or(|new_lease| new_lease.fencing_token != current_lease.fencing_token)
+        {
             break;
         }
 
         let outcome = notification_run.write_deferred_batch(&mut tx, batch).await?;
-        pause = pause::extend_lease_for_pause(&mut tx, &current_lease, started_at.elapsed()).await?;
+        pause =
+            pause::extend_lease_for_pause(&mut tx, &current_lease, started_at.elapsed()).await?;
         tx.commit().await?;
         report::record_announcements(shared, &outcome);
     }
@@ -305,7 +312,8 @@ async fn monitors_to_lock(
     organisation_id: OrganisationId,
     pending_notifications: &[PendingNotificationRow],
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
-    let ids: BTreeSet<IncidentId> = pending_notifications.iter().map(|entry| entry.intent.incident_id).collect();
+    let ids: BTreeSet<IncidentId> =
+        pending_notifications.iter().map(|entry| entry.intent.incident_id).collect();
     let ids: Vec<IncidentId> = ids.into_iter().collect();
     let mut monitors = incidents::affected_monitor_ids(tx, organisation_id, ids.clone()).await?;
     monitors.extend(groups::primary_incident_monitor_ids(tx, organisation_id, ids).await?);

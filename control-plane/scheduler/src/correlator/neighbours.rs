@@ -45,6 +45,7 @@ pub(super) async fn count_monitors_by_cause(
         population.regions = fleet.regions_by_monitor();
     }
 
-    let failing_monitor_ids = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
+    let failing_monitor_ids =
+        snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
     Ok(count_population(&causes, &population, &failing_monitor_ids))
 }

@@ -39,7 +39,10 @@ pub(super) async fn load_offline_regions(
     let has_no_data = |incident: &&Incident| {
         Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData
     };
-    if !pending_incidents.iter().any(|incident| incident.monitor_id().is_some() && has_no_data(incident)) {
+    if !pending_incidents
+        .iter()
+        .any(|incident| incident.monitor_id().is_some() && has_no_data(incident))
+    {
         return Ok(BTreeSet::new());
     }
 

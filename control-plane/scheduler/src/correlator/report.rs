@@ -8,11 +8,16 @@ pub(super) fn record_announcements(shared: &Shared, (changes, enqueued_count): &
     for new_group in &changes.plan.new_groups {
         metrics.incident_groups_total.with_label_values(&[new_group.cause.kind.as_str()]).inc();
     }
-    for (reason, count) in changes.suppressed_notifications.iter().filter_map(|suppressed| suppressed.deferral) {
+    for (reason, count) in
+        changes.suppressed_notifications.iter().filter_map(|suppressed| suppressed.deferral)
+    {
         metrics.notifications_suppressed_total.with_label_values(&[reason.as_str()]).inc_by(count);
     }
     for completed_notification in &changes.processed_notifications {
-        metrics.notifications_processed_total.with_label_values(&[completed_notification.settlement]).inc();
+        metrics
+            .notifications_processed_total
+            .with_label_values(&[completed_notification.settlement])
+            .inc();
     }
     if *enqueued_count > 0 {
         shared.wake_signals.delivery.notify_one();

@@ -80,7 +80,8 @@ async fn evaluate_snapshot(
     let failing_monitor_ids = fleet.failing_monitors().into_iter().collect();
     let cutoff = (now - MAX_ADDRESS_AGE).to_micros();
     let addresses =
-        target_observations::latest_addresses(tx, organisation_id, failing_monitor_ids, cutoff).await?;
+        target_observations::latest_addresses(tx, organisation_id, failing_monitor_ids, cutoff)
+            .await?;
     let networks = addresses.into_iter().filter_map(|(monitor_id, addresses)| {
         Some((monitor_id, network_prefix(addresses.first()?)?))
     });
@@ -152,8 +153,9 @@ pub(super) async fn write_incidents(
         let Some((incident, open_incident)) = existing_incident else { continue };
         // Use the name stored in the incident, because the agent may have been deleted.
         let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
-        let condition =
-            |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open_incident, now);
+        let condition = |_: Option<&_>| {
+            changes.closing_condition((*kind, id), &subject.name, &open_incident, now)
+        };
         let evidence =
             build_evidence(changes, *kind, id, "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
@@ -168,10 +170,12 @@ pub(super) async fn write_incidents(
 /// inputs and the resulting decision.
 fn build_evidence(
     changes: &TrustChanges,
-    kind: SubjectKind, id: &str,
+    kind: SubjectKind,
+    id: &str,
     decision_key: &str,
     decision: &Value,
 ) -> Value {
-    let (input, omitted_count) = changes.input.evidence_for(kind, id, limits::MAX_EVIDENCE_MONITORS);
+    let (input, omitted_count) =
+        changes.input.evidence_for(kind, id, limits::MAX_EVIDENCE_MONITORS);
     json!({ "vantage": input, "left_out": omitted_count, decision_key: decision })
 }

@@ -47,7 +47,8 @@ async fn update_organisation(
         if incident.subject_kind == KIND {
             let region_id = LatencySubject::parse(&incident.subject_id).region_id;
             let since = incident.opened_at.max(now - RECENT_SLOWDOWN_WINDOW);
-            let resolution = slowdowns::latest_resolution(&mut tx, organisation_id, region_id, since);
+            let resolution =
+                slowdowns::latest_resolution(&mut tx, organisation_id, region_id, since);
             open_incidents.push((incident, resolution.await?));
         }
     }

@@ -33,7 +33,8 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
         let lease = LATENCY.acquire_lease(&mut tx, shared.instance_id).await?;
         let Some(lease) = lease else { return Ok(false) };
         let now = lease.held_until - LATENCY.lease;
-        let due_series_ids = baselines::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
+        let due_series_ids =
+            baselines::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
         tx.commit().await?;
 
         let has_more = due_series_ids.len() as i64 >= BASELINE_BATCH_SIZE;
@@ -72,9 +73,12 @@ async fn update_baselines(
     let resume_point = |entry: &DueSeries| {
         Some((entry.series.id, entry.baseline.read_until_us? + Micros::MICROSECOND))
     };
-    let uncompacted_series =
-        due_series.iter().filter_map(resume_point).filter(|(_, resume_at)| *resume_at > compacted_until);
-    let mut recent_checks = results::load_timings_since(&mut tx, uncompacted_series.collect()).await?;
+    let uncompacted_series = due_series
+        .iter()
+        .filter_map(resume_point)
+        .filter(|(_, resume_at)| *resume_at > compacted_until);
+    let mut recent_checks =
+        results::load_timings_since(&mut tx, uncompacted_series.collect()).await?;
 
     for mut series in due_series {
         let checks: Vec<NewResult> =

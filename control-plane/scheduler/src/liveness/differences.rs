@@ -31,16 +31,20 @@ pub(super) async fn run_once(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due_monitor_ids = comparisons::list_due(&mut tx, organisation_id, now, COMPARISON_BATCH_SIZE).await?;
+    let due_monitor_ids =
+        comparisons::list_due(&mut tx, organisation_id, now, COMPARISON_BATCH_SIZE).await?;
     if due_monitor_ids.is_empty() {
         return Ok(());
     }
 
-    let stored_differences = comparisons::load_differences(&mut tx, organisation_id, due_monitor_ids.clone()).await?;
+    let stored_differences =
+        comparisons::load_differences(&mut tx, organisation_id, due_monitor_ids.clone()).await?;
     let mut next_due_times = Vec::new();
     let mut changed_differences = BTreeMap::new();
     let started_at = clock::monotonic();
-    for (id, revision, spec) in states::load_specs(&mut tx, organisation_id, &due_monitor_ids).await? {
+    for (id, revision, spec) in
+        states::load_specs(&mut tx, organisation_id, &due_monitor_ids).await?
+    {
         // Stop early to avoid delaying other tasks. The next run starts with the remaining
         // monitors.
         if started_at.elapsed() > TIME_BUDGET {
@@ -49,7 +53,8 @@ pub(super) async fn run_once(
 
         let previous_difference = stored_differences.get(&id);
         let comparison = RegionComparison { organisation_id, id, revision, spec: &spec, now };
-        let (current_difference, delay) = comparison.find_difference(&mut tx, previous_difference).await?;
+        let (current_difference, delay) =
+            comparison.find_difference(&mut tx, previous_difference).await?;
         if current_difference.as_ref() != previous_difference {
             changed_differences.insert(id, current_difference);
         }
@@ -59,7 +64,9 @@ pub(super) async fn run_once(
 
     let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
     // Lock verdicts before comparisons, to match the lock order used when editing a monitor.
-    let locked_states = states::lock(&mut tx, organisation_id, changed_differences.keys().copied().collect()).await?;
+    let locked_states =
+        states::lock(&mut tx, organisation_id, changed_differences.keys().copied().collect())
+            .await?;
     for (id, due_at) in next_due_times {
         comparisons::schedule_next(&mut tx, organisation_id, id, due_at).await?;
     }
@@ -70,7 +77,8 @@ pub(super) async fn run_once(
     let now = tx.now().await?;
     let group_wait = shared.settings().correlator.group_wait();
     let summary =
-        evaluation::evaluate_locked(&mut tx, organisation_id, locked_states, group_wait, now).await?;
+        evaluation::evaluate_locked(&mut tx, organisation_id, locked_states, group_wait, now)
+            .await?;
     tx.commit().await?;
 
     summary.record_metrics(&shared.metrics);
@@ -120,7 +128,8 @@ impl RegionComparison<'_> {
                 delay = interval.saturating_mul(step);
             }
 
-            difference = compare(self.spec, self.revision, aspect, &readings, previous_difference, self.now);
+            difference =
+                compare(self.spec, self.revision, aspect, &readings, previous_difference, self.now);
             if difference.is_some() {
                 break;
             }

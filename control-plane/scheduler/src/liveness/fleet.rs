@@ -194,8 +194,9 @@ impl PlanContext {
         condition: impl FnOnce(Option<&OpenIncident>) -> Option<Condition>,
         evidence: Value,
     ) -> Result<bool, StoreError> {
-        let condition =
-            |open_incident: Option<&OpenIncident>| condition(open_incident).unwrap_or(Condition::Unchanged);
+        let condition = |open_incident: Option<&OpenIncident>| {
+            condition(open_incident).unwrap_or(Condition::Unchanged)
+        };
         let (change, _) = incidents::apply_condition(
             tx,
             self.organisation_id,
@@ -219,7 +220,13 @@ impl PlanContext {
         let subject = self.region_subject(region.region_id);
         let offline_condition = fleet::region_offline(&subject.name, region, group_wait, self.now);
         let evidence = self.build_evidence(region.region_id, "silent", &json!(region));
-        self.update_incident(tx, &subject, |open_incident| open_incident.is_none().then_some(offline_condition), evidence).await
+        self.update_incident(
+            tx,
+            &subject,
+            |open_incident| open_incident.is_none().then_some(offline_condition),
+            evidence,
+        )
+        .await
     }
 
     async fn escalate_region_incident(
@@ -257,8 +264,13 @@ impl PlanContext {
         };
         let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
         let evidence = self.build_evidence(stored_agent.region_id, "offline", &json!(agent));
-        self.update_incident(tx, &subject, |open_incident| open_incident.is_none().then_some(condition), evidence)
-            .await
+        self.update_incident(
+            tx,
+            &subject,
+            |open_incident| open_incident.is_none().then_some(condition),
+            evidence,
+        )
+        .await
     }
 
     async fn resolve_agent_incident(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
@@ -267,8 +279,13 @@ impl PlanContext {
         let existing_incident = incidents::lock_open(tx, self.organisation_id, kind, agent).await?;
         let Some((incident, open_incident)) = existing_incident else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
-        let condition =
-            fleet::resolve_offline_agent(&self.input, agent, &subject.name, &open_incident, self.now);
+        let condition = fleet::resolve_offline_agent(
+            &self.input,
+            agent,
+            &subject.name,
+            &open_incident,
+            self.now,
+        );
         self.update_incident(tx, &subject, |_| Some(condition), json!({ "online": agent })).await
     }
 

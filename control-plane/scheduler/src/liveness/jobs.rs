@@ -19,7 +19,8 @@ pub(super) async fn run_once(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due_monitor_ids = heartbeats::list_due(&mut tx, organisation_id, now, JOB_BATCH_SIZE).await?;
+    let due_monitor_ids =
+        heartbeats::list_due(&mut tx, organisation_id, now, JOB_BATCH_SIZE).await?;
     drop(tx);
     if due_monitor_ids.is_empty() {
         return Ok(());

@@ -83,8 +83,10 @@ pub async fn check_organisations(
             }
         }
 
-        result = result
-            .and(fleet::run_once(shared, &lease, organisation_id, settings, heartbeats_reliable_since).await);
+        result = result.and(
+            fleet::run_once(shared, &lease, organisation_id, settings, heartbeats_reliable_since)
+                .await,
+        );
         result = result.and(jobs::run_once(shared, &lease, organisation_id).await);
         if settings.grace_period_elapsed(gateway_up_since, now) {
             result = result.and(stale::run_once(shared, &lease, organisation_id, cursor).await);

@@ -54,7 +54,12 @@ pub(super) async fn run_once(
     .await?;
     drop(tx);
 
-    match due_monitor_ids.last().filter(|_| due_monitor_ids.len() as i64 == MAX_EVALUATED_PER_RUN).copied().or(scan_end) {
+    match due_monitor_ids
+        .last()
+        .filter(|_| due_monitor_ids.len() as i64 == MAX_EVALUATED_PER_RUN)
+        .copied()
+        .or(scan_end)
+    {
         Some(resume_after) => cursor.insert(organisation_id, resume_after),
         None => cursor.remove(&organisation_id),
     };

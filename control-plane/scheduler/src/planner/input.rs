@@ -23,7 +23,8 @@ pub(super) async fn load(
 ) -> Result<PlannerInput, StoreError> {
     let monitors = assignments::load_monitors(tx, organisation_id, ids.to_vec()).await?;
     let current_assignments = assignments::list_current(tx, organisation_id, ids.to_vec()).await?;
-    let ended_assignments = assignments::list_latest_ended(tx, organisation_id, ids.to_vec()).await?;
+    let ended_assignments =
+        assignments::list_latest_ended(tx, organisation_id, ids.to_vec()).await?;
     let monitors = monitors.iter().filter_map(|row| decode_monitor(keys, organisation_id, row));
     Ok(PlannerInput {
         monitors: monitors.collect(),

@@ -87,7 +87,10 @@ impl Worker for (Planner, Debouncer) {
             return Ok(Backlog::Empty);
         }
         let result = planner.plan_pending(&context.shared).await;
-        debouncer.record_run(result.as_ref().is_ok_and(|signed_count| *signed_count > 0), clock::monotonic());
+        debouncer.record_run(
+            result.as_ref().is_ok_and(|signed_count| *signed_count > 0),
+            clock::monotonic(),
+        );
         Ok(result.map(|_| Backlog::Empty)?)
     }
 }
@@ -149,9 +152,13 @@ impl Planner {
         let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
         let changed_monitors =
             assignments::list_unplanned(&mut tx, organisation_id, MAX_CHANGES_PER_PLAN).await?;
-        let total_monitors =
-            if changed_monitors.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
-        let counts = (changed_monitors.len(), usize::try_from(total_monitors).unwrap_or(usize::MAX));
+        let total_monitors = if changed_monitors.is_empty() {
+            0
+        } else {
+            monitors::count(&mut tx, organisation_id).await?
+        };
+        let counts =
+            (changed_monitors.len(), usize::try_from(total_monitors).unwrap_or(usize::MAX));
         drop(tx);
 
         let planner = OrganisationPlanner { shared, lease, organisation_id, fleet: &fleet };
@@ -192,7 +199,8 @@ impl Planner {
         let mut agents_to_renew =
             assignments::due_for_renewal(&mut tx, organisation_id, renew_before, now).await?;
         let keys = shared.keys.active_fingerprints(KeyKind::Assignment);
-        agents_to_renew.extend(assignments::find_stale_signatures(&mut tx, organisation_id, &keys).await?);
+        agents_to_renew
+            .extend(assignments::find_stale_signatures(&mut tx, organisation_id, &keys).await?);
         agents_to_renew.sort_unstable();
         agents_to_renew.dedup();
         drop(tx);

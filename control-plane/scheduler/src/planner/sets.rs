@@ -9,7 +9,9 @@ use hyperverge_control_core::assignment::Region;
 use hyperverge_control_core::assignment::parts::{Layout, initial_max_part_bytes, split_by_size};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::assignments::{self, AssignedMonitor, FleetAgent, AssignmentSetHeader};
+use hyperverge_control_store::assignments::{
+    self, AssignedMonitor, AssignmentSetHeader, FleetAgent,
+};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
@@ -69,10 +71,13 @@ impl Signer<'_> {
         agent: &FleetAgent,
         changed_monitors: &BTreeSet<MonitorId>,
     ) -> Result<bool, AssignmentSetError> {
-        let previous_header = assignments::load_assignment_header(tx, self.organisation_id, &agent.id).await?;
+        let previous_header =
+            assignments::load_assignment_header(tx, self.organisation_id, &agent.id).await?;
         let version = previous_header.as_ref().map_or(0, |header| header.version);
         let mut parts = match previous_header.and_then(AssignmentChunks::from_header) {
-            Some(stored_parts) => self.update_parts(tx, agent, stored_parts, changed_monitors).await?,
+            Some(stored_parts) => {
+                self.update_parts(tx, agent, stored_parts, changed_monitors).await?
+            }
             None => self.rebuild_parts(tx, agent).await?,
         };
         if parts.hashes.len() > limits::MAX_SET_PARTS {
@@ -89,11 +94,24 @@ impl Signer<'_> {
         let changed_payloads = &parts.changed_payloads;
         let keys = self.keys;
         let organisation_id = self.organisation_id;
-        let is_stored =
-            assignments::update_set(tx, keys, organisation_id, &agent.id, &header, changed_payloads).await?;
+        let is_stored = assignments::update_set(
+            tx,
+            keys,
+            organisation_id,
+            &agent.id,
+            &header,
+            changed_payloads,
+        )
+        .await?;
         let trusted_keys = &agent.trusted_keys;
-        assignments::record_signing_keys(tx, organisation_id, &agent.id, &active_keys, trusted_keys)
-            .await?;
+        assignments::record_signing_keys(
+            tx,
+            organisation_id,
+            &agent.id,
+            &active_keys,
+            trusted_keys,
+        )
+        .await?;
         Ok(is_stored)
     }
 
@@ -109,7 +127,8 @@ impl Signer<'_> {
             .map(|monitor_id| parts.layout.part_index(*monitor_id))
             .collect();
         for part_index in part_indices {
-            let part_assignments = self.load_assignments(tx, agent, parts.layout.range(part_index)).await?;
+            let part_assignments =
+                self.load_assignments(tx, agent, parts.layout.range(part_index)).await?;
             let limit = parts.layout.max_part_bytes();
             parts.replace_part(part_index, part_assignments, limit);
         }
@@ -117,9 +136,14 @@ impl Signer<'_> {
     }
 
     /// Re-encodes all of the agent's assignments from scratch.
-    async fn rebuild_parts(&self, tx: &mut Tx, agent: &FleetAgent) -> Result<AssignmentChunks, AssignmentSetError> {
+    async fn rebuild_parts(
+        &self,
+        tx: &mut Tx,
+        agent: &FleetAgent,
+    ) -> Result<AssignmentChunks, AssignmentSetError> {
         let mut parts = AssignmentChunks::default();
-        let all_assignments = self.load_assignments(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
+        let all_assignments =
+            self.load_assignments(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
         if !all_assignments.is_empty() {
             let first_index = parts.layout.push(MonitorId::nil());
             let limit = initial_max_part_bytes(all_assignments.iter().map(encoded_size).sum());
@@ -174,7 +198,8 @@ impl Signer<'_> {
             part_hashes: parts.hashes.iter().map(|hash| Bytes::copy_from_slice(hash)).collect(),
         };
 
-        let envelope = envelope::seal(Purpose::AssignmentSet, assignment_set.encode_to_vec().into(), &key);
+        let envelope =
+            envelope::seal(Purpose::AssignmentSet, assignment_set.encode_to_vec().into(), &key);
         Ok(AssignmentSetHeader {
             version,
             content_hash: Sha256::digest(parts.hashes.concat()).to_vec(),
@@ -195,8 +220,11 @@ impl AssignmentChunks {
         )?;
         let envelope = wire::Envelope::decode(header.envelope.as_slice()).ok()?;
         let assignment_set = wire::AssignmentSet::decode(envelope.payload).ok()?;
-        let hashes: Vec<Hash> =
-            assignment_set.part_hashes.iter().filter_map(|hash| hash.as_ref().try_into().ok()).collect();
+        let hashes: Vec<Hash> = assignment_set
+            .part_hashes
+            .iter()
+            .filter_map(|hash| hash.as_ref().try_into().ok())
+            .collect();
         let is_complete = hashes.len() == layout.lower_bounds().len();
         is_complete.then_some(Self { layout, hashes, changed_payloads: BTreeMap::new() })
     }
@@ -214,7 +242,8 @@ impl AssignmentChunks {
             let chunk: Vec<_> = remaining_assignments.by_ref().take(range.len()).collect();
             let first_monitor =
                 chunk.first().map_or(MonitorId::nil(), |(monitor_id, _)| *monitor_id);
-            let target_index = if index == 0 { part_index } else { self.layout.push(first_monitor) };
+            let target_index =
+                if index == 0 { part_index } else { self.layout.push(first_monitor) };
             let assignments = chunk.into_iter().map(|(_, assignment)| assignment).collect();
             let payload = wire::AssignmentPart { assignments }.encode_to_vec();
             let hash: Hash = Sha256::digest(&payload).into();

@@ -79,14 +79,9 @@ impl OrganisationPlanner<'_> {
         .await?;
 
         let unchecked_ids = monitors_without_votes(input, &plan);
-        let summary = evaluate_unchecked_monitors(
-            &mut tx,
-            organisation_id,
-            unchecked_ids,
-            group_wait,
-            now,
-        )
-        .await?;
+        let summary =
+            evaluate_unchecked_monitors(&mut tx, organisation_id, unchecked_ids, group_wait, now)
+                .await?;
         assignments::remove_unplanned(&mut tx, organisation_id, changed_monitors).await?;
         tx.commit().await?;
 
@@ -168,7 +163,10 @@ impl OrganisationPlanner<'_> {
 /// Returns the monitors whose assignments change, keyed by agent ID.
 fn changed_monitors_by_agent(plan: &Plan) -> BTreeMap<&str, BTreeSet<MonitorId>> {
     let ended_assignments = plan.to_end.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
-    let new_assignments = plan.to_start.iter().map(|assignment| (assignment.agent_id.as_str(), assignment.monitor_id));
+    let new_assignments = plan
+        .to_start
+        .iter()
+        .map(|assignment| (assignment.agent_id.as_str(), assignment.monitor_id));
     let mut monitors_by_agent: BTreeMap<&str, BTreeSet<MonitorId>> = BTreeMap::new();
     for (agent, monitor_id) in ended_assignments.chain(new_assignments) {
         monitors_by_agent.entry(agent).or_default().insert(monitor_id);

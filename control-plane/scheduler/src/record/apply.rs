@@ -16,7 +16,9 @@ pub(super) async fn write_steps(
     group_wait: TimeDelta,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
-    let Some((ClaimedRecalculation { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
+    let Some((ClaimedRecalculation { organisation_id, .. }, _)) = steps.first() else {
+        return Ok(summary);
+    };
 
     let computed_steps = steps.iter().filter(|(_, step)| {
         matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_))
@@ -25,7 +27,8 @@ pub(super) async fn write_steps(
         .await?;
     let now = tx.now().await?;
     let ids = steps.iter().map(|(claim, _)| claim.monitor_id).collect();
-    let claimed_monitor_ids = record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
+    let claimed_monitor_ids =
+        record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
 
     let mut outage_spans = Vec::new();
     let mut rewrites = Vec::new();
@@ -50,7 +53,8 @@ pub(super) async fn write_steps(
     let incidents_by_monitor = record::load_incidents(tx, *organisation_id, &outage_spans).await?;
     let ids = incidents_by_monitor.values().flatten().map(|incident| incident.id).collect();
     let loaded_incidents = incidents::get_many(tx, *organisation_id, ids).await?;
-    let stored_incidents = &loaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
+    let stored_incidents =
+        &loaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
 
     let mut completed_monitors = Vec::new();
     let mut remaining_work = Vec::new();
@@ -99,6 +103,7 @@ pub(super) async fn write_steps(
     }
 
     record::finish_claims(tx, *organisation_id, is_upgrade, &remaining_work).await?;
-    summary.queued_notifications += record::release_recoveries(tx, *organisation_id, &completed_monitors).await? as usize;
+    summary.queued_notifications +=
+        record::release_recoveries(tx, *organisation_id, &completed_monitors).await? as usize;
     Ok(summary)
 }

@@ -61,11 +61,14 @@ pub(super) async fn compute_steps(
     let (mut steps, segments) =
         select_segments(&mut tx, organisation_id, claims, retained_from, now).await?;
 
-    let (mut intermittent_segments, mut ready_segments): (Vec<PendingSegment>, Vec<PendingSegment>) =
-        load_inputs(&mut tx, organisation_id, segments).await?.into_iter().partition(|segment| {
-            may_have_failure_rate(&segment.history, &segment.stored_verdicts, segment.claim.mark.cause)
-        });
-    let ids: Vec<MonitorId> = intermittent_segments.iter().map(|segment| segment.claim.monitor_id).collect();
+    let (mut intermittent_segments, mut ready_segments): (
+        Vec<PendingSegment>,
+        Vec<PendingSegment>,
+    ) = load_inputs(&mut tx, organisation_id, segments).await?.into_iter().partition(|segment| {
+        may_have_failure_rate(&segment.history, &segment.stored_verdicts, segment.claim.mark.cause)
+    });
+    let ids: Vec<MonitorId> =
+        intermittent_segments.iter().map(|segment| segment.claim.monitor_id).collect();
     let recent_checks = states::load_recent_checks(&mut tx, organisation_id, &ids).await?;
 
     intermittent_segments.retain_mut(|segment| {
@@ -80,15 +83,20 @@ pub(super) async fn compute_steps(
             return false;
         }
 
-        let extended_window =
-            segment.window.extend_for_failure_rate(&segment.history.revisions, segment.retained_from, now);
+        let extended_window = segment.window.extend_for_failure_rate(
+            &segment.history.revisions,
+            segment.retained_from,
+            now,
+        );
         segment.original_window = Some(std::mem::replace(&mut segment.window, extended_window));
         true
     });
     ready_segments.extend(load_inputs(&mut tx, organisation_id, intermittent_segments).await?);
     drop(tx);
 
-    steps.extend(ready_segments.into_iter().map(|segment| (segment.claim, compute_segment(segment))));
+    steps.extend(
+        ready_segments.into_iter().map(|segment| (segment.claim, compute_segment(segment))),
+    );
     Ok(steps)
 }
 
@@ -144,12 +152,15 @@ async fn load_inputs(
 
     let ids = segments.iter().map(|segment| segment.claim.monitor_id).collect();
     let mut stored_changes = uptime::load_changes(tx, organisation_id, ids, &overall_range).await?;
-    let mut windows: Vec<_> =
-        segments.iter_mut().map(|segment| (segment.claim.monitor_id, &mut segment.window)).collect();
+    let mut windows: Vec<_> = segments
+        .iter_mut()
+        .map(|segment| (segment.claim.monitor_id, &mut segment.window))
+        .collect();
     let inputs = record::load_inputs(tx, organisation_id, &mut windows).await?;
 
     for (segment, inputs) in segments.iter_mut().zip(inputs) {
-        segment.history = History { revisions: std::mem::take(&mut segment.history.revisions), ..inputs };
+        segment.history =
+            History { revisions: std::mem::take(&mut segment.history.revisions), ..inputs };
         let range = required_range(&segment.window);
         let mut changes = stored_changes.remove(&segment.claim.monitor_id).unwrap_or_default();
         changes.retain(|(at, _)| *at < range.end);

@@ -66,7 +66,11 @@ pub(crate) async fn recalculate_batch(
     if summary.queued_notifications > 0 {
         shared.wake_signals.correlator.notify_one();
     }
-    Ok(if is_upgrade || summary.queued_notifications > 0 { Backlog::Urgent } else { Backlog::Deferrable })
+    Ok(if is_upgrade || summary.queued_notifications > 0 {
+        Backlog::Urgent
+    } else {
+        Backlog::Deferrable
+    })
 }
 
 /// Recalculates history for as many of the claimed monitors as fit within the run's time budget.

@@ -4,7 +4,7 @@ use super::compute::ComputedSegment;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{
-    Change, IncidentCloseReason, CorrectedSpan, DetectionDelay, Incident, MissedOutage, Track,
+    Change, CorrectedSpan, DetectionDelay, Incident, IncidentCloseReason, MissedOutage, Track,
     backfill_incident, correct_span, open_retroactively, resolve_retroactively,
 };
 use hyperverge_control_core::record::{
@@ -84,7 +84,8 @@ impl<'a> IncidentRepairer<'a> {
         &self,
         tx: &mut Tx,
         id: IncidentId,
-        started_at: Option<Timestamp>, recovered_at: Option<Timestamp>,
+        started_at: Option<Timestamp>,
+        recovered_at: Option<Timestamp>,
     ) -> Result<(), StoreError> {
         let ClaimedRecalculation { organisation_id, mark, .. } = *self.claim;
         let Some(incident) = self.stored_incidents.get(&id) else { return Ok(()) };
@@ -121,8 +122,7 @@ impl<'a> IncidentRepairer<'a> {
         tx: &mut Tx,
         outage: &Outage,
     ) -> Result<(), StoreError> {
-        let Outage { started_at, ended_at, ref worst_evaluation, outcome: Some(end), .. } =
-            *outage
+        let Outage { started_at, ended_at, ref worst_evaluation, outcome: Some(end), .. } = *outage
         else {
             return Ok(());
         };
@@ -135,21 +135,33 @@ impl<'a> IncidentRepairer<'a> {
             .or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
         let is_deleted = self.segment.latest_revision.deleted
             && self.segment.latest_revision.created_at == span.end;
-        let resolution =
-            if is_deleted { ResolutionOutcome::Unrecovered(IncidentCloseReason::Deleted) } else { end };
-        let missed_outage = MissedOutage { spec, span, worst_evaluation, delay, outcome: resolution };
+        let resolution = if is_deleted {
+            ResolutionOutcome::Unrecovered(IncidentCloseReason::Deleted)
+        } else {
+            end
+        };
+        let missed_outage =
+            MissedOutage { spec, span, worst_evaluation, delay, outcome: resolution };
         let Some((input, opening_change, resolving_change)) =
             backfill_incident(&missed_outage, self.group_wait, self.now)
         else {
             return Ok(());
         };
 
-        let id =
-            self.store_change(tx, Track::Verdict, None, opening_change, json!(input), ended_at).await?;
+        let id = self
+            .store_change(tx, Track::Verdict, None, opening_change, json!(input), ended_at)
+            .await?;
         let incident = incidents::get(tx, self.claim.organisation_id, id).await?;
-        self.store_change(tx, Track::Verdict, incident, resolving_change, history_evidence(), ended_at)
-            .await
-            .map(drop)
+        self.store_change(
+            tx,
+            Track::Verdict,
+            incident,
+            resolving_change,
+            history_evidence(),
+            ended_at,
+        )
+        .await
+        .map(drop)
     }
 
     /// Resolves the open incident and opens a new incident for `next_outage`. Live evaluation then
@@ -157,27 +169,44 @@ impl<'a> IncidentRepairer<'a> {
     async fn split_incident(
         &mut self,
         tx: &mut Tx,
-        recovered_at: Timestamp, resolution: ResolutionOutcome,
+        recovered_at: Timestamp,
+        resolution: ResolutionOutcome,
         next_outage: &Outage,
     ) -> Result<(), StoreError> {
         let ClaimedRecalculation { organisation_id, monitor_id, .. } = *self.claim;
         let spec = &self.segment.latest_revision.spec;
         let id = monitor_id.to_string();
-        let locked_incident = incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
-        let planned_opening =
-            open_retroactively(spec, &next_outage.worst_evaluation, next_outage.started_at, self.group_wait, self.now);
-        let Some(((incident, open_incident), (input, opening_change))) = locked_incident.zip(planned_opening) else { return Ok(()) };
-        let Some(resolving_change) =
-            resolve_retroactively(spec, &open_incident, &(recovered_at..next_outage.started_at), resolution, self.now)
+        let locked_incident =
+            incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
+        let planned_opening = open_retroactively(
+            spec,
+            &next_outage.worst_evaluation,
+            next_outage.started_at,
+            self.group_wait,
+            self.now,
+        );
+        let Some(((incident, open_incident), (input, opening_change))) =
+            locked_incident.zip(planned_opening)
         else {
+            return Ok(());
+        };
+        let Some(resolving_change) = resolve_retroactively(
+            spec,
+            &open_incident,
+            &(recovered_at..next_outage.started_at),
+            resolution,
+            self.now,
+        ) else {
             return Ok(());
         };
 
         let track = incident.track;
         self.store_change(
             tx,
-            track, Some(incident),
-            resolving_change, history_evidence(),
+            track,
+            Some(incident),
+            resolving_change,
+            history_evidence(),
             Some(recovered_at),
         )
         .await?;
@@ -188,8 +217,10 @@ impl<'a> IncidentRepairer<'a> {
     async fn store_change(
         &mut self,
         tx: &mut Tx,
-        track: Track, incident: Option<Incident>,
-        change: Change, evidence: Value,
+        track: Track,
+        incident: Option<Incident>,
+        change: Change,
+        evidence: Value,
         recovered_at: Option<Timestamp>,
     ) -> Result<IncidentId, StoreError> {
         let id = self.claim.monitor_id.to_string();

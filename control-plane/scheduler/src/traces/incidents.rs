@@ -33,7 +33,10 @@ pub(super) async fn request_missing_traces(
     let now = tx.now().await?;
     let mut recent_traces: BTreeMap<_, Vec<Trace>> = BTreeMap::new();
     for trace in traces::list_recent(&mut tx, organisation_id, now).await? {
-        recent_traces.entry((trace.agent_id.clone(), trace.address.clone())).or_default().push(trace);
+        recent_traces
+            .entry((trace.agent_id.clone(), trace.address.clone()))
+            .or_default()
+            .push(trace);
     }
 
     for MissingTrace { incident_id, sequence_number, source } in missing_traces {
@@ -42,12 +45,25 @@ pub(super) async fn request_missing_traces(
         if let Some(reusable_trace) =
             matching_traces.iter().find(|trace| is_reusable(trace.path.outcome, source.is_failing))
         {
-            traces::attach_to_incident(&mut tx, organisation_id, incident_id, sequence_number, reusable_trace)
-                .await?;
+            traces::attach_to_incident(
+                &mut tx,
+                organisation_id,
+                incident_id,
+                sequence_number,
+                reusable_trace,
+            )
+            .await?;
             continue;
         }
         let trace = Trace::new(clock::new_id(), &source, now);
-        if traces::attach_to_incident(&mut tx, organisation_id, incident_id, sequence_number, &trace).await?
+        if traces::attach_to_incident(
+            &mut tx,
+            organisation_id,
+            incident_id,
+            sequence_number,
+            &trace,
+        )
+        .await?
         {
             traces::insert(&mut tx, organisation_id, &trace, None, now + TRACE_QUEUE_TIMEOUT)
                 .await?;
@@ -90,7 +106,11 @@ async fn find_missing_traces(
                 .collect();
             if needs_trace(&existing_traces, address, source.is_failing) {
                 let sequence_number = i64::try_from(existing_traces.len()).unwrap_or(i64::MAX);
-                missing_traces.push(MissingTrace { incident_id, sequence_number, source: source.clone() });
+                missing_traces.push(MissingTrace {
+                    incident_id,
+                    sequence_number,
+                    source: source.clone(),
+                });
             }
         }
     }

@@ -7,7 +7,7 @@ mod incidents;
 
 use super::confirmations::{ConfirmationError, load_signing_keys};
 use crate::limits::{
-    MAX_TRACE_CANDIDATES, TRACE_BATCH_SIZE, TRACE_REQUEST_TIMEOUT, TRACE_RECHECK_INTERVAL,
+    MAX_TRACE_CANDIDATES, TRACE_BATCH_SIZE, TRACE_RECHECK_INTERVAL, TRACE_REQUEST_TIMEOUT,
 };
 use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
@@ -48,7 +48,8 @@ pub async fn run_once(
 
     last_examined.retain(|_, examined_at| now - *examined_at < TRACE_RECHECK_INTERVAL);
     let mut monitors_by_organisation: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    let unexamined_monitors = failing_monitors.into_iter().filter(|monitor| !last_examined.contains_key(monitor));
+    let unexamined_monitors =
+        failing_monitors.into_iter().filter(|monitor| !last_examined.contains_key(monitor));
     for monitor in unexamined_monitors.take(TRACE_BATCH_SIZE) {
         monitors_by_organisation.entry(monitor.organisation_id).or_default().push(monitor);
     }
@@ -82,8 +83,10 @@ async fn sign_trace_requests(shared: &Shared) -> Result<(), ConfirmationError> {
             expires_ms: expires_at.as_millis(),
         };
         let key = &signing_keys[&order.agent_id];
-        let signed_envelope = envelope::seal(Purpose::TraceOrder, message.encode_to_vec().into(), key);
-        traces::store_envelope(&mut tx, order, &signed_envelope.encode_to_vec(), expires_at).await?;
+        let signed_envelope =
+            envelope::seal(Purpose::TraceOrder, message.encode_to_vec().into(), key);
+        traces::store_envelope(&mut tx, order, &signed_envelope.encode_to_vec(), expires_at)
+            .await?;
     }
     tx.commit().await?;
     shared.wake_signals.gateway.notify_one();

@@ -40,7 +40,10 @@ async fn check_failure_and_recovery(store: Store) {
 
     set_failing_for(&env, Some(TimeDelta::from_millis(400_000))).await;
     let failure_notification = ("other".to_owned(), NoticeKind::Opened);
-    assert_eq!(run_and_collect(&mut env, process_id).await, std::slice::from_ref(&failure_notification));
+    assert_eq!(
+        run_and_collect(&mut env, process_id).await,
+        std::slice::from_ref(&failure_notification)
+    );
     let notice = env.outbox().await.remove(0).1;
     assert!(
         notice.summary.starts_with("the channel hook has accepted no notification for 6m"),
@@ -49,7 +52,10 @@ async fn check_failure_and_recovery(store: Store) {
 
     set_failing_for(&env, None).await;
     let recovery_notification = ("other".to_owned(), NoticeKind::Resolved);
-    assert_eq!(run_and_collect(&mut env, process_id).await, [failure_notification, recovery_notification]);
+    assert_eq!(
+        run_and_collect(&mut env, process_id).await,
+        [failure_notification, recovery_notification]
+    );
 }
 
 #[tokio::test]

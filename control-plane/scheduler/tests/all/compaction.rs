@@ -109,8 +109,11 @@ impl CompactionFixture {
         let mut pages = Vec::new();
         let mut cursor = None;
         loop {
-            let filter =
-                Filter { region: None, outcomes, due_range: TimestampMicros::MIN..=TimestampMicros::MAX };
+            let filter = Filter {
+                region: None,
+                outcomes,
+                due_range: TimestampMicros::MIN..=TimestampMicros::MAX,
+            };
             let query = results::search(&mut tx, organisation, self.monitor, filter, cursor, limit);
             let page = query.await.unwrap();
             pages.push(page.results);
@@ -282,7 +285,11 @@ async fn legacy_results_stay_readable_during_conversion() {
         let process_id = clock::new_id();
         let progress = Mutex::new(Progress::default());
         assert!(compaction::run_once(&env.fixture.shared, process_id, &progress).await.unwrap());
-        assert_eq!(summarise(&env.list_results().await), summarise(&results_before), "in the middle of it");
+        assert_eq!(
+            summarise(&env.list_results().await),
+            summarise(&results_before),
+            "in the middle of it"
+        );
         env.compact().await;
         assert_eq!(env.row_count("results").await, 0);
         assert_eq!(summarise(&env.list_results().await), summarise(&results_before));

@@ -59,7 +59,10 @@ async fn confirmation_request_is_signed_once_unless_expired() {
         assert_eq!(metrics.confirmation_orders_signed_total.get(), 1);
         let orders = load_open_orders(&fixture).await;
         assert_eq!(orders.len(), 1);
-        assert_eq!((orders[0].id, &orders[0].agent_id), (active_request.id.as_uuid(), &fixture.agent));
+        assert_eq!(
+            (orders[0].id, &orders[0].agent_id),
+            (active_request.id.as_uuid(), &fixture.agent)
+        );
 
         let signed_envelope = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
         let key = fixture.shared.keys.enrolment_keys().assignment;
@@ -68,7 +71,10 @@ async fn confirmation_request_is_signed_once_unless_expired() {
         assert_eq!(hex::encode(&order.agent_id), fixture.agent);
         assert_eq!(order.monitor_id, active_request.monitor_id.as_bytes().as_slice());
         let times = (order.asked_ms, order.expires_ms);
-        assert_eq!(times, (active_request.requested_at.as_millis(), active_request.expires_at.as_millis()));
+        assert_eq!(
+            times,
+            (active_request.requested_at.as_millis(), active_request.expires_at.as_millis())
+        );
         assert_eq!((order.revision, order.failures), (1, 2));
 
         let mut tx = fixture.shared.store.read().await.unwrap();

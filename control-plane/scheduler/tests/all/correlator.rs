@@ -167,7 +167,8 @@ async fn incident_group_sends_one_alert_and_recovery_per_channel() {
         assert_eq!(resolutions, [("hook", Resolved), ("late", Resolved), ("shop", Resolved)]);
         assert_eq!(outbox[4].1.group.as_ref().unwrap().count, 3);
         let mut tx = env.begin().await;
-        let stored_group = groups::get(&mut tx, env.organisation(), group.id).await.unwrap().unwrap();
+        let stored_group =
+            groups::get(&mut tx, env.organisation(), group.id).await.unwrap().unwrap();
         assert!(stored_group.resolved_at.is_some() && stored_group.paged);
     })
     .await;

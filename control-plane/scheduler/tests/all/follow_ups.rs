@@ -64,7 +64,10 @@ async fn each_escalation_step_notifies_once_and_on_recovery() {
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened shop"]);
         assert_eq!(api.notifications_after(9 * MINUTE).await, NO_NOTIFICATIONS);
         assert_eq!(api.notifications_after(MINUTE).await, ["lead opened shop"]);
-        assert_eq!(api.notifications_after(10 * MINUTE).await, ["lead reminder shop", "boss opened shop"]);
+        assert_eq!(
+            api.notifications_after(10 * MINUTE).await,
+            ["lead reminder shop", "boss opened shop"]
+        );
         assert_eq!(api.notifications_after(600 * MINUTE).await, NO_NOTIFICATIONS);
 
         api.env.set_failing_regions(&[shop], &[]).await;
@@ -93,8 +96,11 @@ async fn backtest_counts_escalated_outage_once() {
         let span =
             MonitorSpan { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
         let [outage] = history::load_outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
-        let notifications: Vec<_> =
-            outage.notifications.iter().map(|notification| (notification.kind, notification.regions.len())).collect();
+        let notifications: Vec<_> = outage
+            .notifications
+            .iter()
+            .map(|notification| (notification.kind, notification.regions.len()))
+            .collect();
         assert_eq!(notifications, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
     })
     .await;
@@ -226,12 +232,18 @@ async fn alertmanager_receives_group_members_as_separate_alerts() {
             ["hook opened shop", "am opened shop", "am opened search"]
         );
         let (_, last_notice) = api.env.outbox().await.pop().unwrap();
-        assert_eq!((last_notice.kind, &*last_notice.labels["team"], last_notice.group), (NoticeKind::Opened, "b", None));
+        assert_eq!(
+            (last_notice.kind, &*last_notice.labels["team"], last_notice.group),
+            (NoticeKind::Opened, "b", None)
+        );
 
         api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["am resolved shop"]);
         api.env.set_failing_regions(&[search], &[]).await;
-        assert_eq!(api.notifications_after(MINUTE).await, ["hook resolved shop", "am resolved search"]);
+        assert_eq!(
+            api.notifications_after(MINUTE).await,
+            ["hook resolved shop", "am resolved search"]
+        );
     })
     .await;
 }

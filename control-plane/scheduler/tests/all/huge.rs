@@ -70,7 +70,10 @@ async fn only_lease_holder_updates_alerts_during_huge_outage() {
             follow_ups::run_once(&env.base.shared).await.unwrap();
             let mut tx = env.begin().await;
             let now = tx.now().await.unwrap();
-            assert_eq!(marks::list_due(&mut tx, now, 9).await.unwrap().len(), expected_pending_count);
+            assert_eq!(
+                marks::list_due(&mut tx, now, 9).await.unwrap().len(),
+                expected_pending_count
+            );
         }
     })
     .await;
@@ -80,14 +83,21 @@ async fn only_lease_holder_updates_alerts_during_huge_outage() {
 async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
-        let edge_monitors = add_monitors_on_host(&env, "edge", 2 * MAX_INCIDENTS_PER_BATCH as i64 + 3).await;
+        let edge_monitors =
+            add_monitors_on_host(&env, "edge", 2 * MAX_INCIDENTS_PER_BATCH as i64 + 3).await;
         env.set_failing_regions(&edge_monitors[..2], ALL_REGIONS).await;
         env.run_correlator().await;
         let unrelated_monitors = add_monitors_on_host(&env, "other", 1).await;
-        env.set_failing_regions(&[&edge_monitors[2..], &unrelated_monitors].concat(), ALL_REGIONS).await;
+        env.set_failing_regions(&[&edge_monitors[2..], &unrelated_monitors].concat(), ALL_REGIONS)
+            .await;
 
         let mut ingest_tx = env.begin().await;
-        env.set_failing_regions_in_tx(&mut ingest_tx, &edge_monitors[edge_monitors.len() - 1..], &[]).await;
+        env.set_failing_regions_in_tx(
+            &mut ingest_tx,
+            &edge_monitors[edge_monitors.len() - 1..],
+            &[],
+        )
+        .await;
         let shared = env.base.shared.clone();
         let mut state = std::mem::replace(&mut env.correlator, Correlator::new(ProcessId::nil()));
         let correlator_task =
@@ -105,10 +115,16 @@ async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
             open_incidents.filter(|incident| incident.group_id.is_some() && incident.paged).count(),
             edge_monitors.len() - 1
         );
-        let recovered_incident = env.incident_for(&format!("edge-{}", edge_monitors.len() - 1)).await;
+        let recovered_incident =
+            env.incident_for(&format!("edge-{}", edge_monitors.len() - 1)).await;
         let mut tx = env.begin().await;
-        let pending_notifications = intents::list_pending(&mut tx, env.organisation(), 9).await.unwrap();
-        assert!(pending_notifications.iter().all(|entry| entry.intent.incident_id == recovered_incident.id));
+        let pending_notifications =
+            intents::list_pending(&mut tx, env.organisation(), 9).await.unwrap();
+        assert!(
+            pending_notifications
+                .iter()
+                .all(|entry| entry.intent.incident_id == recovered_incident.id)
+        );
         if tx.dialect() == Dialect::Postgres {
             assert_eq!(
                 (recovered_incident.group_id, pending_notifications.is_empty()),
@@ -124,7 +140,8 @@ async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
 async fn silence_suppresses_outage_processed_in_multiple_batches() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let edge_monitors = add_monitors_on_host(&api.env, "edge", MAX_INCIDENTS_PER_BATCH as i64 + 1).await;
+        let edge_monitors =
+            add_monitors_on_host(&api.env, "edge", MAX_INCIDENTS_PER_BATCH as i64 + 1).await;
         let ends_at = json_timestamp(clock::wall() + TimeDelta::from_mins(30));
         let silence =
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
@@ -134,7 +151,8 @@ async fn silence_suppresses_outage_processed_in_multiple_batches() {
         api.env.run_correlator().await;
         assert!(api.env.notifications_since(0).await.is_empty());
         let mut tx = api.env.begin().await;
-        let pending_notifications = intents::list_pending(&mut tx, api.env.organisation(), 999).await.unwrap();
+        let pending_notifications =
+            intents::list_pending(&mut tx, api.env.organisation(), 999).await.unwrap();
         drop(tx);
         assert_eq!(
             pending_notifications.iter().filter(|entry| entry.suppression_reason.is_some()).count(),

@@ -47,7 +47,8 @@ async fn faulty_agent_in_large_organisation_triggers_no_monitor_alerts() {
         let mut failing_monitors = Vec::new();
         for name in ["one", "two", "three"] {
             let quorum_any = json!({ "policy": { "quorum": "any" } });
-            failing_monitors.push(env.create_monitor(name, &format!("{name}.example"), quorum_any).await);
+            failing_monitors
+                .push(env.create_monitor(name, &format!("{name}.example"), quorum_any).await);
         }
 
         let mut tx = env.begin().await;
@@ -67,10 +68,14 @@ async fn faulty_agent_in_large_organisation_triggers_no_monitor_alerts() {
         let organisation = env.organisation();
         let trust_states = agents::list_trust_states(&mut tx, organisation).await.unwrap();
         let unreliable_agents = trust_states.iter().filter(|agent| agent.distrusted_at.is_some());
-        assert_eq!(unreliable_agents.map(|agent| &*agent.id).collect::<Vec<_>>(), [env.region_agent(1).1]);
+        assert_eq!(
+            unreliable_agents.map(|agent| &*agent.id).collect::<Vec<_>>(),
+            [env.region_agent(1).1]
+        );
 
         let sample = samples::draw(&mut tx, organisation, Timestamp::UNIX_EPOCH).await.unwrap();
-        let sampled_count = healthy_monitors.iter().step_by(4).filter(|id| sample.ids.contains(id)).count();
+        let sampled_count =
+            healthy_monitors.iter().step_by(4).filter(|id| sample.ids.contains(id)).count();
         assert_eq!(sample.weight, 4);
         assert!((115..135).contains(&sampled_count), "{sampled_count} stand for 500");
     })
@@ -83,13 +88,18 @@ async fn grouping_considers_old_incidents_despite_many_pending_notifications() {
         let mut api = ApiFixture::new(store, 3).await;
         let old_monitors = add_monitors_on_host(&api.env, "old", 4).await;
         let edge_monitors = add_monitors_on_host(&api.env, "edge", MAX_CONTEXT_ROWS + 9).await;
-        api.env.set_failing_regions(&[&old_monitors[..3], &edge_monitors[..2]].concat(), ALL_REGIONS).await;
+        api.env
+            .set_failing_regions(&[&old_monitors[..3], &edge_monitors[..2]].concat(), ALL_REGIONS)
+            .await;
         assert_eq!(
             api.notifications_after(TimeDelta::ZERO).await,
             ["hook opened old-0", "hook opened edge-0"]
         );
         api.env.set_failing_regions(&edge_monitors[2..], ALL_REGIONS).await;
-        assert!(api.notifications_after(TimeDelta::ZERO).await.is_empty(), "they wait for their group");
+        assert!(
+            api.notifications_after(TimeDelta::ZERO).await.is_empty(),
+            "they wait for their group"
+        );
 
         let child = api
             .env
@@ -108,7 +118,10 @@ async fn grouping_considers_old_incidents_despite_many_pending_notifications() {
             "no all-clear while others wait"
         );
         api.env.set_failing_regions(&edge_monitors[2..], &[]).await;
-        assert_eq!(api.notifications_after(TimeDelta::from_mins(1)).await, ["hook resolved edge-0"]);
+        assert_eq!(
+            api.notifications_after(TimeDelta::from_mins(1)).await,
+            ["hook resolved edge-0"]
+        );
     })
     .await;
 }

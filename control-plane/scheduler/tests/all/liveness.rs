@@ -154,10 +154,11 @@ async fn liveness_task_renews_expired_lease_unless_taken_over() {
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let process_id = clock::new_id();
         let global_scope = OrganisationId::nil();
-        let expired_lease = leases::acquire(&mut tx, global_scope, "liveness", process_id, TimeDelta::ZERO)
-            .await
-            .unwrap()
-            .unwrap();
+        let expired_lease =
+            leases::acquire(&mut tx, global_scope, "liveness", process_id, TimeDelta::ZERO)
+                .await
+                .unwrap()
+                .unwrap();
         tx.commit().await.unwrap();
         let organisation_ids = vec![fixture.organisation];
         let mut cursor = Cursor::default();
@@ -178,12 +179,19 @@ async fn liveness_task_renews_expired_lease_unless_taken_over() {
         fixture.backdate_heartbeat(TimeDelta::from_secs(-65)).await;
         fixture.execute_sql("UPDATE leases SET held_until = 1", params![]).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let other_lease =
-            leases::acquire(&mut tx, global_scope, "liveness", clock::new_id(), TimeDelta::from_mins(1))
-                .await;
+        let other_lease = leases::acquire(
+            &mut tx,
+            global_scope,
+            "liveness",
+            clock::new_id(),
+            TimeDelta::from_mins(1),
+        )
+        .await;
         assert!(other_lease.unwrap().is_some());
         tx.commit().await.unwrap();
-        check_organisations(&fixture.shared, expired_lease, organisation_ids, &mut cursor).await.unwrap();
+        check_organisations(&fixture.shared, expired_lease, organisation_ids, &mut cursor)
+            .await
+            .unwrap();
         assert!(
             fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(),
             "it is the other's to find it"
@@ -215,7 +223,10 @@ async fn offline_region_with_open_incident_gets_no_duplicate() {
         for _ in 0..3 {
             run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
         }
-        assert_eq!((opened_count(), fixture.query_string(count_events).await), (1, initial_event_count));
+        assert_eq!(
+            (opened_count(), fixture.query_string(count_events).await),
+            (1, initial_event_count)
+        );
 
         // Once the incident for unreliable results is resolved, an offline incident is opened.
         fixture.execute_sql("UPDATE incidents SET resolved_at = 1", params![]).await;

@@ -48,7 +48,10 @@ async fn removing_acknowledgement_resumes_group_escalation() {
         api.add_failing_monitor("second", json!({})).await;
         api.notifications_after(TimeDelta::ZERO).await;
         let incident_id = api.env.incident_for("first").await.id;
-        assert_eq!(api.next_follow_up(incident_id, "escalation").await, Some((10, json!(["lead"]))));
+        assert_eq!(
+            api.next_follow_up(incident_id, "escalation").await,
+            Some((10, json!(["lead"])))
+        );
         api.call(&format!("POST incidents/{incident_id}/acknowledge"), 200).await;
         assert_eq!(api.next_follow_up(incident_id, "escalation").await, None);
         api.env.set_failing_regions(&[first_monitor], &[]).await;
@@ -64,7 +67,10 @@ async fn removing_acknowledgement_resumes_group_escalation() {
             Some((8, json!(["boss", "lead"])))
         );
         assert_eq!(api.notifications_after(7 * MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.notifications_after(MINUTE).await, ["lead reminder second", "boss opened second"]);
+        assert_eq!(
+            api.notifications_after(MINUTE).await,
+            ["lead reminder second", "boss opened second"]
+        );
         assert_eq!(api.next_follow_up(incident_id, "escalation").await, None);
 
         let mut events = api.env.timeline(api.env.incident_for("second").await.id).await;

@@ -24,8 +24,12 @@ async fn load_assignment_chunks(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
 }
 
 /// Returns the indices of the assignment chunks that differ between two snapshots.
-fn rewritten_chunks(old_chunks: &BTreeMap<i64, Vec<u8>>, new_chunks: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
-    let changed_chunks = new_chunks.iter().filter(|(part, bytes)| old_chunks.get(part) != Some(*bytes));
+fn rewritten_chunks(
+    old_chunks: &BTreeMap<i64, Vec<u8>>,
+    new_chunks: &BTreeMap<i64, Vec<u8>>,
+) -> Vec<i64> {
+    let changed_chunks =
+        new_chunks.iter().filter(|(part, bytes)| old_chunks.get(part) != Some(*bytes));
     changed_chunks.map(|(part, _)| *part).collect()
 }
 
@@ -34,7 +38,8 @@ async fn assigned_revisions(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let keys = &fixture.shared.keys;
     let organisation = fixture.organisation;
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let assignment_set = assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
+    let assignment_set =
+        assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
     let parts = assignment_set.unwrap().unwrap().parts;
     let parts = parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
     let to_entry = |assignment: wire::Assignment| {

@@ -35,14 +35,20 @@ async fn latest_assignments(fixture: &Fixture) -> StoredAssignmentSet {
 
 /// Verifies and decodes signed assignments as an agent would, checking the signature and then each
 /// chunk's hash.
-fn verify_assignments(fixture: &Fixture, assignment_set: &StoredAssignmentSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
-    let signed_envelope = wire::Envelope::decode(Bytes::from(assignment_set.envelope.clone())).unwrap();
+fn verify_assignments(
+    fixture: &Fixture,
+    assignment_set: &StoredAssignmentSet,
+) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
+    let signed_envelope =
+        wire::Envelope::decode(Bytes::from(assignment_set.envelope.clone())).unwrap();
     let key = fixture.shared.keys.enrolment_keys().assignment;
     let payload = envelope::open(Purpose::AssignmentSet, &signed_envelope, &key).unwrap();
     let manifest = wire::AssignmentSet::decode(payload.clone()).unwrap();
-    let hashes: Vec<Vec<u8>> = assignment_set.parts.iter().map(|part| Sha256::digest(part).to_vec()).collect();
+    let hashes: Vec<Vec<u8>> =
+        assignment_set.parts.iter().map(|part| Sha256::digest(part).to_vec()).collect();
     assert_eq!(manifest.part_hashes, hashes);
-    let parts = assignment_set.parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
+    let parts =
+        assignment_set.parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
     (manifest, parts.flat_map(|part| part.assignments).collect())
 }
 
@@ -52,7 +58,8 @@ async fn monitor_is_assigned_and_replanning_is_idempotent() {
         let fixture = Fixture::new(store).await;
         let process_id = clock::new_id();
         planner::run_once(&fixture.shared, process_id).await.unwrap();
-        let (empty_set, initial_rows) = verify_assignments(&fixture, &latest_assignments(&fixture).await);
+        let (empty_set, initial_rows) =
+            verify_assignments(&fixture, &latest_assignments(&fixture).await);
         assert!(
             initial_rows.is_empty(),
             "an agent without monitors still gets a set: it is known and idle"
@@ -71,7 +78,11 @@ async fn monitor_is_assigned_and_replanning_is_idempotent() {
         planner::run_once(&fixture.shared, process_id).await.unwrap();
         assert_eq!(latest_assignments(&fixture).await, assignment_set);
         planner::run_once(&fixture.shared, clock::new_id()).await.unwrap();
-        assert_eq!(latest_assignments(&fixture).await, assignment_set, "another process does not hold the lease");
+        assert_eq!(
+            latest_assignments(&fixture).await,
+            assignment_set,
+            "another process does not hold the lease"
+        );
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         tx.execute("UPDATE assignment_sets SET issued_at = issued_at - 3600000", params![])
@@ -140,7 +151,9 @@ async fn replacement_agent_does_not_inherit_faulty_agent_state() {
             failure: None,
         };
         let organisation = fixture.organisation;
-        states::upsert_region_state(&mut tx, organisation, monitor, region, &down_state).await.unwrap();
+        states::upsert_region_state(&mut tx, organisation, monitor, region, &down_state)
+            .await
+            .unwrap();
 
         let successor_key = SigningKey::from_bytes(&[8; 32]).verifying_key();
         let id = Fingerprint::from_key(&successor_key).to_string();
@@ -186,7 +199,10 @@ async fn monitor_is_unassigned_until_agent_supports_its_kind() {
             let mut tx = fixture.shared.store.read().await.unwrap();
             let loaded_monitors =
                 states::load_monitors(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
-            loaded_monitors.iter().flat_map(|monitor| &monitor.regions).any(|region| region.assignment.is_some())
+            loaded_monitors
+                .iter()
+                .flat_map(|monitor| &monitor.regions)
+                .any(|region| region.assignment.is_some())
         };
         assert!(!is_assigned().await);
 
@@ -201,7 +217,8 @@ async fn monitor_is_unassigned_until_agent_supports_its_kind() {
 
 async fn monitor_state(fixture: &Fixture, monitor: MonitorId) -> MonitorState {
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let states_by_id = states::load_verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
+    let states_by_id =
+        states::load_verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
     states_by_id[&monitor].clone()
 }
 
@@ -273,9 +290,15 @@ async fn monitor_without_eligible_agents_becomes_unknown() {
 
             let mut tx = fixture.shared.store.begin().await.unwrap();
             let enrolled_state = AgentState::Enrolled;
-            agents::set_state(&mut tx, fixture.organisation, &fixture.agent, enrolled_state, "a test")
-                .await
-                .unwrap();
+            agents::set_state(
+                &mut tx,
+                fixture.organisation,
+                &fixture.agent,
+                enrolled_state,
+                "a test",
+            )
+            .await
+            .unwrap();
             tx.commit().await.unwrap();
         }
     })

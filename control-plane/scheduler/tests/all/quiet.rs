@@ -143,7 +143,10 @@ async fn single_region_failure_can_grow_into_grouped_outage() {
         let primary_incident = env.incident_for("one").await;
         let groups = all_groups(&env).await;
         let outage_group = groups.iter().find(|group| !group.quiet).unwrap();
-        assert_eq!((outage_group.lead_incident_id, outage_group.paged), (primary_incident.id, true));
+        assert_eq!(
+            (outage_group.lead_incident_id, outage_group.paged),
+            (primary_incident.id, true)
+        );
         assert_eq!(env.incident_for("late").await.group_id, Some(outage_group.id));
 
         env.set_failing_regions(&[first_monitor, late_monitor], &[]).await;
@@ -191,7 +194,9 @@ async fn monitor_channels_are_notified_once_failure_reaches_quorum() {
         flush_notifications(&mut env).await;
         let low_priority_incident = env.incident_for("three").await;
         assert!(
-            low_priority_incident.stays_warning && !low_priority_incident.paged && low_priority_incident.group_id.is_none()
+            low_priority_incident.stays_warning
+                && !low_priority_incident.paged
+                && low_priority_incident.group_id.is_none()
         );
         let initial_notices = [("hook", Opened, "one+two"), ("near", Opened, "three")];
         assert_eq!(sent_notices(&env, 0).await, notices(&initial_notices));
@@ -227,18 +232,21 @@ async fn check_only_primary_goes_down(store: Store, member_recovers_first: bool)
     env.set_failing_regions(&[first_monitor, second_monitor], &[0]).await;
     flush_notifications(&mut env).await;
     let primary_incident_id = all_groups(&env).await[0].lead_incident_id;
-    let [(primary_monitor, name), (member, _)] = if env.incident_for("one").await.id == primary_incident_id {
-        [(first_monitor, "one"), (second_monitor, "two")]
-    } else {
-        [(second_monitor, "two"), (first_monitor, "one")]
-    };
+    let [(primary_monitor, name), (member, _)] =
+        if env.incident_for("one").await.id == primary_incident_id {
+            [(first_monitor, "one"), (second_monitor, "two")]
+        } else {
+            [(second_monitor, "two"), (first_monitor, "one")]
+        };
 
     if member_recovers_first {
         env.set_failing_regions(&[member], &[]).await;
         flush_notifications(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, [], "the lead still fails");
     }
-    for (monitor, failing_regions) in [(primary_monitor, &[0, 1][..]), (primary_monitor, &[]), (member, &[])] {
+    for (monitor, failing_regions) in
+        [(primary_monitor, &[0, 1][..]), (primary_monitor, &[]), (member, &[])]
+    {
         env.set_failing_regions(&[monitor], failing_regions).await;
         flush_notifications(&mut env).await;
     }

@@ -288,7 +288,10 @@ async fn alerts_sent_before_upgrade_are_not_resent() {
         assert_eq!(api.notifications_after(5 * MINUTE).await, ["boss opened a"]);
 
         api.env.set_failing_regions(&ids, &[]).await;
-        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved a", "boss resolved a"]);
+        assert_eq!(
+            api.notifications_after(TimeDelta::ZERO).await,
+            ["hook resolved a", "boss resolved a"]
+        );
         let outbox = api.env.outbox().await;
         assert!(outbox.iter().all(|(_, notice)| notice.incident_id == outbox[0].1.incident_id));
     })
@@ -359,7 +362,11 @@ async fn group_alert_stays_open_while_any_monitor_fails() {
             let opening_delivery =
                 deliveries::get(&mut tx, api.env.organisation(), id).await.unwrap().unwrap();
             assert_eq!(
-                deliveries::load_alert_status(&mut tx, &opening_delivery).await.unwrap().unwrap().state,
+                deliveries::load_alert_status(&mut tx, &opening_delivery)
+                    .await
+                    .unwrap()
+                    .unwrap()
+                    .state,
                 expected_state
             );
         }

@@ -70,7 +70,8 @@ impl ApiFixture {
             let mut tx = self.env.base.shared.store.read().await.unwrap();
             let outages = history::load_outages(&mut tx, span, 9).await.unwrap();
             let notifications = &outages[0].notifications;
-            let kinds: Vec<NoticeKind> = notifications.iter().map(|notification| notification.kind).collect();
+            let kinds: Vec<NoticeKind> =
+                notifications.iter().map(|notification| notification.kind).collect();
             assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
             assert!(
                 outages[0]
@@ -135,7 +136,7 @@ impl ApiFixture {
         self.assert_history_has_notifications([second_monitor, late_monitor]).await;
         let resolved_at = self.env.incident_for("two").await.resolved_at.unwrap();
         let explain_at = async |monitor: MonitorId, at: Timestamp| {
-            let at = self::json_timestamp(at);
+            let at = json_timestamp(at);
             self.get(&format!("monitors/{monitor}/explain?at={}", at.as_str().unwrap())).await
         };
         let during_outage =
@@ -217,9 +218,12 @@ async fn decisions_to_send_or_skip_notifications_are_reproducible() {
         let env = &mut api.env;
         // Put all monitors on one site, so that failures from a single region aren't blamed on its
         // agent.
-        let standalone_monitor = env.create_monitor("alone", "alone.site.example", quorum_any()).await;
-        let brief_outage_monitor = env.create_monitor("brief", "brief.site.example", json!({})).await;
-        let recovering_monitor = env.create_monitor("narrow", "narrow.site.example", json!({})).await;
+        let standalone_monitor =
+            env.create_monitor("alone", "alone.site.example", quorum_any()).await;
+        let brief_outage_monitor =
+            env.create_monitor("brief", "brief.site.example", json!({})).await;
+        let recovering_monitor =
+            env.create_monitor("narrow", "narrow.site.example", json!({})).await;
         let below_quorum = env.create_monitor("quiet", "quiet.site.example", json!({})).await;
         let stale_monitor = env.create_monitor("old", "old.site.example", json!({})).await;
 
@@ -230,7 +234,9 @@ async fn decisions_to_send_or_skip_notifications_are_reproducible() {
         api.flush_notifications().await;
         api.env.set_failing_regions(&[standalone_monitor], &[0, 1, 2]).await;
         api.flush_notifications().await;
-        api.env.set_failing_regions(&[standalone_monitor, recovering_monitor, below_quorum], &[]).await;
+        api.env
+            .set_failing_regions(&[standalone_monitor, recovering_monitor, below_quorum], &[])
+            .await;
         api.flush_notifications().await;
 
         api.env.set_failing_regions(&[stale_monitor], &[0, 1]).await;
@@ -476,8 +482,7 @@ async fn unreliable_agent_decisions_are_reproducible() {
 
         api.env.set_failing_regions(&ids, &[]).await;
         let mut tx = api.env.begin().await;
-        let backdate_sql =
-            "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
+        let backdate_sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         tx.execute(backdate_sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         api.flush_notifications().await;

@@ -41,8 +41,10 @@ async fn only_expired_batch_records_are_deleted() {
 
         retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let remaining_rows = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
-        let numbers: Vec<i64> = remaining_rows.iter().map(|row| row.get("number").unwrap()).collect();
+        let remaining_rows =
+            tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
+        let numbers: Vec<i64> =
+            remaining_rows.iter().map(|row| row.get("number").unwrap()).collect();
         assert_eq!(numbers, [2]);
     })
     .await;
@@ -94,7 +96,8 @@ async fn suppressions_are_retained_as_long_as_related_data() {
         }
 
         let past_time = now - 95 * DAY;
-        let active_suppressions = suppressions::list_active(&mut tx, organisation, past_time).await.unwrap();
+        let active_suppressions =
+            suppressions::list_active(&mut tx, organisation, past_time).await.unwrap();
         assert_eq!(active_suppressions.len(), 3, "the past is still answered for");
     })
     .await;
@@ -158,10 +161,16 @@ async fn retention_deletes_old_agent_trust_and_confirmation_records() {
             let region_id = clock::new_id();
             let agent_id = "it".to_owned();
             let reason = SkipReason::Cooldown;
-            let skipped_confirmations = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
-            confirmations::record_skipped(&mut tx, organisation, &skipped_confirmations, event_time)
-                .await
-                .unwrap();
+            let skipped_confirmations =
+                [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
+            confirmations::record_skipped(
+                &mut tx,
+                organisation,
+                &skipped_confirmations,
+                event_time,
+            )
+            .await
+            .unwrap();
             presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), event_time)
                 .await
                 .unwrap();

@@ -24,9 +24,13 @@ async fn deleted_and_disabled_members_are_not_reported_as_recovered() {
         api.env.set_failing_regions(&ids[..1], &[]).await;
         let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
-        for (id, close_reason) in [(ids[1], IncidentCloseReason::Deleted), (ids[2], IncidentCloseReason::Disabled)] {
+        for (id, close_reason) in
+            [(ids[1], IncidentCloseReason::Deleted), (ids[2], IncidentCloseReason::Disabled)]
+        {
             let spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
-            evaluation::reset_monitor(&mut tx, organisation, id, &spec, close_reason, now).await.unwrap();
+            evaluation::reset_monitor(&mut tx, organisation, id, &spec, close_reason, now)
+                .await
+                .unwrap();
         }
         tx.commit().await.unwrap();
         assert_eq!(api.notifications_after(TimeDelta::from_mins(1)).await, ["hook resolved one"]);

@@ -38,7 +38,11 @@ async fn failures_from_single_agent_open_agent_incident() {
         };
         let opened_incidents = agent_incidents(env.incidents().await);
         assert_eq!(opened_incidents.len(), 1);
-        assert!(opened_incidents[0].summary.contains("5 monitors"), "{}", opened_incidents[0].summary);
+        assert!(
+            opened_incidents[0].summary.contains("5 monitors"),
+            "{}",
+            opened_incidents[0].summary
+        );
         let all_incidents = env.incidents().await;
         assert!(
             all_incidents
@@ -127,7 +131,8 @@ async fn revoking_faulty_agent_resolves_its_incident() {
         let mut tx = env.begin().await;
         tx.execute("DELETE FROM region_states", params![]).await.unwrap();
         let now = tx.now().await.unwrap();
-        let busy_organisations = intents::organisations_with_work(&mut tx, now, 3, 9).await.unwrap();
+        let busy_organisations =
+            intents::organisations_with_work(&mut tx, now, 3, 9).await.unwrap();
         assert!(busy_organisations.is_empty(), "nothing is left to do");
     })
     .await;

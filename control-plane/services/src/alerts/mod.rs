@@ -59,9 +59,12 @@ async fn load_related(
     let mut reconcile_requests = Vec::new();
     let mut sent_alerts = BTreeMap::new();
     while !ids_to_load.is_empty() {
-        reconcile_requests.extend(marks::list_for_incidents(tx, organisation_id, &ids_to_load).await?);
-        let mut loaded_incidents = incidents::get_many(tx, organisation_id, ids_to_load.clone()).await?;
-        let related_groups = groups::find_by_primary_incidents(tx, organisation_id, ids_to_load).await?;
+        reconcile_requests
+            .extend(marks::list_for_incidents(tx, organisation_id, &ids_to_load).await?);
+        let mut loaded_incidents =
+            incidents::get_many(tx, organisation_id, ids_to_load.clone()).await?;
+        let related_groups =
+            groups::find_by_primary_incidents(tx, organisation_id, ids_to_load).await?;
         if !related_groups.is_empty() {
             reconcile_requests.extend(
                 marks::list_for_groups(
@@ -120,7 +123,8 @@ async fn load_context(
     let paging = &mut snapshot.paging;
     let incidents = &paging.incidents;
     let ids = Vec::from_iter(paging.incidents.keys().copied());
-    snapshot.pending_incidents = intents::incidents_with_pending_notifications(tx, organisation_id, ids.clone()).await?;
+    snapshot.pending_incidents =
+        intents::incidents_with_pending_notifications(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::load_outboxes(tx, organisation_id, ids).await?;
 
     let legacy_incidents: Vec<&Incident> =
@@ -158,7 +162,8 @@ async fn load_escalation_pauses(
     until: Timestamp,
 ) -> Result<(), StoreError> {
     let all_incidents = snapshot.paging.incidents.values();
-    let open_incidents = all_incidents.filter(|incident| incident.resolved_at.is_none() && incident.is_announced());
+    let open_incidents =
+        all_incidents.filter(|incident| incident.resolved_at.is_none() && incident.is_announced());
     let earliest_start = open_incidents
         .clone()
         .map(|incident| {
@@ -166,7 +171,8 @@ async fn load_escalation_pauses(
         })
         .min();
     if let Some(range) = earliest_start.map(|from| from..until).filter(|range| !range.is_empty()) {
-        let monitors: BTreeSet<MonitorId> = open_incidents.filter_map(Incident::monitor_id).collect();
+        let monitors: BTreeSet<MonitorId> =
+            open_incidents.filter_map(Incident::monitor_id).collect();
         let monitors = monitors.into_iter().collect();
         let monitor_periods =
             suppressions::suppressed_periods(tx, organisation_id, monitors, &range).await?;

@@ -82,7 +82,11 @@ impl PageGuard {
         result
     }
 
-    async fn matches(&self, stored_password: &PagePassword, entered_password: &str) -> Result<bool, PasswordError> {
+    async fn matches(
+        &self,
+        stored_password: &PagePassword,
+        entered_password: &str,
+    ) -> Result<bool, PasswordError> {
         let digest = self.digests.digest(&stored_password.hash, entered_password);
         let cached_digest = lock(&self.verified_digests).get(&stored_password.hash).copied();
         if let Some(expected) = cached_digest {
@@ -105,17 +109,28 @@ impl PageGuard {
 
 /// Issues a token that grants access to a status page until `expires_at`, or until the page's
 /// password changes.
-pub fn issue_page_token(keys: &Keys, stored_password: &PagePassword, expires_at: Timestamp) -> String {
-    BASE64_URL_SAFE_NO_PAD.encode(
-        keys.encrypt(encryption_context(stored_password).as_bytes(), &expires_at.as_millis().to_be_bytes()),
-    )
+pub fn issue_page_token(
+    keys: &Keys,
+    stored_password: &PagePassword,
+    expires_at: Timestamp,
+) -> String {
+    BASE64_URL_SAFE_NO_PAD.encode(keys.encrypt(
+        encryption_context(stored_password).as_bytes(),
+        &expires_at.as_millis().to_be_bytes(),
+    ))
 }
 
 /// Returns `true` if `token` has not expired and was issued for the page's current password.
-pub fn is_valid_page_token(keys: &Keys, stored_password: &PagePassword, token: &str, now: Timestamp) -> bool {
+pub fn is_valid_page_token(
+    keys: &Keys,
+    stored_password: &PagePassword,
+    token: &str,
+    now: Timestamp,
+) -> bool {
     let ciphertext = BASE64_URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
-    let plaintext =
-        keys.decrypt(encryption_context(stored_password).as_bytes(), &ciphertext).unwrap_or_default();
+    let plaintext = keys
+        .decrypt(encryption_context(stored_password).as_bytes(), &ciphertext)
+        .unwrap_or_default();
     <[u8; 8]>::try_from(plaintext)
         .is_ok_and(|expires_at| now < Timestamp::from_millis(i64::from_be_bytes(expires_at)))
 }

@@ -173,9 +173,12 @@ mod tests {
     async fn full_hashing_queue_does_not_block_previously_seen_ip() {
         let passwords = Passwords::default();
         let stored_hash = passwords.hash("correct horse".into()).await.expect("hashes");
-        let available_permits = u32::try_from(passwords.permits.available_permits()).expect("a few");
-        let _permits =
-            Arc::clone(&passwords.permits).acquire_many_owned(available_permits).await.expect("free");
+        let available_permits =
+            u32::try_from(passwords.permits.available_permits()).expect("a few");
+        let _permits = Arc::clone(&passwords.permits)
+            .acquire_many_owned(available_permits)
+            .await
+            .expect("free");
         let matches = passwords.verify("correct horse".into(), Some(stored_hash), true).await;
         assert!(matches.expect("compares"));
     }

@@ -28,7 +28,8 @@ pub async fn apply(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = write_changes(tx, organisation_id, monitors, now).await?;
 
-    let monitors_with_warning = monitors.iter().filter(|monitor| monitor.changes.has_remaining_warning);
+    let monitors_with_warning =
+        monitors.iter().filter(|monitor| monitor.changes.has_remaining_warning);
     let ids: Vec<MonitorId> =
         monitors_with_warning.map(|monitor| monitor.snapshot.state.monitor_id).collect();
     if !ids.is_empty() {
@@ -86,7 +87,8 @@ async fn write_changes(
         deferred_until.extend(deadline.map(|until| (monitor_id, until)));
         // The verdict history of heartbeat monitors is never recalculated.
         if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
-            outdated_history.extend(monitor.changes.outdated_history.map(|since| (monitor_id, since)));
+            outdated_history
+                .extend(monitor.changes.outdated_history.map(|since| (monitor_id, since)));
         }
 
         let Some(new_change) = take_incident_change(monitor)? else { continue };

@@ -1,6 +1,6 @@
 //! Opens and resolves incidents for persistently failing notification channels.
 
-use hyperverge_control_core::incident::{IncidentCloseReason, Condition, channel as condition};
+use hyperverge_control_core::incident::{Condition, IncidentCloseReason, channel as condition};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;

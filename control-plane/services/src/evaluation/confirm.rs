@@ -65,7 +65,8 @@ pub async fn request_checks(
     }
     budget.latest_by_monitor = confirmations::load_latest(tx, organisation_id, ids, now).await?;
 
-    let evaluated_monitors = candidates.map(|monitor| (&monitor.snapshot.monitor, &monitor.changes));
+    let evaluated_monitors =
+        candidates.map(|monitor| (&monitor.snapshot.monitor, &monitor.changes));
     let plan = confirm(evaluated_monitors, budget, &mut clock::new_id, now);
     for (confirmation, regions) in &plan.requested {
         confirmations::start_round(tx, organisation_id, confirmation, regions).await?;

@@ -42,14 +42,17 @@ pub fn reset_monitors<'a>(
     Box::pin(async move {
         let ids: Vec<MonitorId> = monitors.iter().map(|(id, _)| *id).collect();
         let locked_states = states::lock(tx, organisation_id, ids.clone()).await?;
-        let mut summary =
-            EvaluationSummary { changed_verdicts: locked_states.len(), ..EvaluationSummary::default() };
+        let mut summary = EvaluationSummary {
+            changed_verdicts: locked_states.len(),
+            ..EvaluationSummary::default()
+        };
         let mut recovery_times: BTreeMap<MonitorId, Timestamp> = locked_states
             .iter()
             .filter_map(|state| Some((state.monitor_id, state.recovered_at?)))
             .collect();
 
-        let stops_checks = matches!(close_reason, IncidentCloseReason::Deleted | IncidentCloseReason::Disabled);
+        let stops_checks =
+            matches!(close_reason, IncidentCloseReason::Deleted | IncidentCloseReason::Disabled);
         reset_verdicts(tx, organisation_id, locked_states, now).await?;
         if stops_checks {
             states::mark_unmonitored(tx, organisation_id, ids.clone(), now).await?;
@@ -62,9 +65,14 @@ pub fn reset_monitors<'a>(
         // certificate warning. Each pass resolves one of them.
         for is_certificate_warning in [false, false, true] {
             let ids = ids.iter().map(MonitorId::to_string).collect();
-            let mut open_incidents =
-                incidents::load_open_by_category(tx, organisation_id, kind, ids, is_certificate_warning)
-                    .await?;
+            let mut open_incidents = incidents::load_open_by_category(
+                tx,
+                organisation_id,
+                kind,
+                ids,
+                is_certificate_warning,
+            )
+            .await?;
             let mut changes = Vec::new();
             let mut resolutions = Vec::new();
             for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
@@ -73,7 +81,10 @@ pub fn reset_monitors<'a>(
                 else {
                     continue;
                 };
-                let Some(change) = end_incident(name, labels, &open_incident, close_reason, now) else { continue };
+                let Some(change) = end_incident(name, labels, &open_incident, close_reason, now)
+                else {
+                    continue;
+                };
                 let evidence = serde_json::json!({
                     "name": name, "labels": labels, "ending": close_reason, "open": open_incident,
                 });
@@ -142,7 +153,9 @@ async fn reset_verdicts(
 
     let hints: Vec<_> = new_states
         .iter()
-        .map(|state| states::EvaluationHints::with_recent_checks(state.monitor_id, Default::default()))
+        .map(|state| {
+            states::EvaluationHints::with_recent_checks(state.monitor_id, Default::default())
+        })
         .collect();
     states::save_evaluation_hints(tx, organisation_id, &hints).await
 }

@@ -29,7 +29,10 @@ pub fn resolve_flapping<'a>(
         // Only the monitor's active incident can be resolved. While a monitor has an open outage,
         // that outage is active and any earlier warning is not.
         let has_incident = |monitor: &&mut LoadedMonitor| {
-            monitor.incident.as_ref().is_some_and(|active_incident| active_incident.id == incident.id)
+            monitor
+                .incident
+                .as_ref()
+                .is_some_and(|active_incident| active_incident.id == incident.id)
         };
         let Some(monitor) = monitors.iter_mut().find(has_incident) else {
             return Ok(Err(ResolveFlappingError::NotFlapping));

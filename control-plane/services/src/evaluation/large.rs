@@ -28,7 +28,9 @@ impl OutageSize {
         if monitors.len() < LARGE_OUTAGE_THRESHOLD {
             return Ok(Self::Small);
         }
-        if states::unhealthy_region_count_exceeds(tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
+        if states::unhealthy_region_count_exceeds(tx, organisation_id, HUGE_OUTAGE_THRESHOLD)
+            .await?
+        {
             return Ok(Self::Huge);
         }
         Ok(Self::Large(confirm::load_budget(tx, organisation_id, now).await?))
@@ -59,8 +61,13 @@ impl OutageSize {
     pub(super) fn unchanged_until(&self, monitor: &LoadedMonitor, now: Timestamp) -> Timestamp {
         match self {
             Self::Small => Timestamp::UNIX_EPOCH,
-            _ => unchanged_until(&monitor.snapshot, &monitor.changes, self.recheck_availability(monitor), now)
-                .unwrap_or(Timestamp::UNIX_EPOCH),
+            _ => unchanged_until(
+                &monitor.snapshot,
+                &monitor.changes,
+                self.recheck_availability(monitor),
+                now,
+            )
+            .unwrap_or(Timestamp::UNIX_EPOCH),
         }
     }
 }

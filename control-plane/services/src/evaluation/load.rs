@@ -39,9 +39,11 @@ pub async fn load(
 
     let loaded_monitors = monitors.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;
-        let (incident, open_incident) = open_incidents.remove(&monitor.monitor_id.to_string()).unzip();
+        let (incident, open_incident) =
+            open_incidents.remove(&monitor.monitor_id.to_string()).unzip();
         let results_delayed_until = delays.get(&monitor.monitor_id).copied();
-        let snapshot = MonitorSnapshot { monitor, state, incident: open_incident, results_delayed_until };
+        let snapshot =
+            MonitorSnapshot { monitor, state, incident: open_incident, results_delayed_until };
         Some(LoadedMonitor { snapshot, incident, changes: MonitorChanges::default() })
     });
     Ok(loaded_monitors.collect())

@@ -84,9 +84,16 @@ pub fn evaluate_and_recheck(
         let outage_size = large::OutageSize::classify(tx, organisation_id, &monitors, now).await?;
         for monitor in &mut monitors {
             monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait, now);
-            outage_size.recheck_availability(monitor).plan(&monitor.snapshot, &mut monitor.changes, now);
+            outage_size.recheck_availability(monitor).plan(
+                &monitor.snapshot,
+                &mut monitor.changes,
+                now,
+            );
         }
         let summary = apply(tx, organisation_id, &mut monitors, group_wait, now).await?;
-        Ok((summary, confirm::request_checks(tx, organisation_id, &monitors, now).await?.requested_count))
+        Ok((
+            summary,
+            confirm::request_checks(tx, organisation_id, &monitors, now).await?.requested_count,
+        ))
     })
 }

@@ -146,7 +146,10 @@ pub(super) fn rejection_codes() -> Vec<String> {
 pub(super) fn batch_outcomes() -> Vec<String> {
     let accepted_labels = [IngestOutcome::Stored, IngestOutcome::Duplicate]
         .map(|variant| <&str>::from(variant).to_owned());
-    accepted_labels.into_iter().chain(proto_enum_values(|code: RefusalCode| code.as_str_name())).collect()
+    accepted_labels
+        .into_iter()
+        .chain(proto_enum_values(|code: RefusalCode| code.as_str_name()))
+        .collect()
 }
 
 pub(super) fn confirmation_skip_reasons() -> Vec<String> {
@@ -208,7 +211,8 @@ mod tests {
         let operations = paths.flat_map(|path| path.as_object().expect("operations").values());
         let documented_statuses = operations
             .flat_map(|operation| operation["responses"].as_object().expect("some").keys());
-        let documented_statuses = documented_statuses.filter(|status| *status != "default").map(String::as_str);
+        let documented_statuses =
+            documented_statuses.filter(|status| *status != "default").map(String::as_str);
 
         // Parse the table in the module docs of `problem.rs`, whose rows look like `//! | 400 | …`.
         let problems = include_str!("../../../api/src/problem.rs").lines().filter_map(|line| {

@@ -104,7 +104,8 @@ impl Attempt {
         decrypted_channel: Arc<Result<DecryptedChannel, String>>,
         input: AttemptInput,
     ) -> Self {
-        let AttemptInput { claimed, delivery_context, opening_notification, reference, trace } = input;
+        let AttemptInput { claimed, delivery_context, opening_notification, reference, trace } =
+            input;
         let delivery = &claimed.delivery;
         // A digest covers several incidents, so it has no opening notification to refer to.
         let opening = if delivery.notice.digest.is_none() { opening_notification } else { None };

@@ -143,20 +143,22 @@ impl Connector {
             .egress
             .parsed_proxy()
             .map_err(|message| ConnectError::Proxy(message.to_string()))?;
-        let addresses =
-            match self.resolve_allowed_addresses(url, url.port_or_known_default().unwrap_or(443)).await {
-                // Let the proxy resolve the name, because public names often don't resolve on hosts
-                // behind a proxy.
-                Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
-                    if proxy.is_some()
-                        && !self.egress.bypasses_proxy(host, &[])
-                        && (self.url_source == UrlSource::Operator
-                            || (self.url_source == UrlSource::Editor && is_tls)) =>
-                {
-                    Vec::new()
-                }
-                addresses => addresses?,
-            };
+        let addresses = match self
+            .resolve_allowed_addresses(url, url.port_or_known_default().unwrap_or(443))
+            .await
+        {
+            // Let the proxy resolve the name, because public names often don't resolve on hosts
+            // behind a proxy.
+            Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
+                if proxy.is_some()
+                    && !self.egress.bypasses_proxy(host, &[])
+                    && (self.url_source == UrlSource::Operator
+                        || (self.url_source == UrlSource::Editor && is_tls)) =>
+            {
+                Vec::new()
+            }
+            addresses => addresses?,
+        };
         if !is_tls {
             self.require_allowlisted(&addresses)?;
         }
@@ -216,7 +218,11 @@ impl Connector {
         &self.roots
     }
 
-    async fn resolve_allowed_addresses(&self, url: &Url, port: u16) -> Result<Vec<SocketAddr>, ConnectError> {
+    async fn resolve_allowed_addresses(
+        &self,
+        url: &Url,
+        port: u16,
+    ) -> Result<Vec<SocketAddr>, ConnectError> {
         let addresses = match self.policy.check_url_host(url)? {
             Destination::Addresses(addresses) => addresses,
             Destination::Name(name) => {

@@ -123,12 +123,12 @@ impl Notifier {
     /// Waits until a delivery may be ready to start.
     async fn wait_for_work(&mut self, cancel: &CancellationToken) {
         let poll_timer = tokio::time::sleep(self.timings.poll_interval);
-        tokio::pin!(poll);
+        tokio::pin!(poll_timer);
         loop {
             tokio::select! {
                 () = cancel.cancelled() => return,
                 () = self.shared.wake_signals.delivery.notified() => return,
-                () = &mut poll => return,
+                () = &mut poll_timer => return,
                 Some(finished) = self.running_attempts.join_next() => {
                     self.handle_finished(finished);
                     if self.has_due_deliveries {
@@ -173,7 +173,8 @@ impl Notifier {
         let mut tx = self.shared.store.read().await?;
         let now = tx.now().await?;
         self.stall_detector.record_response(now, self.timings.lease);
-        let mut due_channels = deliveries::due_channels(&mut tx, now, limits::MAX_CHANNELS_PER_POLL).await?;
+        let mut due_channels =
+            deliveries::due_channels(&mut tx, now, limits::MAX_CHANNELS_PER_POLL).await?;
         let monotonic_now = clock::monotonic();
         if self
             .metrics_updated_at
@@ -183,7 +184,9 @@ impl Notifier {
             self.shared.metrics.deliveries_pending.set(pending);
             self.shared.metrics.deliveries_dead.set(dead);
             self.metrics_updated_at = Some(monotonic_now);
-            due_channels.extend(deliveries::deleted_channels(&mut tx, limits::MAX_CHANNELS_PER_POLL).await?);
+            due_channels.extend(
+                deliveries::deleted_channels(&mut tx, limits::MAX_CHANNELS_PER_POLL).await?,
+            );
         }
         drop(tx);
 
@@ -266,19 +269,30 @@ impl Notifier {
                 .await?;
                 continue;
             }
-            inputs.push(attempt::load_input(&mut tx, self.shared.span_exporter.get(), claimed_delivery, now).await?);
+            inputs.push(
+                attempt::load_input(
+                    &mut tx,
+                    self.shared.span_exporter.get(),
+                    claimed_delivery,
+                    now,
+                )
+                .await?,
+            );
         }
         tx.commit().await?;
 
         if inputs.is_empty() {
             return Ok(());
         }
-        let decrypted_channel = Arc::new(DecryptedChannel::decrypt(&self.shared.keys, &channel, now));
+        let decrypted_channel =
+            Arc::new(DecryptedChannel::decrypt(&self.shared.keys, &channel, now));
         let channel = Arc::new(channel);
         for input in inputs {
             let channel = channel.clone();
             let decrypted_channel = decrypted_channel.clone();
-            self.spawn_attempt(key, move |shared| Attempt::new(shared, &channel, decrypted_channel, input));
+            self.spawn_attempt(key, move |shared| {
+                Attempt::new(shared, &channel, decrypted_channel, input)
+            });
         }
         Ok(())
     }

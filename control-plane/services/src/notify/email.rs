@@ -56,7 +56,8 @@ impl EmailSender {
         let mail = &settings.mail;
         let server = SmtpServer::parse(mail.smtp_url.expose()).map_err(NotifyError::SmtpUrl)?;
         let key = (format!("{}:{}", server.host(), server.port), mail.connections);
-        let mut permits_by_server = CONNECTION_PERMITS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut permits_by_server =
+            CONNECTION_PERMITS.lock().unwrap_or_else(PoisonError::into_inner);
         let permits = permits_by_server
             .entry(key)
             .or_insert_with(|| Arc::new(ConnectionPermits::new(mail.connections as usize)));
@@ -107,10 +108,11 @@ impl EmailSender {
 
         let login = match self.credentials().await {
             Ok(login) => login,
-            Err(error) => return retryable_failure(format!("no access token for the mail server: {error}")),
+            Err(error) => {
+                return retryable_failure(format!("no access token for the mail server: {error}"));
+            }
         };
-        let result =
-            session::send(&self.connector, &self.server, login, &message, progress).await;
+        let result = session::send(&self.connector, &self.server, login, &message, progress).await;
 
         // Discard the cached OAuth token after a failure, in case it was revoked.
         if result != AttemptResult::Accepted

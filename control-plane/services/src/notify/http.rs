@@ -146,7 +146,8 @@ async fn read_and_release(
     response: http::Response<Incoming>,
     channel: &DecryptedChannel,
     connection: HttpConnection,
-    pool: &ConnectionPool, origin: String,
+    pool: &ConnectionPool,
+    origin: String,
 ) -> HttpResponse {
     let (parsed_response, is_complete) =
         read_response(response, &channel.config, connection.may_show_response).await;

@@ -55,8 +55,10 @@ impl StallDetector {
     /// Records that the database responded at `now`, and detects any preceding stall.
     pub(super) fn record_response(&mut self, now: Timestamp, lease: Duration) {
         let lease_duration = to_time_delta(lease);
-        let stalled_at =
-            self.last_response_at.replace(now).filter(|previous| now - *previous > lease_duration / 2);
+        let stalled_at = self
+            .last_response_at
+            .replace(now)
+            .filter(|previous| now - *previous > lease_duration / 2);
         let Some(stalled_at) = stalled_at else { return };
 
         self.own_leases_only = self
@@ -67,8 +69,10 @@ impl StallDetector {
         }
 
         let overlapping_range = self.extension_range.take().filter(|span| span.end > stalled_at);
-        self.extension_range =
-            Some(overlapping_range.map_or(stalled_at, |span| span.start)..now.saturating_add(lease_duration));
+        self.extension_range = Some(
+            overlapping_range.map_or(stalled_at, |span| span.start)
+                ..now.saturating_add(lease_duration),
+        );
     }
 
     /// Extends the leases affected by a recent stall. Call this in every transaction in which

@@ -84,8 +84,10 @@ impl Senders {
     /// Creates senders that use `settings` and trust the CAs in `roots`.
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Result<Self, NotifyError> {
         let allowed_networks = settings.egress.allow.iter().map(|network| network.parse());
-        let allowed_networks = allowed_networks.collect::<Result<Vec<_>, _>>().map_err(|_| NotifyError::Egress)?;
-        let connector = Connector::new(allowed_networks, &settings.egress, roots).map_err(NotifyError::Tls)?;
+        let allowed_networks =
+            allowed_networks.collect::<Result<Vec<_>, _>>().map_err(|_| NotifyError::Egress)?;
+        let connector =
+            Connector::new(allowed_networks, &settings.egress, roots).map_err(NotifyError::Tls)?;
         Ok(Self { email: EmailSender::new(settings, &connector)?, connector })
     }
 

@@ -41,8 +41,8 @@ impl SigningKeys {
         let mut key_sets = vec![decrypt_current_keys(keys, channel)?];
         let signing = &channel.signing;
         let encrypted_previous_keys = signing.sealed_previous.as_ref();
-        if let Some(ciphertext) =
-            encrypted_previous_keys.filter(|_| signing.previous_until.is_some_and(|expires_at| now < expires_at))
+        if let Some(ciphertext) = encrypted_previous_keys
+            .filter(|_| signing.previous_until.is_some_and(|expires_at| now < expires_at))
         {
             let context = previous_keys_context(channel.organisation_id, channel.id);
             let json = keys.decrypt(context.as_bytes(), ciphertext)?;

@@ -98,9 +98,12 @@ impl<'a> Audience<'a> {
                 continue;
             };
 
-            let primary_incident_id =
-                incident.group_id.and_then(|id| primary_incident_by_group.get(&id)).unwrap_or(&incident.id);
-            let mut status_by_channel = delivery_statuses.get(primary_incident_id).cloned().unwrap_or_default();
+            let primary_incident_id = incident
+                .group_id
+                .and_then(|id| primary_incident_by_group.get(&id))
+                .unwrap_or(&incident.id);
+            let mut status_by_channel =
+                delivery_statuses.get(primary_incident_id).cloned().unwrap_or_default();
             if outage.is_open
                 && let Some(spec) = specs.get(monitor)
             {
@@ -119,7 +122,8 @@ impl<'a> Audience<'a> {
             };
             let notified_ids: Vec<ChannelId> =
                 self.channels.iter().filter(was_notified).copied().collect();
-            outage.is_notified = !notified_ids.is_empty() && notified_ids.len() == self.channels.len();
+            outage.is_notified =
+                !notified_ids.is_empty() && notified_ids.len() == self.channels.len();
             if !outage.is_notified {
                 self.notified_channels.extend(notified_ids);
             }

@@ -22,7 +22,8 @@ use std::ops::Range;
 pub async fn load_history(
     store: &Store,
     organisation: OrganisationId,
-    spec: &ObjectiveSpec, members: &[SelectedMonitor<'_>],
+    spec: &ObjectiveSpec,
+    members: &[SelectedMonitor<'_>],
     range: &Range<Timestamp>,
     mut audience: Option<&mut Audience<'_>>,
 ) -> Result<ObjectiveHistory, StoreError> {
@@ -33,7 +34,8 @@ pub async fn load_history(
         let mut tx = store.read().await?;
         let mut histories = uptime_history::load(&mut tx, organisation, &ids, range).await?;
         let mut incidents =
-            uptime_history::outage_incidents(&mut tx, organisation, &ids, &burn_rate_window).await?;
+            uptime_history::outage_incidents(&mut tx, organisation, &ids, &burn_rate_window)
+                .await?;
         if let Some(audience) = &mut audience {
             audience.mark_notified(&mut tx, organisation, &mut incidents).await?;
         }

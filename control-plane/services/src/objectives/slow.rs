@@ -80,10 +80,15 @@ async fn calculate_days(
         ));
     }
 
-    let combined_timeline =
-        rule.monitor_timeline(regions, &(first_day.start..last_day.end.min(now + TimeDelta::MILLISECOND)));
-    let to_slow_day =
-        |&(day, checks)| SlowDay { day, checks, timeline: combined_timeline.restrict_to(&[day_range(day)]) };
+    let combined_timeline = rule.monitor_timeline(
+        regions,
+        &(first_day.start..last_day.end.min(now + TimeDelta::MILLISECOND)),
+    );
+    let to_slow_day = |&(day, checks)| SlowDay {
+        day,
+        checks,
+        timeline: combined_timeline.restrict_to(&[day_range(day)]),
+    };
     Ok(days.iter().map(to_slow_day).collect())
 }
 

@@ -128,7 +128,8 @@ impl<'a> ReportBuilder<'a> {
         let monitor_outages = list_outages(&monitor.history, &monitor.incidents, times);
         self.outage_count += monitor_outages.len();
         let listed_outages = monitor_outages.iter().take(MAX_REPORT_OUTAGES - self.outages.len());
-        self.outages.extend(listed_outages.map(|outage| ReportOutage::new(monitor_index, name, outage)));
+        self.outages
+            .extend(listed_outages.map(|outage| ReportOutage::new(monitor_index, name, outage)));
 
         for correction in &monitor.history.corrections {
             if times.iter().any(|time| !intersection(time, &correction.time).is_empty()) {
@@ -183,7 +184,11 @@ impl<'a> ReportBuilder<'a> {
     }
 }
 
-fn add_to_totals(totals: &mut ReportTotals, monitor: &LoadedMonitor<'_>, time_ranges: &[Range<Timestamp>]) {
+fn add_to_totals(
+    totals: &mut ReportTotals,
+    monitor: &LoadedMonitor<'_>,
+    time_ranges: &[Range<Timestamp>],
+) {
     totals.add_monitor(&monitor.history, &monitor.incidents, time_ranges);
     let checks_in_range = monitor
         .checks

@@ -153,7 +153,8 @@ pub fn build<'a>(
 async fn evaluate_objectives(
     store: &Store,
     organisation: OrganisationId,
-    known_monitors: &[KnownMonitor], report_members: &[SelectedMonitor<'_>],
+    known_monitors: &[KnownMonitor],
+    report_members: &[SelectedMonitor<'_>],
     period: &Range<Timestamp>,
 ) -> Result<Vec<ReportObjective>, StoreError> {
     let members_by_id =
@@ -174,7 +175,8 @@ async fn evaluate_objectives(
 
         let history =
             objectives::load_history(store, organisation, &spec, &members, period, None).await?;
-        let budget = Budget::from_timeline(&history.corrected_timeline, spec.target, period, period.end);
+        let budget =
+            Budget::from_timeline(&history.corrected_timeline, spec.target, period, period.end);
         if budget.time.known_time() == TimeDelta::ZERO
             && !members.iter().any(|member| member.monitor.existed_before(period.end))
         {
@@ -187,7 +189,10 @@ async fn evaluate_objectives(
             target: spec.target.percent(),
             latency: spec.latency.map(|latency| latency.to_string()),
             count_maintenance: spec.count_maintenance,
-            budget: ErrorBudget::new(&budget, history.measured_timeline.time_spent(period.clone()).uptime()),
+            budget: ErrorBudget::new(
+                &budget,
+                history.measured_timeline.time_spent(period.clone()).uptime(),
+            ),
             curve: budget.burn_down_curve(&history.corrected_timeline, period),
         });
     }

@@ -124,10 +124,7 @@ pub(super) struct ReportOutage {
 }
 
 impl ReportOutage {
-    pub(super) fn new(
-        monitor_index: usize, monitor: &str,
-        outage: &ReportedOutage<'_>,
-    ) -> Self {
+    pub(super) fn new(monitor_index: usize, monitor: &str, outage: &ReportedOutage<'_>) -> Self {
         Self {
             monitor: monitor.to_owned(),
             place: monitor_index,

@@ -103,7 +103,8 @@ async fn propagate_to_owner(
         Ok(resolved) if should_write => {
             (channel.config, channel.sealed_config) = encrypt_resolved_config(
                 keys,
-                organisation, ChannelId::from_uuid(owner.id),
+                organisation,
+                ChannelId::from_uuid(owner.id),
                 &config,
                 &resolved,
             )?;

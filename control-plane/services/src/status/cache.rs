@@ -202,10 +202,11 @@ async fn load_and_render(
         result.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
     let Some((organisation, stored_page, status)) = loaded else { return Ok(None) };
 
-    let times = match previous_page.filter(|previous| previous.response_times.is_fresh_for(&stored_page)) {
-        Some(previous) => previous.response_times.clone(),
-        None => CachedResponseTimes::load(store, organisation, &stored_page).await,
-    };
+    let times =
+        match previous_page.filter(|previous| previous.response_times.is_fresh_for(&stored_page)) {
+            Some(previous) => previous.response_times.clone(),
+            None => CachedResponseTimes::load(store, organisation, &stored_page).await,
+        };
     let page = server.effective_page(&stored_page.page);
     Ok(Some(Arc::new(RenderedPage::new(stored_page.id, page, &status, times, &server.public_url))))
 }

@@ -19,7 +19,8 @@ pub(super) fn render_timestamp(time: Timestamp, format: &str) -> Markup {
 
 pub(super) fn render_page(
     page: &StatusPage,
-    status: &PageSnapshot, times: &ResponseTimes,
+    status: &PageSnapshot,
+    times: &ResponseTimes,
     public_url: &str,
 ) -> String {
     let name = &page.name;

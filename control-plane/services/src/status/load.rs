@@ -3,8 +3,8 @@
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::status_page::{
-    HISTORY_DAYS, MAX_CHARTED_COMPONENTS, StatusMonitorData, PageSnapshot, RegionResponseTimes,
-    ResponseTimes, StatusPage, build_snapshot,
+    HISTORY_DAYS, MAX_CHARTED_COMPONENTS, PageSnapshot, RegionResponseTimes, ResponseTimes,
+    StatusMonitorData, StatusPage, build_snapshot,
 };
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::{self, Incident};
@@ -23,10 +23,12 @@ pub(super) async fn published_page(
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage, PageSnapshot)>, StoreError> {
     let mut tx = store.read().await?;
-    let Some((organisation, stored_page)) = status_pages::find_published(&mut tx, name).await? else {
+    let Some((organisation, stored_page)) = status_pages::find_published(&mut tx, name).await?
+    else {
         return Ok(None);
     };
-    let status = current_status(&mut tx, organisation, &stored_page.page, Some(stored_page.id)).await?;
+    let status =
+        current_status(&mut tx, organisation, &stored_page.page, Some(stored_page.id)).await?;
     Ok(Some((organisation, stored_page, status)))
 }
 
@@ -56,7 +58,8 @@ pub(super) async fn response_times(
             };
             let Some(series) = all_series.iter().find(is_match) else { continue };
             let chart =
-                charts::load_chart(tx, series, chart_start.to_micros(), HALF_HOUR.to_micros(), 48).await?;
+                charts::load_chart(tx, series, chart_start.to_micros(), HALF_HOUR.to_micros(), 48)
+                    .await?;
             let half_hour_medians =
                 Vec::from_iter(chart.into_points().into_iter().map(|point| point.p50));
             if half_hour_medians.iter().any(Option::is_some) {
@@ -73,7 +76,8 @@ pub(super) async fn response_times(
 pub(super) async fn current_status(
     tx: &mut Tx,
     organisation: OrganisationId,
-    page: &StatusPage, page_id: Option<StatusPageId>,
+    page: &StatusPage,
+    page_id: Option<StatusPageId>,
 ) -> Result<PageSnapshot, StoreError> {
     let now = tx.now().await?;
     let range = now - HISTORY_DAYS * DAY..now;

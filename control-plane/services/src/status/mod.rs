@@ -57,7 +57,8 @@ pub async fn preview(
     public_url: &str,
 ) -> Result<String, StoreError> {
     let stored_page = status_pages::find_by_name(tx, &page.name).await?;
-    let page_id = stored_page.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
+    let page_id =
+        stored_page.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
     let status = load::current_status(tx, organisation, page, page_id).await?;
     let times = load::response_times(tx, organisation, page).await?;
     Ok(html::render_page(page, &status, &times, public_url))

@@ -37,7 +37,8 @@ impl CachedResponseTimes {
         let mut by_component = ResponseTimes::new();
         if !stored_page.page.response_times.is_empty() {
             let query = async {
-                load::response_times(&mut store.read().await?, organisation, &stored_page.page).await
+                load::response_times(&mut store.read().await?, organisation, &stored_page.page)
+                    .await
             };
             match tokio::time::timeout(RESPONSE_TIMES_LOAD_TIMEOUT, query).await {
                 Ok(Ok(times)) => by_component = times,

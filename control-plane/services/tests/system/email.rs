@@ -129,7 +129,8 @@ async fn rejected_recipient_does_not_affect_others() {
     let ids = fixture.enqueue(channel, &opened_notice(clock::new_id())).await;
     assert_eq!(server.next_email().await.to, "ann@example.com");
     for (id, code) in [(ids[0], "550"), (ids[1], "451")] {
-        let failed_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+        let failed_delivery =
+            fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
         assert!(failed_delivery.last_error.as_ref().unwrap().contains(code), "{failed_delivery:?}");
         assert!(!failed_delivery.outcome_unknown, "it was never handed over");
         assert_eq!(failed_delivery.state, DeliveryState::Pending);

@@ -32,7 +32,8 @@ async fn signature_verifies_with_standard_webhooks_library() {
         assert_eq!(request.header("host"), format!("127.0.0.1:{}", receiver.port));
         assert_eq!(request.header("content-type"), "application/json");
         assert_eq!(request.header("webhook-id"), id.to_string());
-        let verified_payload = python::verify(&secret, &request.headers, &request.body).await.unwrap();
+        let verified_payload =
+            python::verify(&secret, &request.headers, &request.body).await.unwrap();
         assert_eq!(verified_payload, request.json());
         let forged_body = request.body.replace("checkout-api", "checkout-apl");
         assert!(python::verify(&secret, &request.headers, &forged_body).await.is_err());

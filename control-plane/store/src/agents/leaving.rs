@@ -19,7 +19,8 @@ pub async fn record_shutdown(
         AND state = 'enrolled' AND last_heartbeat_at IS NOT NULL AND lost_at IS NULL
         AND NOT has_left LIMIT 1";
 
-    let row = tx.fetch_optional(MARK_SHUT_DOWN, params![organisation_id, agent_id, session_id]).await?;
+    let row =
+        tx.fetch_optional(MARK_SHUT_DOWN, params![organisation_id, agent_id, session_id]).await?;
     let Some(row) = row else { return Ok(false) };
     let region_id: RegionId = row.get("region_id")?;
     Ok(tx.fetch_optional(FIND_ONLINE_PEER, params![organisation_id, region_id]).await?.is_some())

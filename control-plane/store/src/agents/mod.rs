@@ -173,7 +173,8 @@ pub async fn list(
     let states: Vec<String> = filter.states.iter().map(|state| state.as_str().to_owned()).collect();
     let any_region = filter.region.is_none();
     let region = filter.region.as_deref().unwrap_or("");
-    let values = params![organisation_id, after_id.unwrap_or(""), limit, any_region, region, states];
+    let values =
+        params![organisation_id, after_id.unwrap_or(""), limit, any_region, region, states];
     tx.fetch_all(sql, values).await?.iter().map(agent_from_row).collect()
 }
 

@@ -39,7 +39,10 @@ pub async fn insert(
 /// Requests alert reconciliation for all open incidents, by inserting a single wildcard row.
 ///
 /// Call this after changing a channel, route, suppression or SLO.
-pub async fn enqueue_open_incidents(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
+pub async fn enqueue_open_incidents(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT organisation_id, $2, $3, 0 FROM incidents
         WHERE organisation_id = $1 AND resolved_at IS NULL LIMIT 1";
@@ -76,7 +79,9 @@ pub async fn expand_wildcards(
             LEFT JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
             WHERE i.organisation_id = $1 AND i.resolved_at IS NULL AND i.announced_at IS NOT NULL) AS leads";
     tx.execute(DELETE_WILDCARDS, params![organisation_id, IncidentId::nil()]).await?;
-    tx.execute(INSERT_PER_PRIMARY_INCIDENT, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
+    tx.execute(INSERT_PER_PRIMARY_INCIDENT, params![organisation_id, clock::new_id::<Uuid>()])
+        .await
+        .map(drop)
 }
 
 /// Returns the `(organisation ID, incident ID)` pairs whose alerts need reconciling at `now`.

@@ -141,11 +141,13 @@ pub async fn list_for_failing_monitors(
     }
 
     let monitor_ids = failing_regions.iter().map(|(monitor_id, _)| *monitor_id).collect();
-    let current_assignments = super::list_current(tx, organisation_id, monitor_ids).await?.into_iter();
+    let current_assignments =
+        super::list_current(tx, organisation_id, monitor_ids).await?.into_iter();
     let assignments_with_results = current_assignments
         .filter(|assignment| assignment.able_at.is_some() && assignment.refusal.is_none())
         .map(|assignment| {
-            let is_failing = failing_regions.contains(&(assignment.monitor_id, assignment.region_id));
+            let is_failing =
+                failing_regions.contains(&(assignment.monitor_id, assignment.region_id));
             (assignment.into(), is_failing)
         });
     Ok(assignments_with_results.collect())

@@ -26,8 +26,8 @@ pub use monitors::{
 pub use refusals::{list_rejections, mark_rejections_stale, record_rejections};
 pub use sets::part_encryption_context;
 pub use sets::{
-    AssignmentSetHeader, StoredAssignmentSet, due_for_renewal, invalidate_set, latest_assignment_versions, load_assignment_header,
-    load_set_if_newer, replace_set, update_set,
+    AssignmentSetHeader, StoredAssignmentSet, due_for_renewal, invalidate_set,
+    latest_assignment_versions, load_assignment_header, load_set_if_newer, replace_set, update_set,
 };
 pub use signatures::{find_stale_signatures, record_signing_keys};
 pub use unplanned::{

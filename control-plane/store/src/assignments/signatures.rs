@@ -11,7 +11,8 @@ use hyperverge_control_core::ids::OrganisationId;
 /// from which the signing key was chosen.
 pub async fn record_signing_keys(
     tx: &mut Tx,
-    organisation_id: OrganisationId, agent_id: &str,
+    organisation_id: OrganisationId,
+    agent_id: &str,
     active_keys: &Fingerprints,
     trusted_keys: &Fingerprints,
 ) -> Result<(), StoreError> {

@@ -12,7 +12,9 @@ use crate::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
 use hyperverge_control_core::notification::limits::MAX_DELIVERY_QUEUE_ROWS;
-use hyperverge_control_core::notification::{DeliveryQueuePlan, DeliveryQueueEntry, plan_next_delivery};
+use hyperverge_control_core::notification::{
+    DeliveryQueueEntry, DeliveryQueuePlan, plan_next_delivery,
+};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// Parameters for claiming a channel's due deliveries.

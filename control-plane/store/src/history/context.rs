@@ -29,7 +29,8 @@ pub(crate) async fn load_context(
     let all_faulty_periods = distrust_periods(tx, organisation_id, agents, from, until).await?;
     let regions = load_regions(tx, organisation_id).await?;
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
-    let mut eligibility_by_monitor = votes::load_eligibility_history(tx, organisation_id, monitor_ids).await?;
+    let mut eligibility_by_monitor =
+        votes::load_eligibility_history(tx, organisation_id, monitor_ids).await?;
     let revocations = votes::list_revocations(tx, organisation_id, from).await?;
 
     let build_history = |span: &MonitorSpan| {

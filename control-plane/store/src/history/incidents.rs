@@ -67,7 +67,8 @@ pub async fn load_notification_requests(
 ) -> Result<Vec<StoredNotificationRequest>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_NOTIFICATION_REQUESTS]).await?;
+    let rows =
+        tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_NOTIFICATION_REQUESTS]).await?;
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => StoredNotificationRequest {
@@ -146,7 +147,8 @@ fn distinct_notifications(
     span: MonitorSpan,
 ) -> Vec<NotificationRecord> {
     let mut notifications: Vec<(NotificationKey, NotificationRecord)> = Vec::new();
-    let is_in_span = |entry: &&IncidentDelivery| (span.from..=span.until).contains(&entry.created_at);
+    let is_in_span =
+        |entry: &&IncidentDelivery| (span.from..=span.until).contains(&entry.created_at);
     let is_relevant = |entry: &&IncidentDelivery| {
         let notice = &entry.delivery.notice;
         notice.kind != NoticeKind::Reminder

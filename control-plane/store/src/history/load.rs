@@ -2,7 +2,8 @@
 
 use super::context::{distinct_agent_ids, load_context};
 use super::{
-    MonitorSpan, count_undated_results, load_arrivals, load_missed_ranges, load_revisions, load_watermarks,
+    MonitorSpan, count_undated_results, load_arrivals, load_missed_ranges, load_revisions,
+    load_watermarks,
 };
 use crate::{StoreError, Tx};
 use hyperverge_control_core::backtest::InputStats;

@@ -161,7 +161,9 @@ pub async fn incident_deliveries(
     };
     let group_low_priority_events =
         load_low_priority_events(tx, organisation_id, membership.primary_incident_id).await?;
-    for delivery in deliveries::list_for_incident(tx, organisation_id, membership.primary_incident_id).await? {
+    for delivery in
+        deliveries::list_for_incident(tx, organisation_id, membership.primary_incident_id).await?
+    {
         if let Some(created_at) = membership.notified_at(&delivery, resolved_at) {
             let is_low_priority = is_low_priority_delivery(&delivery, &group_low_priority_events);
             all_deliveries.push(IncidentDelivery {

@@ -21,10 +21,14 @@ use hyperverge_control_core::time::Timestamp;
 pub use arrivals::MIN_UNIX_TIME;
 pub(crate) use arrivals::arrival_from_check;
 pub use arrivals::decode_outcome;
-pub use arrivals::{MonitorSpan, count_results, count_undated_results, load_arrivals, load_missed_ranges};
+pub use arrivals::{
+    MonitorSpan, count_results, count_undated_results, load_arrivals, load_missed_ranges,
+};
 pub use checks::{Check, load_checks};
 pub(crate) use context::{group_by_monitor, load_context, spans_to_json};
-pub use incidents::{StoredNotificationRequest, incident_at, load_notification_requests, load_outages};
+pub use incidents::{
+    StoredNotificationRequest, incident_at, load_notification_requests, load_outages,
+};
 pub use load::{LoadOptions, load_as_of, load_span, lookback_period};
 pub use membership::{
     GroupMembership, IncidentDelivery, announces_opening, incident_deliveries, load_memberships,

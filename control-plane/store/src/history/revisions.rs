@@ -60,9 +60,9 @@ pub async fn load_revisions_by_monitor(
     let former_names = regions::former_names(tx, organisation_id).await?;
     for Revision { spec, created_at, .. } in revisions_by_monitor.values_mut().flatten() {
         for name in &mut spec.regions {
-            let matching_rename = former_names
-                .iter()
-                .find(|former_name| former_name.name == *name && *created_at < former_name.until_at);
+            let matching_rename = former_names.iter().find(|former_name| {
+                former_name.name == *name && *created_at < former_name.until_at
+            });
             matching_rename.inspect(|rename| name.clone_from(&rename.present));
         }
     }

@@ -137,7 +137,8 @@ pub async fn unacknowledge(
         due_at: Timestamp::UNIX_EPOCH,
         announced_since: None,
     };
-    marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(to_reconcile_request))).await?;
+    marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(to_reconcile_request)))
+        .await?;
     Ok(!ids.is_empty())
 }
 

@@ -61,7 +61,8 @@ pub async fn apply_condition(
     evidence: Value,
     now: Timestamp,
 ) -> Result<(Option<Change>, Option<IncidentId>), StoreError> {
-    let (incident, open_incident) = lock_open(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
+    let (incident, open_incident) =
+        lock_open(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
     let condition = evaluate(open_incident.as_ref());
     let summary = condition.failure_summary().map(str::to_owned);
 
@@ -109,7 +110,8 @@ pub async fn record_all(
     changes: &[NewChange],
     now: Timestamp,
 ) -> Result<Vec<EventKey>, StoreError> {
-    let numbered_changes: Vec<NumberedChange<'_>> = changes.iter().map(NumberedChange::new).collect();
+    let numbered_changes: Vec<NumberedChange<'_>> =
+        changes.iter().map(NumberedChange::new).collect();
     for batch in numbered_changes.chunks(WRITE_BATCH_SIZE) {
         write_batch(tx, organisation_id, batch, now).await?;
     }
@@ -128,8 +130,10 @@ async fn write_batch(
     insert_incidents(tx, organisation_id, changes, now).await?;
     update_incidents(tx, organisation_id, changes, now).await?;
     insert_events(tx, organisation_id, changes, now).await?;
-    let notification_requests: Vec<Intent> =
-        changes.iter().filter_map(|entry| entry.notification_request(organisation_id, now)).collect();
+    let notification_requests: Vec<Intent> = changes
+        .iter()
+        .filter_map(|entry| entry.notification_request(organisation_id, now))
+        .collect();
     intents::insert_all(tx, organisation_id, &notification_requests).await.map(drop)
 }
 
@@ -150,7 +154,11 @@ impl<'a> NumberedChange<'a> {
         }
     }
 
-    fn notification_request(&self, organisation_id: OrganisationId, now: Timestamp) -> Option<Intent> {
+    fn notification_request(
+        &self,
+        organisation_id: OrganisationId,
+        now: Timestamp,
+    ) -> Option<Intent> {
         self.inner.change.intent.map(|notification| Intent {
             organisation_id,
             incident_id: self.incident_id,

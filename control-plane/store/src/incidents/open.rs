@@ -111,7 +111,8 @@ async fn add_timeline_state(
         let Some((_, open_incident)) = incidents.get_mut(&id) else { continue };
         open_incident.changed_at = open_incident.changed_at.max(row.get("at")?);
         if row.get::<String>("verdict")? == "down" {
-            open_incident.max_down_scope = open_incident.max_down_scope.max(Some(row.parse::<Scope>("scope")?));
+            open_incident.max_down_scope =
+                open_incident.max_down_scope.max(Some(row.parse::<Scope>("scope")?));
         }
     }
     Ok(())

@@ -105,7 +105,10 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
                 get: read_until_us, target_revision;
                 .. detector: detector_from_row(row)?, certificate: certificate_from_row(row)?,
             }),
-            detector_config: DetectorConfig::new(kind, TimeDelta::from_millis(interval.cast_signed())),
+            detector_config: DetectorConfig::new(
+                kind,
+                TimeDelta::from_millis(interval.cast_signed()),
+            ),
             target_revision: schedule.and(row.get::<Option<i64>>("present_target")?),
         })
     };

@@ -67,8 +67,10 @@ pub async fn load_completeness(
         if let Some(from) = late_results_start.get(&id) {
             // Clamp to `from`, because earlier history is already calculated. The last result may
             // be older than `from`, but that isn't known here.
-            coverage.gateway_outages =
-                gateway_downtimes.iter().map(|downtime| downtime.start.max(*from)..downtime.end).collect();
+            coverage.gateway_outages = gateway_downtimes
+                .iter()
+                .map(|downtime| downtime.start.max(*from)..downtime.end)
+                .collect();
         }
     }
     Ok(coverage_by_monitor)

@@ -115,9 +115,9 @@ pub async fn load_inputs(
                     .max(window.range.start + TimeDelta::MILLISECOND);
             }
             let timestamped_checks = checks.into_iter().filter(|check| !check.is_undated());
-            history
-                .arrivals
-                .extend(timestamped_checks.map(|check| history::arrival_from_check(series, check, true)));
+            history.arrivals.extend(
+                timestamped_checks.map(|check| history::arrival_from_check(series, check, true)),
+            );
         }
         history.successes = successes.remove(monitor_id).unwrap_or_default();
     }

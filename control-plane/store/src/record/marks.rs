@@ -156,7 +156,8 @@ pub async fn claim(
         HISTORY_BACKLOG_THRESHOLD
     ];
     let rows = tx.fetch_all(sql, values).await?;
-    let claims: Vec<ClaimedRecalculation> = rows.iter().map(claim_from_row).collect::<Result<_, _>>()?;
+    let claims: Vec<ClaimedRecalculation> =
+        rows.iter().map(claim_from_row).collect::<Result<_, _>>()?;
 
     let keys = claims.iter().map(|entry| {
         let organisation_id = encode_json_uuid(entry.organisation_id);

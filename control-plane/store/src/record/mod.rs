@@ -25,7 +25,9 @@ pub use completeness::{is_incomplete, load_completeness};
 pub use corrections::{correction_at, write_history};
 pub use incidents::{correct_incident, load_incidents, set_recovered_at};
 pub use inputs::{load_inputs, load_watermarks, retention_start};
-pub use marks::{ClaimedRecalculation, RecalculationReason, any_due, claim, mark_all_outdated, mark_outdated};
+pub use marks::{
+    ClaimedRecalculation, RecalculationReason, any_due, claim, mark_all_outdated, mark_outdated,
+};
 pub use recoveries::{
     DeferredRecovery, ResolvedIncident, defer_recoveries, expedite_recoveries,
     load_deferred_recoveries, release_recoveries,

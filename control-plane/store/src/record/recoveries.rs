@@ -52,9 +52,9 @@ pub async fn defer_recoveries(
     let late_monitor_ids = rows.iter().map(|row| row.get::<MonitorId>("monitor_id"));
     let late_monitor_ids = late_monitor_ids.collect::<Result<BTreeSet<MonitorId>, _>>()?;
 
-    let deferred_incidents = incidents
-        .iter()
-        .filter(|incident| incident.is_uncertain || late_monitor_ids.contains(&incident.monitor_id));
+    let deferred_incidents = incidents.iter().filter(|incident| {
+        incident.is_uncertain || late_monitor_ids.contains(&incident.monitor_id)
+    });
     let (incident_ids, monitor_ids): (Vec<IncidentId>, _) =
         deferred_incidents.map(|incident| (incident.incident_id, incident.monitor_id)).unzip();
     if !incident_ids.is_empty() {

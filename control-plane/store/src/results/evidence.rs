@@ -81,9 +81,11 @@ async fn load_boundary_failures(
     tx: &mut Tx,
     all_series: &[Series],
     verdict: Verdict,
-    start: TimestampMicros, end: TimestampMicros,
+    start: TimestampMicros,
+    end: TimestampMicros,
 ) -> Result<Vec<StoredResult>, StoreError> {
-    let degraded_outcome = matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
+    let degraded_outcome =
+        matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
     let outcomes = OutcomeSet::new(degraded_outcome.into_iter().chain([Outcome::Fail]));
     let searches = [
         (start - LOOKBACK..=end.min(start + SEARCH_WINDOW), Direction::OldestFirst),
@@ -106,7 +108,8 @@ async fn next_successes(
     failed_check: &StoredResult,
     end: TimestampMicros,
 ) -> Result<Vec<StoredResult>, StoreError> {
-    let range = failed_check.due_at..=(end - Micros::MICROSECOND).min(failed_check.due_at + SEARCH_WINDOW);
+    let range =
+        failed_check.due_at..=(end - Micros::MICROSECOND).min(failed_check.due_at + SEARCH_WINDOW);
     let selection = Selection::any_outcome(range, Direction::OldestFirst, 1);
     let mut successes = load_results(tx, all_series, &selection).await?;
     successes.retain(|result| {
@@ -128,7 +131,9 @@ async fn last_success(
         limit: 1,
     };
     let successes = load_results(tx, all_series, &selection).await?;
-    Ok(successes.into_iter().max_by_key(|result| (result.region == failed_check.region, result.due_at)))
+    Ok(successes
+        .into_iter()
+        .max_by_key(|result| (result.region == failed_check.region, result.due_at)))
 }
 
 async fn load_results(

@@ -73,7 +73,9 @@ pub async fn insert_all(
                 },
                 confirmation_id: (!row.confirmation_id.is_nil()).then_some(row.confirmation_id),
                 arrival_delay: origin.received_at - row.due.floor_millis(),
-                reporting_lag: origin.complete_through.map(|watermark| origin.received_at - watermark),
+                reporting_lag: origin
+                    .complete_through
+                    .map(|watermark| origin.received_at - watermark),
                 row,
             });
         }

@@ -40,7 +40,8 @@ pub async fn load_latest_slots(
         let slot = row.get::<i64>("slot")? - i64::from(is_confirmation);
         let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);
-        let latest_check = latest_by_revision.entry(key).or_insert(LatestCheck { slot, started_at });
+        let latest_check =
+            latest_by_revision.entry(key).or_insert(LatestCheck { slot, started_at });
         if !is_confirmation {
             latest_check.slot = slot;
         }

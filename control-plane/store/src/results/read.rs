@@ -124,8 +124,9 @@ pub(super) async fn filtered_page(
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await? {
         let checks = select_checks(tx, &series, &selection).await?;
         let results = checks.into_iter().map(|check| result_from_check(&series, check));
-        merged_results
-            .extend(results.filter(|result| cursor.is_none_or(|position| result.position < position)));
+        merged_results.extend(
+            results.filter(|result| cursor.is_none_or(|position| result.position < position)),
+        );
     }
 
     merged_results.sort_by_key(|result| Reverse(result.position));

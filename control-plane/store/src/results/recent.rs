@@ -157,7 +157,8 @@ impl CheckRow {
         let started_at = self.due_at + self.start_delay;
         let received_at = self.due_at.floor_millis() + self.arrival_delay;
         let confirmation_id_hex = self.burst_id.filter(|digits| !digits.is_empty());
-        let parsed_confirmation_id = confirmation_id_hex.map_or(Ok(ConfirmationId::nil()), |digits| digits.parse());
+        let parsed_confirmation_id =
+            confirmation_id_hex.map_or(Ok(ConfirmationId::nil()), |digits| digits.parse());
         Ok(StoredCheck {
             agent_id: self.agent_id,
             received_at,
@@ -169,7 +170,8 @@ impl CheckRow {
                 monitor_id,
                 revision: self.revision,
                 slot: self.slot,
-                confirmation_id: parsed_confirmation_id.map_err(|error| column_error("burst_id", error))?,
+                confirmation_id: parsed_confirmation_id
+                    .map_err(|error| column_error("burst_id", error))?,
                 confirmation_index: self.burst_index,
                 due: self.due_at,
                 started: started_at,

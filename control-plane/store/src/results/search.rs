@@ -32,8 +32,9 @@ pub async fn search(
     cursor: Option<Position>,
     limit: usize,
 ) -> Result<SearchPage, StoreError> {
-    let max_due_at =
-        cursor.map_or(TimestampMicros::MAX, |position| position.due_at).min(*filter.due_range.end());
+    let max_due_at = cursor
+        .map_or(TimestampMicros::MAX, |position| position.due_at)
+        .min(*filter.due_range.end());
     filter.due_range = *filter.due_range.start()..=max_due_at;
 
     let mut cutoff = None;

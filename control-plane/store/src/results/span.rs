@@ -118,7 +118,8 @@ pub(super) async fn select_from_segments(
         let remaining = limit - checks.len();
         let to_stored_check = |check| segment.expand_check(check, series.monitor_id);
         let checks_in_range = segment.checks().iter().filter(|check| range.contains(&check.due_at));
-        let matching_checks = checks_in_range.filter(|check| outcomes.contains(segment.outcome(check)));
+        let matching_checks =
+            checks_in_range.filter(|check| outcomes.contains(segment.outcome(check)));
         match direction {
             Direction::OldestFirst => {
                 checks.extend(matching_checks.take(remaining).map(to_stored_check));
@@ -163,7 +164,8 @@ pub async fn count(
             [Some(first_day), (last_day > first_day).then_some(last_day)].into_iter().flatten()
         {
             let Some(segment) = segments::get(tx, series.id, day).await? else { continue };
-            let checks_in_range = segment.checks().iter().filter(|check| range.contains(&check.due_at));
+            let checks_in_range =
+                segment.checks().iter().filter(|check| range.contains(&check.due_at));
             count += checks_in_range.count() as i64;
         }
     }

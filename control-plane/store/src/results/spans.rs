@@ -49,8 +49,11 @@ pub async fn load_ranges(
         series_with_segments.extend(row.get::<bool>("is_packed")?.then_some(series));
     }
 
-    let batched_ranges: Vec<_> =
-        ranges.iter().filter(|(series, _)| !unbatched_series.contains(&series.id)).cloned().collect();
+    let batched_ranges: Vec<_> = ranges
+        .iter()
+        .filter(|(series, _)| !unbatched_series.contains(&series.id))
+        .cloned()
+        .collect();
     let mut rows = load_all_recent(tx, &batched_ranges).await?;
     let mut results = Vec::new();
     for (series, range) in ranges {

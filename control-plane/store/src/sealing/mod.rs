@@ -90,8 +90,12 @@ async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
     let changed_rows = addresses::encrypt_channels(tx, keys).await?
         + copies::redact_notice_targets(tx).await?
         + monitors::encrypt_assignment_sets(tx, keys).await?;
-    rewrite_if_changed(tx, changed_rows, rewritten!("channels", "deliveries", "assignment_set_parts"))
-        .await
+    rewrite_if_changed(
+        tx,
+        changed_rows,
+        rewritten!("channels", "deliveries", "assignment_set_parts"),
+    )
+    .await
 }
 
 /// Encrypts or redacts the secrets that releases after 0.1.0 also stored in plain text. This is
@@ -108,7 +112,8 @@ async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, Stor
     let rewrite_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
     Ok(rewrite_if_changed(tx, changed_specs, rewritten!("monitors", "monitor_revisions")).await?
         + rewrite_if_changed(tx, audit_entries, rewritten!("audit_log")).await?
-        + rewrite_if_changed(tx, changed_ping_keys, rewritten!("heartbeats", "heartbeat_reports")).await?
+        + rewrite_if_changed(tx, changed_ping_keys, rewritten!("heartbeats", "heartbeat_reports"))
+            .await?
         + rewrite_if_changed(tx, subscribers, rewritten!("status_subscribers")).await?
         + rewrite_if_changed(tx, results, rewritten!("checks", "segments")).await?
         + rewrite_if_changed(tx, changed_copies, rewrite_copies).await?)

@@ -118,7 +118,8 @@ pub(super) async fn encrypt_assignment_sets(tx: &mut Tx, keys: &Keys) -> Result<
             let payload: Vec<u8> = row.get("sealed_payload")?;
             let context = part_encryption_context(cursor.0, &cursor.1, cursor.2);
             let payload = keys.encrypt(context.as_bytes(), &payload);
-            changed_rows += tx.execute(UPDATE, params![cursor.0, &cursor.1, cursor.2, payload]).await?;
+            changed_rows +=
+                tx.execute(UPDATE, params![cursor.0, &cursor.1, cursor.2, payload]).await?;
         }
         if rows.is_empty() {
             return Ok(changed_rows);

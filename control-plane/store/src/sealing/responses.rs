@@ -36,7 +36,9 @@ impl RedactionStep {
 
         let mut step = Self { is_first: last_series_id == 0, series: Vec::new(), position: None };
         for id in tx
-            .fetch_as(SELECT_NEXT_SERIES, params![last_series_id, MAX_SERIES_PER_STEP], |row| row.get("id"))
+            .fetch_as(SELECT_NEXT_SERIES, params![last_series_id, MAX_SERIES_PER_STEP], |row| {
+                row.get("id")
+            })
             .await?
         {
             step.series.push(RedactedSeries::read(tx, id, redact_message).await?);

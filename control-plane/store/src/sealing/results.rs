@@ -32,7 +32,8 @@ pub(super) async fn redact_results(tx: &mut Tx) -> Result<u64, StoreError> {
             WHERE open_spec LIKE '%"kind":"flow"%' OR open_spec LIKE '%"login":%"password":%')"#;
     let mut changed_rows = 0;
     for series in tx.fetch_all(SELECT_SERIES, params![]).await? {
-        let redacted_series = RedactedSeries::read(tx, series.get("id")?, redact_cut_message).await?;
+        let redacted_series =
+            RedactedSeries::read(tx, series.get("id")?, redact_cut_message).await?;
         changed_rows += redacted_series.write(tx).await?;
     }
     Ok(changed_rows)

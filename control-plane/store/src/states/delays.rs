@@ -39,10 +39,12 @@ pub async fn delayed_until(
     }
 
     let now = tx.now().await?;
-    let listening_started_at = listening_since(&presence::recent_gateway_periods(tx, now).await?, now);
+    let listening_started_at =
+        listening_since(&presence::recent_gateway_periods(tx, now).await?, now);
     // If no gateway is running, results are treated as missing rather than delayed.
     if listening_started_at < now {
-        let reliable_since = presence::heartbeats_reliable_since(tx, listening_started_at, now).await?;
+        let reliable_since =
+            presence::heartbeats_reliable_since(tx, listening_started_at, now).await?;
         delayed_until_by_monitor.extend(monitor_ids.iter().map(|id| (*id, reliable_since)));
     }
 
@@ -60,7 +62,8 @@ pub async fn delayed_until(
     let values = params![organisation_id, lane, LATE_RESULT_THRESHOLD, monitor_ids];
     for row in &tx.fetch_all(sql, values).await? {
         let received_at = row.get::<Timestamp>("at")?.min(now);
-        let delay_end = delayed_until_by_monitor.entry(row.get("monitor_id")?).or_insert(received_at);
+        let delay_end =
+            delayed_until_by_monitor.entry(row.get("monitor_id")?).or_insert(received_at);
         *delay_end = received_at.max(*delay_end);
     }
     Ok(delayed_until_by_monitor)

@@ -91,7 +91,8 @@ impl LaggingMonitors {
     pub fn display_verdict(
         &self,
         monitor_id: MonitorId,
-        verdict: Verdict, since: Timestamp,
+        verdict: Verdict,
+        since: Timestamp,
     ) -> (Verdict, Timestamp) {
         match self.lagging_since.get(&monitor_id) {
             Some(lag_start) if verdict == Verdict::Up => (Verdict::Unknown, since.max(*lag_start)),
@@ -110,7 +111,8 @@ pub async fn load_display_verdicts(
     let lagging_monitors = LaggingMonitors::load(tx, organisation_id, Some(monitor_ids)).await?;
     let mut states = load_verdicts(tx, organisation_id, monitor_ids.to_vec()).await?;
     for (id, state) in &mut states {
-        (state.verdict, state.since) = lagging_monitors.display_verdict(*id, state.verdict, state.since);
+        (state.verdict, state.since) =
+            lagging_monitors.display_verdict(*id, state.verdict, state.since);
     }
     Ok(states)
 }

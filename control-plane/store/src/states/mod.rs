@@ -20,7 +20,10 @@ mod worst;
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 
 pub use delays::{delayed_until, is_catching_up};
-pub use due::{due_for_evaluation, find_monitors_affected_by_success, unhealthy_region_count_exceeds, nth_id_after};
+pub use due::{
+    due_for_evaluation, find_monitors_affected_by_success, nth_id_after,
+    unhealthy_region_count_exceeds,
+};
 pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
 pub use lagging::{LaggingMonitors, apply_display_verdicts, load_display_verdicts, max_result_lag};
 pub use new_verdicts::{mark_unmonitored, set_verdict, set_verdicts};

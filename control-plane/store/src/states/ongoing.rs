@@ -27,7 +27,9 @@ pub async fn update_region_states(
     let mut full_updates = Vec::new();
     for (key, old_state, new_state) in updates {
         let StateRow { failures, latest_slot, latest_check_at, observed_at, .. } = new_state;
-        if new_state != (StateRow { failures, latest_slot, latest_check_at, observed_at, ..old_state }) {
+        if new_state
+            != (StateRow { failures, latest_slot, latest_check_at, observed_at, ..old_state })
+        {
             full_updates.push((key, new_state));
             continue;
         }

@@ -33,7 +33,11 @@ pub struct EvaluationHints {
 
 impl EvaluationHints {
     pub fn with_recent_checks(monitor_id: MonitorId, recent_checks: RecentChecks) -> Self {
-        Self { monitor_id, recent_checks: Some(recent_checks), unchanged_until: Timestamp::UNIX_EPOCH }
+        Self {
+            monitor_id,
+            recent_checks: Some(recent_checks),
+            unchanged_until: Timestamp::UNIX_EPOCH,
+        }
     }
 
     pub fn unchanged(monitor_id: MonitorId, until: Timestamp) -> Self {
@@ -59,7 +63,8 @@ pub async fn save_evaluation_hints(
     for batch in hints.chunks(super::WRITE_BATCH_SIZE) {
         let mut rows = Vec::with_capacity(batch.len());
         for EvaluationHints { monitor_id, recent_checks, unchanged_until } in batch {
-            let non_empty_checks = recent_checks.as_ref().filter(|checks| **checks != RecentChecks::default());
+            let non_empty_checks =
+                recent_checks.as_ref().filter(|checks| **checks != RecentChecks::default());
             rows.push(json!({
                 "id": encode_json_uuid(*monitor_id),
                 "recent": non_empty_checks.map(|checks| to_json_column("recent", checks)).transpose()?,

@@ -48,8 +48,10 @@ pub async fn load_monitors(
         load_heartbeat_regions(tx, organisation_id, heartbeat_specs.collect()).await?;
     let specs_with_comparisons = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
     let comparison_monitor_ids = specs_with_comparisons.map(|(id, ..)| *id).collect();
-    let differences = comparisons::load_differences(tx, organisation_id, comparison_monitor_ids).await?;
-    let mut recent_checks = super::recent::load_recent_checks(tx, organisation_id, monitor_ids).await?;
+    let differences =
+        comparisons::load_differences(tx, organisation_id, comparison_monitor_ids).await?;
+    let mut recent_checks =
+        super::recent::load_recent_checks(tx, organisation_id, monitor_ids).await?;
 
     let mut monitors = Vec::new();
     for (monitor_id, revision, spec) in specs {
@@ -120,7 +122,8 @@ async fn mark_non_voting_regions(
     let revoked_regions = votes::revoked_regions(tx, organisation_id).await?;
     let needs_lookup = |monitor: &&mut MonitorWithRegions| {
         let can_vote = |id: RegionId| {
-            regions_with_results.contains(&(monitor.monitor_id, id)) && !revoked_regions.contains(&id)
+            regions_with_results.contains(&(monitor.monitor_id, id))
+                && !revoked_regions.contains(&id)
         };
         let all_can_vote = monitor
             .regions
@@ -136,11 +139,14 @@ async fn mark_non_voting_regions(
 
     for monitor in candidates {
         let region_eligibility = |region: &MonitorRegion| {
-            let stored_eligibility = region.region_id.and_then(|id| eligibility_by_region.get(&(monitor.monitor_id, id)));
+            let stored_eligibility = region
+                .region_id
+                .and_then(|id| eligibility_by_region.get(&(monitor.monitor_id, id)));
             let is_revoked = region.region_id.is_some_and(|id| revoked_regions.contains(&id));
             VoteEligibility { is_revoked, ..stored_eligibility.copied().unwrap_or_default() }
         };
-        let reasons = vote_exclusions(&monitor.regions.iter().map(region_eligibility).collect::<Vec<_>>());
+        let reasons =
+            vote_exclusions(&monitor.regions.iter().map(region_eligibility).collect::<Vec<_>>());
         monitor
             .regions
             .iter_mut()

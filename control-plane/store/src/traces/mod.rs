@@ -6,7 +6,7 @@ mod sources;
 
 pub use orders::{UnsignedTrace, list_open_orders, list_unsigned, record_result, store_envelope};
 pub use sources::{
-    FailingMonitor, TraceSource, list_failing_monitors, load_sources, load_open_incidents,
+    FailingMonitor, TraceSource, list_failing_monitors, load_open_incidents, load_sources,
 };
 
 use super::{Row, StoreError, Tx};
@@ -91,8 +91,14 @@ pub async fn attach_to_incident(
     const SQL: &str = "INSERT INTO incident_traces
             (organisation_id, incident_id, region, number, trace_id, asked_at)
         VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING";
-    let values =
-        params![organisation_id, incident_id, &trace.region, sequence_number, trace.id, trace.asked_at];
+    let values = params![
+        organisation_id,
+        incident_id,
+        &trace.region,
+        sequence_number,
+        trace.id,
+        trace.asked_at
+    ];
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
@@ -108,7 +114,10 @@ pub async fn list_for_incidents(
         WHERE i.organisation_id = $1 AND i.incident_id ", uuids "$2", " ORDER BY i.region, i.number");
     let mut traces_by_incident: BTreeMap<IncidentId, Vec<Trace>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, incident_ids]).await? {
-        traces_by_incident.entry(row.get("incident_id")?).or_default().push(trace_from_row(row, now)?);
+        traces_by_incident
+            .entry(row.get("incident_id")?)
+            .or_default()
+            .push(trace_from_row(row, now)?);
     }
     Ok(traces_by_incident)
 }

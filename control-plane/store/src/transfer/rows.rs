@@ -34,8 +34,9 @@ pub struct Checksum {
 impl Checksum {
     pub(super) fn add(&mut self, row: &[u8]) {
         let hash = Sha256::digest(row);
-        self.hash_sum =
-            self.hash_sum.wrapping_add(u128::from_be_bytes(std::array::from_fn(|index| hash[index])));
+        self.hash_sum = self
+            .hash_sum
+            .wrapping_add(u128::from_be_bytes(std::array::from_fn(|index| hash[index])));
         self.row_count += 1;
     }
 }

@@ -54,7 +54,8 @@ pub async fn list_unsigned(
             let spec_json = decrypt_order(keys, organisation_id, id, &agent_id, &encrypted)?;
             let region = row.get("region")?;
             let response_timeout = row.get::<Option<TimeDelta>>("wait_ms")?;
-            let expires_at = response_timeout.map_or(row.get("expires_at")?, |timeout| now + timeout);
+            let expires_at =
+                response_timeout.map_or(row.get("expires_at")?, |timeout| now + timeout);
             let wants_preview = row.get::<i64>("wants_preview")? == 1;
             Ok(UnsignedTrial {
                 organisation_id,

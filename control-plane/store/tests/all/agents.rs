@@ -74,8 +74,12 @@ async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
         assert_eq!(agent.state, AgentState::Enrolled);
 
         let filter = agents::AgentFilter { states: vec![AgentState::Enrolled], region: None };
-        let listed_agents = agents::list(&mut tx, organisation, &filter, Some(id), 10).await.unwrap();
-        assert_eq!(listed_agents.iter().map(|entry| &entry.id).collect::<Vec<_>>(), [&fleet.agents[1]]);
+        let listed_agents =
+            agents::list(&mut tx, organisation, &filter, Some(id), 10).await.unwrap();
+        assert_eq!(
+            listed_agents.iter().map(|entry| &entry.id).collect::<Vec<_>>(),
+            [&fleet.agents[1]]
+        );
     })
     .await;
 }
@@ -94,7 +98,9 @@ async fn blocked_agents_are_listed_and_revocation_is_permanent() {
 
         let revoked_agent_id = &fleet.agents[0];
         assert!(
-            !agents::set_state(&mut tx, organisation, revoked_agent_id, quarantined_state, "x").await.unwrap()
+            !agents::set_state(&mut tx, organisation, revoked_agent_id, quarantined_state, "x")
+                .await
+                .unwrap()
         );
         assert_eq!(
             agents::find_quarantined_or_revoked(&mut tx, fleet.agents.clone()).await.unwrap(),
@@ -106,7 +112,14 @@ async fn blocked_agents_are_listed_and_revocation_is_permanent() {
 
         let session_id = new_id();
         assert!(
-            !store_report(&mut tx, (revoked_agent_id, session_id), Some(TimeDelta::ZERO), None, at(1)).await
+            !store_report(
+                &mut tx,
+                (revoked_agent_id, session_id),
+                Some(TimeDelta::ZERO),
+                None,
+                at(1)
+            )
+            .await
         );
         let agent = agents::find(&mut tx, revoked_agent_id).await.unwrap().unwrap();
         assert_eq!(agent.state_reason.as_deref(), Some("why"));
@@ -125,8 +138,13 @@ async fn agent_upload_progress_advances_in_order() {
             [(10, 90, true), (10, 90, false), (9, 90, false), (11, 11, true), (7, 10, true)]
         {
             let update_result =
-                agents::advance_watermarks(&mut tx, &[(id, at(watermark))], at(max_watermark)).await;
-            assert_eq!(update_result.unwrap() == 1, should_update, "{watermark} of {max_watermark}");
+                agents::advance_watermarks(&mut tx, &[(id, at(watermark))], at(max_watermark))
+                    .await;
+            assert_eq!(
+                update_result.unwrap() == 1,
+                should_update,
+                "{watermark} of {max_watermark}"
+            );
         }
 
         let lanes = agents::lock_lanes(&mut tx, vec![id.clone(), "other".into()]).await.unwrap();

@@ -7,7 +7,9 @@ use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::StoreError;
-use hyperverge_control_store::assignments::{self, Assignment, StoredAssignmentSet, UnplannedMonitor};
+use hyperverge_control_store::assignments::{
+    self, Assignment, StoredAssignmentSet, UnplannedMonitor,
+};
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 fn assignment(
@@ -44,13 +46,16 @@ async fn monitor_has_only_one_active_assignment_per_region() {
         let agent = fleet.agents[0].as_str();
         let first_assignment = assignment(monitor, region, agent, 10);
         let mut tx = store.begin().await.unwrap();
-        assignments::assign(&mut tx, organisation, std::slice::from_ref(&first_assignment)).await.unwrap();
+        assignments::assign(&mut tx, organisation, std::slice::from_ref(&first_assignment))
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
         let second_assignment = assignment(monitor, region, "another", 20);
         let result =
-            assignments::assign(&mut tx, organisation, std::slice::from_ref(&second_assignment)).await;
+            assignments::assign(&mut tx, organisation, std::slice::from_ref(&second_assignment))
+                .await;
         assert!(matches!(result, Err(StoreError::Conflict)), "{result:?}");
         drop(tx);
 
@@ -67,7 +72,9 @@ async fn monitor_has_only_one_active_assignment_per_region() {
                 .unwrap(),
             0
         );
-        assignments::assign(&mut tx, organisation, std::slice::from_ref(&second_assignment)).await.unwrap();
+        assignments::assign(&mut tx, organisation, std::slice::from_ref(&second_assignment))
+            .await
+            .unwrap();
 
         let ids = vec![monitor, new_id()];
         let assignments_by_agent =
@@ -76,7 +83,8 @@ async fn monitor_has_only_one_active_assignment_per_region() {
             .iter()
             .map(|entry| (entry.assigned_slots.first_slot, entry.assigned_slots.last_slot));
         assert_eq!(slot_ranges.collect::<Vec<_>>(), [(first_assignment.first_slot, Some(19))]);
-        let current_assignments = assignments::list_current(&mut tx, organisation, ids).await.unwrap();
+        let current_assignments =
+            assignments::list_current(&mut tx, organisation, ids).await.unwrap();
         assert_eq!(current_assignments, [second_assignment]);
     })
     .await;
@@ -136,7 +144,9 @@ async fn assignment_set_is_replaced_only_by_newer_version() {
         let keys = random_keys();
         let large_set = make_set(5, &[b"one", b"two", b"three"]);
         assert!(
-            assignments::replace_set(&mut tx, &keys, organisation, agent, &large_set).await.unwrap()
+            assignments::replace_set(&mut tx, &keys, organisation, agent, &large_set)
+                .await
+                .unwrap()
         );
         assert_eq!(
             assignments::load_set_if_newer(&mut tx, &keys, organisation, agent, 0).await.unwrap(),
@@ -145,7 +155,9 @@ async fn assignment_set_is_replaced_only_by_newer_version() {
 
         let small_set = make_set(6, &[b"four"]);
         assert!(
-            assignments::replace_set(&mut tx, &keys, organisation, agent, &small_set).await.unwrap()
+            assignments::replace_set(&mut tx, &keys, organisation, agent, &small_set)
+                .await
+                .unwrap()
         );
         assert!(
             !assignments::replace_set(&mut tx, &keys, organisation, agent, &make_set(6, &[]))
@@ -165,13 +177,15 @@ async fn assignment_set_is_replaced_only_by_newer_version() {
             [(agent.to_owned(), 6)]
         );
 
-        let agents_to_renew = assignments::due_for_renewal(&mut tx, organisation, at(1_005), at(1_006))
-            .await
-            .unwrap();
+        let agents_to_renew =
+            assignments::due_for_renewal(&mut tx, organisation, at(1_005), at(1_006))
+                .await
+                .unwrap();
         assert_eq!(agents_to_renew, [fleet.agents[1].clone()]);
-        let agents_to_renew = assignments::due_for_renewal(&mut tx, organisation, at(1_006), at(1_006))
-            .await
-            .unwrap();
+        let agents_to_renew =
+            assignments::due_for_renewal(&mut tx, organisation, at(1_006), at(1_006))
+                .await
+                .unwrap();
         assert_eq!(agents_to_renew, fleet.agents);
         let agents_to_renew =
             assignments::due_for_renewal(&mut tx, organisation, at(0), at(1_005)).await.unwrap();
@@ -187,7 +201,8 @@ async fn fleet_excludes_regions_that_never_had_agents() {
         let mut tx = store.begin().await.unwrap();
         insert_region(&mut tx, fleet.organisation_id, "empty").await;
         let loaded_fleet = assignments::load_fleet(&mut tx, fleet.organisation_id).await.unwrap();
-        let names: Vec<_> = loaded_fleet.regions.iter().map(|region| region.name.as_str()).collect();
+        let names: Vec<_> =
+            loaded_fleet.regions.iter().map(|region| region.name.as_str()).collect();
         assert_eq!(names, ["region-0", "region-1"]);
         assert_eq!(loaded_fleet.agents.iter().map(|agent| &agent.id).collect::<Vec<_>>(), {
             let mut ids: Vec<_> = fleet.agents.iter().collect();
@@ -206,12 +221,16 @@ async fn monitor_edited_during_planning_stays_queued() {
         let [unchanged_monitor, edited_monitor] = [new_id(), new_id()];
         let mut tx = store.begin().await.unwrap();
         for monitor in [unchanged_monitor, edited_monitor] {
-            assignments::enqueue_for_planning(&mut tx, organisation, &[(monitor, 1)]).await.unwrap();
+            assignments::enqueue_for_planning(&mut tx, organisation, &[(monitor, 1)])
+                .await
+                .unwrap();
         }
         let queued_monitors = assignments::list_unplanned(&mut tx, organisation, 10).await.unwrap();
         assert_eq!(queued_monitors.len(), 2);
 
-        assignments::enqueue_for_planning(&mut tx, organisation, &[(edited_monitor, 2)]).await.unwrap();
+        assignments::enqueue_for_planning(&mut tx, organisation, &[(edited_monitor, 2)])
+            .await
+            .unwrap();
         assignments::remove_unplanned(&mut tx, organisation, &queued_monitors).await.unwrap();
         let remaining = assignments::list_unplanned(&mut tx, organisation, 10).await.unwrap();
         assert_eq!(remaining, [UnplannedMonitor { monitor_id: edited_monitor, revision: 2 }]);

@@ -162,7 +162,8 @@ impl TestOutbox {
         now: Timestamp,
     ) -> bool {
         let mut tx = self.store.begin().await.unwrap();
-        let was_recorded = deliveries::finish_attempt(&mut tx, claimed_delivery, outcome, now).await.unwrap();
+        let was_recorded =
+            deliveries::finish_attempt(&mut tx, claimed_delivery, outcome, now).await.unwrap();
         tx.commit().await.unwrap();
         was_recorded
     }
@@ -182,7 +183,11 @@ async fn delivery_with_expired_lease_moves_to_new_worker() {
 
         let first_claim = outbox.claim_one(at(100)).await.unwrap();
         assert_eq!(
-            (first_claim.delivery.id, first_claim.delivery.attempts, first_claim.prior_outcome_unknown),
+            (
+                first_claim.delivery.id,
+                first_claim.delivery.attempts,
+                first_claim.prior_outcome_unknown
+            ),
             (id, 1, false)
         );
         assert!(outbox.get(id).await.outcome_unknown, "marked before anything is sent");
@@ -195,7 +200,10 @@ async fn delivery_with_expired_lease_moves_to_new_worker() {
         assert_eq!(outbox.get(id).await.state, DeliveryState::Pending);
         assert!(outbox.finish(&second_claim, &successful_attempt(), at(70_001)).await);
         let stored_delivery = outbox.get(id).await;
-        assert_eq!((stored_delivery.state, stored_delivery.settled_at), (DeliveryState::Delivered, Some(at(70_001))));
+        assert_eq!(
+            (stored_delivery.state, stored_delivery.settled_at),
+            (DeliveryState::Delivered, Some(at(70_001)))
+        );
         assert!(outbox.claim_one(at(i64::MAX / 2)).await.is_none());
     })
     .await;
@@ -216,7 +224,8 @@ async fn deliveries_are_ordered_per_incident() {
         assert!(outbox.claim(at(200), 10).await.is_empty(), "the lane waits for its first");
 
         let reclaimed = outbox.claim(at(200) + LEASE, 10).await;
-        let opening_claim = reclaimed.iter().find(|claimed| claimed.delivery.id == opening_id).unwrap();
+        let opening_claim =
+            reclaimed.iter().find(|claimed| claimed.delivery.id == opening_id).unwrap();
         outbox.finish(opening_claim, &failed_attempt(NextStep::DeadLetter), at(70_000)).await;
         let next_claimed_ids: Vec<DeliveryId> =
             outbox.claim(at(70_000), 10).await.iter().map(|claimed| claimed.delivery.id).collect();
@@ -301,7 +310,8 @@ async fn dead_letter_can_be_replayed_or_discarded_once() {
         outbox.finish(&claimed, &failed_attempt(NextStep::DeadLetter), at(200)).await;
 
         let mut tx = outbox.store.begin().await.unwrap();
-        let dead_letters = deliveries::list_dead_letters(&mut tx, organisation, None, 10).await.unwrap();
+        let dead_letters =
+            deliveries::list_dead_letters(&mut tx, organisation, None, 10).await.unwrap();
         assert_eq!(dead_letters.iter().map(|letter| letter.id).collect::<Vec<_>>(), [id]);
         assert_eq!(dead_letters[0].last_error.as_deref(), Some("answered 500"));
         assert!(
@@ -419,7 +429,8 @@ async fn channels_support_name_lookup_and_optimistic_updates() {
         let names =
             |list: &[Channel]| list.iter().map(|entry| entry.name.clone()).collect::<Vec<_>>();
         let requested_names = ["two".to_owned(), "nobody".to_owned()];
-        let found_channels = channels::find_by_names(&mut tx, organisation, &requested_names).await.unwrap();
+        let found_channels =
+            channels::find_by_names(&mut tx, organisation, &requested_names).await.unwrap();
         assert_eq!(names(&found_channels), ["two"]);
         assert_eq!(names(&channels::list_defaults(&mut tx, organisation).await.unwrap()), ["one"]);
         assert_eq!(channels::count(&mut tx, organisation).await.unwrap(), 2);
@@ -429,11 +440,19 @@ async fn channels_support_name_lookup_and_optimistic_updates() {
         first_channel.name = "renamed".into();
         first_channel.revision = 2;
         assert!(channels::update(&mut tx, &first_channel, 1).await.unwrap());
-        assert!(!channels::update(&mut tx, &first_channel, 1).await.unwrap(), "somebody was faster");
-        channels::update_health(&mut tx, organisation, first_channel.id, Some(at(50))).await.unwrap();
-        channels::update_health(&mut tx, organisation, first_channel.id, Some(at(60))).await.unwrap();
+        assert!(
+            !channels::update(&mut tx, &first_channel, 1).await.unwrap(),
+            "somebody was faster"
+        );
+        channels::update_health(&mut tx, organisation, first_channel.id, Some(at(50)))
+            .await
+            .unwrap();
+        channels::update_health(&mut tx, organisation, first_channel.id, Some(at(60)))
+            .await
+            .unwrap();
         channels::disable(&mut tx, organisation, first_channel.id, "answered 410").await.unwrap();
-        let stored_channel = channels::get(&mut tx, organisation, first_channel.id).await.unwrap().unwrap();
+        let stored_channel =
+            channels::get(&mut tx, organisation, first_channel.id).await.unwrap().unwrap();
         assert_eq!(stored_channel.failing_since, Some(at(50)), "since the first failure");
         assert_eq!(stored_channel.disabled_reason.as_deref(), Some("answered 410"));
         assert_eq!(stored_channel.config, first_channel.config);

@@ -61,13 +61,17 @@ async fn group_with_same_primary_incident_and_priority_is_reopened() {
         );
 
         groups::close(&mut tx, organisation, vec![high_priority_group.id], at(200)).await.unwrap();
-        let reopened_group =
-            StoredGroup { newest_started_at: at(3), opened_at: at(300), ..group(primary_incident_id, at(3)) };
+        let reopened_group = StoredGroup {
+            newest_started_at: at(3),
+            opened_at: at(300),
+            ..group(primary_incident_id, at(3))
+        };
         assert_eq!(
             groups::insert(&mut tx, organisation, &reopened_group).await.unwrap(),
             high_priority_group.id
         );
-        let stored_group = groups::get(&mut tx, organisation, high_priority_group.id).await.unwrap().unwrap();
+        let stored_group =
+            groups::get(&mut tx, organisation, high_priority_group.id).await.unwrap().unwrap();
         assert_eq!(stored_group, StoredGroup { id: high_priority_group.id, ..reopened_group });
     })
     .await;
@@ -80,7 +84,8 @@ async fn groups_are_listed_by_recency_and_closed_when_resolved() {
         let mut tx = store.begin().await.unwrap();
         let older_group = group(clock::new_id(), at(10));
         let newer_group = group(clock::new_id(), at(20));
-        let unnotified_group = StoredGroup { paged: false, quiet: true, ..group(clock::new_id(), at(5)) };
+        let unnotified_group =
+            StoredGroup { paged: false, quiet: true, ..group(clock::new_id(), at(5)) };
         for entry in [&older_group, &newer_group, &unnotified_group] {
             groups::insert(&mut tx, organisation, entry).await.unwrap();
         }
@@ -95,7 +100,8 @@ async fn groups_are_listed_by_recency_and_closed_when_resolved() {
         let announcements = [(member, Announcement { at: at(1), finding: Finding::Down })].into();
         incidents::record_announcements(&mut tx, organisation, &announcements).await.unwrap();
         let suppressed_member = insert_incident(&mut tx, organisation, Some(newer_group.id)).await;
-        let unnotified_member = insert_incident(&mut tx, organisation, Some(unnotified_group.id)).await;
+        let unnotified_member =
+            insert_incident(&mut tx, organisation, Some(unnotified_group.id)).await;
 
         let group_ids =
             |list: Vec<StoredGroup>| list.iter().map(|entry| entry.id).collect::<Vec<_>>();
@@ -107,14 +113,16 @@ async fn groups_are_listed_by_recency_and_closed_when_resolved() {
             "who is only listed keeps no group that people were told of"
         );
 
-        let latest_incidents = incidents::list_failing(&mut tx, organisation, at(0), 2).await.unwrap();
+        let latest_incidents =
+            incidents::list_failing(&mut tx, organisation, at(0), 2).await.unwrap();
         let latest_ids: Vec<IncidentId> = latest_incidents.iter().map(|entry| entry.id).collect();
         assert_eq!(
             latest_ids,
             [unnotified_member, suppressed_member],
             "the newest are not cut off"
         );
-        let loaded_incidents = incidents::get_many(&mut tx, organisation, vec![member]).await.unwrap();
+        let loaded_incidents =
+            incidents::get_many(&mut tx, organisation, vec![member]).await.unwrap();
         assert_eq!(loaded_incidents[0].id, member);
 
         // Closing deletes an empty group that never sent a notification, but keeps a group that
@@ -124,7 +132,8 @@ async fn groups_are_listed_by_recency_and_closed_when_resolved() {
             .unwrap();
         let ids_to_close = vec![newer_group.id, unnotified_group.id];
         groups::close(&mut tx, organisation, ids_to_close, at(400)).await.unwrap();
-        let closed_group = groups::get(&mut tx, organisation, newer_group.id).await.unwrap().unwrap();
+        let closed_group =
+            groups::get(&mut tx, organisation, newer_group.id).await.unwrap().unwrap();
         assert_eq!(closed_group.resolved_at, Some(at(400)));
         assert!(groups::get(&mut tx, organisation, unnotified_group.id).await.unwrap().is_none());
         assert_eq!(groups::list_open(&mut tx, organisation, 9).await.unwrap().len(), 1);

@@ -46,9 +46,13 @@ async fn every_table_has_retention_rule_or_exemption() {
         let columns = list_columns(&store).await;
         let tables: BTreeSet<&str> = columns.iter().map(|(table, _)| table.as_str()).collect();
         let exempt_tables = EXEMPT_TABLES.iter().flat_map(|(_, tables)| tables.split_whitespace());
-        let covered_tables = retention::RULES.iter().map(|rule| rule.table()).chain(exempt_tables).collect();
+        let covered_tables =
+            retention::RULES.iter().map(|rule| rule.table()).chain(exempt_tables).collect();
         let mismatched_tables: Vec<_> = tables.symmetric_difference(&covered_tables).collect();
-        assert!(mismatched_tables.is_empty(), "add or remove a rule or a reason for {mismatched_tables:?}");
+        assert!(
+            mismatched_tables.is_empty(),
+            "add or remove a rule or a reason for {mismatched_tables:?}"
+        );
     })
     .await;
 }

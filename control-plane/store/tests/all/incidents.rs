@@ -129,7 +129,10 @@ async fn local_incident_escalates_to_global_then_resolves() {
         assert_eq!(global_incident.regions[1].since, Some(at(45_000)));
         let notifications = pending_notifications(&mut tx, &fleet).await;
         assert_eq!((notifications[0].due_at, notifications[0].quiet), (at(57_000), true));
-        assert_eq!((notifications[1].kind, notifications[1].due_at), (NoticeKind::Opened, at(58_000)));
+        assert_eq!(
+            (notifications[1].kind, notifications[1].due_at),
+            (NoticeKind::Opened, at(58_000))
+        );
         let state = states::lock(&mut tx, organisation, vec![monitor]).await.unwrap().remove(0);
         assert_eq!(
             (state.verdict, state.since),
@@ -163,11 +166,15 @@ async fn local_incident_escalates_to_global_then_resolves() {
         );
         assert_eq!(resolved_incident.acknowledged_by, Some(user_id));
 
-        let notifications = self::pending_notifications(&mut tx, &fleet).await;
-        let notification_kinds: Vec<_> = notifications.iter().map(|intent| (intent.kind, intent.quiet)).collect();
+        let notifications = pending_notifications(&mut tx, &fleet).await;
+        let notification_kinds: Vec<_> =
+            notifications.iter().map(|intent| (intent.kind, intent.quiet)).collect();
         let resolved_kind = NoticeKind::Resolved;
         let opened_kind = NoticeKind::Opened;
-        assert_eq!(notification_kinds, [(resolved_kind, false), (opened_kind, true), (opened_kind, false)]);
+        assert_eq!(
+            notification_kinds,
+            [(resolved_kind, false), (opened_kind, true), (opened_kind, false)]
+        );
         let timeline =
             incidents::timeline(&mut tx, organisation, resolved_incident.id, 0, 9).await.unwrap();
         let events: Vec<_> =
@@ -185,10 +192,15 @@ async fn local_incident_escalates_to_global_then_resolves() {
         let subject = (SubjectKind::Monitor, monitor.to_string());
         let resolved_filter =
             Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
-        let earlier_incidents =
-            incidents::list_page(&mut tx, organisation, &resolved_filter, Some(open_incidents[0].id), 9)
-                .await
-                .unwrap();
+        let earlier_incidents = incidents::list_page(
+            &mut tx,
+            organisation,
+            &resolved_filter,
+            Some(open_incidents[0].id),
+            9,
+        )
+        .await
+        .unwrap();
         assert_eq!(earlier_incidents[0].id, resolved_incident.id);
     })
     .await;
@@ -251,10 +263,16 @@ async fn repeat_outage_during_open_incident_notifies_again() {
         // Simulate the correlator sending the opening notification.
         let incident_id = expect_single_incident(&mut tx, &fleet).await.id;
         let outcome = "queued for delivery".to_owned();
-        let sent_notifications =
-            [ProcessedNotification { incident_id, event_number: 1, outcome, settlement: Settlement::Sent }];
+        let sent_notifications = [ProcessedNotification {
+            incident_id,
+            event_number: 1,
+            outcome,
+            settlement: Settlement::Sent,
+        }];
         assert_eq!(
-            intents::complete(&mut tx, organisation, &sent_notifications, at(52_500)).await.unwrap(),
+            intents::complete(&mut tx, organisation, &sent_notifications, at(52_500))
+                .await
+                .unwrap(),
             1
         );
         let announcements =
@@ -265,7 +283,11 @@ async fn repeat_outage_during_open_incident_notifies_again() {
         for region in [second, third] {
             states::delete_region_state(&mut tx, organisation, monitor, region).await.unwrap();
         }
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.queued_notifications, 0, "local");
+        assert_eq!(
+            evaluate(&mut tx, &fleet, monitor, at(53_000)).await.queued_notifications,
+            0,
+            "local"
+        );
         fail_region(&mut tx, &fleet, monitor, 1, at(53_500)).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(54_000)).await.queued_notifications, 1);
         fail_region(&mut tx, &fleet, monitor, 2, at(54_500)).await;
@@ -297,7 +319,10 @@ async fn missing_results_leave_incident_open() {
         let summary = evaluate(&mut tx, &fleet, monitor, at(500_000)).await;
         assert_eq!((summary.changed_verdicts, summary.queued_notifications), (1, 0));
         let open_incident = expect_single_incident(&mut tx, &fleet).await;
-        assert_eq!((open_incident.state, open_incident.verdict), (IncidentState::Open, Verdict::Down));
+        assert_eq!(
+            (open_incident.state, open_incident.verdict),
+            (IncidentState::Open, Verdict::Down)
+        );
     })
     .await;
 }
@@ -325,7 +350,10 @@ async fn batch_evaluation_updates_each_incident_independently() {
         }
         fail_region(&mut tx, &fleet, monitor_ids[2], 1, at(41_000)).await;
         let summary = evaluate_all(&mut tx, &fleet, &monitor_ids, at(52_000)).await;
-        assert_eq!((summary.opened_scopes.len(), summary.queued_notifications, summary.changed_verdicts), (3, 3, 4));
+        assert_eq!(
+            (summary.opened_scopes.len(), summary.queued_notifications, summary.changed_verdicts),
+            (3, 3, 4)
+        );
 
         recover_all_regions(&mut tx, &fleet, monitor_ids[0]).await;
         fail_region(&mut tx, &fleet, monitor_ids[1], 1, at(45_000)).await;

@@ -72,15 +72,23 @@ async fn expired_revoked_and_unknown_tokens_are_rejected() {
         let mut tx = store.begin().await.unwrap();
         let expiring_session = create_session(&mut tx).await;
         let revoked_session = create_session(&mut tx).await;
-        login_sessions::revoke_family(&mut tx, revoked_session.organisation, revoked_session.family, NOW)
-            .await
-            .unwrap();
+        login_sessions::revoke_family(
+            &mut tx,
+            revoked_session.organisation,
+            revoked_session.family,
+            NOW,
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(
             redeem(store.clone(), token_hash(&expiring_session), EXPIRES_AT).await,
             Redemption::Rejected
         );
-        assert_eq!(redeem(store.clone(), token_hash(&revoked_session), NOW).await, Redemption::Rejected);
+        assert_eq!(
+            redeem(store.clone(), token_hash(&revoked_session), NOW).await,
+            Redemption::Rejected
+        );
         assert_eq!(redeem(store.clone(), vec![9; 32], NOW).await, Redemption::Rejected);
         assert!(matches!(
             redeem(store.clone(), token_hash(&expiring_session), NOW).await,
@@ -110,7 +118,9 @@ async fn session_is_scoped_to_user_and_valid_until_revoked() {
             assert_eq!(access.unwrap(), None);
         }
 
-        login_sessions::revoke_family(&mut tx, other_session.organisation, family, NOW).await.unwrap();
+        login_sessions::revoke_family(&mut tx, other_session.organisation, family, NOW)
+            .await
+            .unwrap();
         let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
         assert!(access.unwrap().is_some(), "another organisation cannot end it");
         login_sessions::revoke_family(&mut tx, organisation, family, NOW).await.unwrap();

@@ -33,7 +33,10 @@ async fn revisions_are_kept_after_monitor_is_deleted() {
             .await
             .unwrap();
         let created_monitor = monitors::lock(&mut tx, organisation, id).await.unwrap().unwrap();
-        assert_eq!((created_monitor.revision, created_monitor.created_at, created_monitor.updated_at), (1, at(5), at(5)));
+        assert_eq!(
+            (created_monitor.revision, created_monitor.created_at, created_monitor.updated_at),
+            (1, at(5), at(5))
+        );
         assert_eq!((created_monitor.verdict.as_str(), created_monitor.scope), ("unknown", None));
 
         let new_spec = spec("b", &["eu-west"]);
@@ -143,7 +146,8 @@ async fn region_lookup_matches_only_explicitly_listed_regions() {
         let matching_monitors =
             monitors::referencing_region(&mut tx, organisation, "eu-west").await.unwrap();
         assert_eq!(matching_monitors.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
-        let matching_monitors = monitors::referencing_region(&mut tx, organisation, "eu").await.unwrap();
+        let matching_monitors =
+            monitors::referencing_region(&mut tx, organisation, "eu").await.unwrap();
         assert!(matching_monitors.is_empty());
     })
     .await;

@@ -24,7 +24,10 @@ async fn concurrent_requests_create_region_once() {
         let organisation = clock::new_id();
         let requests = (0..6).map(|_| ensure_region(store.clone(), organisation));
         let created_regions = futures_util::future::join_all(requests).await;
-        assert!(created_regions.iter().all(|region| *region == created_regions[0]), "{created_regions:?}");
+        assert!(
+            created_regions.iter().all(|region| *region == created_regions[0]),
+            "{created_regions:?}"
+        );
         let mut tx = store.begin().await.unwrap();
         let duplicate =
             regions::insert(&mut tx, organisation, clock::new_id(), "eu-west", at(6)).await;
@@ -98,7 +101,10 @@ async fn enrolment_token_can_be_redeemed_listed_and_deleted() {
         assert_eq!(tokens::count_usable(&mut tx, organisation, at(99)).await.unwrap(), 3);
         assert_eq!(tokens::count_usable(&mut tx, organisation, at(100)).await.unwrap(), 0);
         let locked_token = tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap();
-        assert_eq!((locked_token.id, locked_token.region_id, locked_token.used), (ids[1], region_id, 0));
+        assert_eq!(
+            (locked_token.id, locked_token.region_id, locked_token.used),
+            (ids[1], region_id, 0)
+        );
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![8; 32]).await.unwrap(), None);
         tokens::record_use(&mut tx, &locked_token, "agent-1", at(6)).await.unwrap();
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap().used, 1);

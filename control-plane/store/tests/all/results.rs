@@ -45,8 +45,14 @@ async fn duplicate_check_results_are_ignored() {
         let first_origin = origin(&fleet, 0);
         assert_eq!(results::insert(&mut tx, &first_origin, &rows).await.unwrap(), 171);
         let overlapping_results: Vec<_> = (160..180).map(|slot| result(monitor, slot)).collect();
-        assert_eq!(results::insert(&mut tx, &origin(&fleet, 0), &overlapping_results).await.unwrap(), 9);
-        assert_eq!(results::insert(&mut tx, &origin(&fleet, 1), &overlapping_results).await.unwrap(), 20);
+        assert_eq!(
+            results::insert(&mut tx, &origin(&fleet, 0), &overlapping_results).await.unwrap(),
+            9
+        );
+        assert_eq!(
+            results::insert(&mut tx, &origin(&fleet, 1), &overlapping_results).await.unwrap(),
+            20
+        );
 
         let duplicates = [result(monitor, 500), result(monitor, 500)];
         assert_eq!(results::insert(&mut tx, &first_origin, &duplicates).await.unwrap(), 1);
@@ -122,13 +128,19 @@ async fn results_round_trip_and_paginate_in_order() {
         let region_results = region_results.unwrap();
         assert_eq!(region_results.iter().map(|row| row.slot).collect::<Vec<_>>(), [9, 8, 7]);
         let stored_result = &region_results[0];
-        assert_eq!((stored_result.region.as_str(), &stored_result.agent_id), ("region-1", &fleet.agents[1]));
+        assert_eq!(
+            (stored_result.region.as_str(), &stored_result.agent_id),
+            ("region-1", &fleet.agents[1])
+        );
         assert_eq!((stored_result.outcome, stored_result.reason.as_deref()), (3, Some("status")));
         assert_eq!(stored_result.phases.processing, Some(Duration::from_micros(4)));
         assert_eq!(stored_result.phases.transfer, None);
         assert_eq!(stored_result.sample.as_deref(), Some(&b"oh \xff no"[..]));
         assert_eq!(stored_result.details, Some(vec![0, 255, 7]));
-        assert_eq!((stored_result.status, stored_result.redirects, stored_result.body_bytes), (Some(500), 2, 77));
+        assert_eq!(
+            (stored_result.status, stored_result.redirects, stored_result.body_bytes),
+            (Some(500), 2, 77)
+        );
         assert_eq!(
             (stored_result.due_at, stored_result.ended_at),
             (TimestampMicros::from_micros(9_000_000), TimestampMicros::from_micros(9_000_900))

@@ -56,7 +56,7 @@ async fn monitor_secrets_are_never_stored_in_plaintext() {
         monitors::insert(&mut tx, &keys, organisation, id, &spec(), at(1)).await.unwrap();
         let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
         assert_eq!(monitor.decrypt_spec(&keys, organisation).unwrap(), spec());
-        assert!(monitor.decrypt_spec(&self::random_keys(), organisation).is_err(), "another key");
+        assert!(monitor.decrypt_spec(&random_keys(), organisation).is_err(), "another key");
         monitors::delete(&mut tx, organisation, &monitor, at(2)).await.unwrap();
         let dump = dump_secret_columns(&mut tx).await;
         assert!(dump.contains("__redacted__") && !dump.contains(SECRET), "{dump}");
@@ -96,8 +96,13 @@ async fn insert_legacy_data(store: &Store, keys: &Keys) -> LegacyFixture {
     channels::insert(&mut tx, &channel).await.unwrap();
 
     let parts = vec![SECRET.as_bytes().to_vec()];
-    let assignment_set =
-        StoredAssignmentSet { version: 1, content_hash: vec![], envelope: vec![], parts, issued_at: at(1) };
+    let assignment_set = StoredAssignmentSet {
+        version: 1,
+        content_hash: vec![],
+        envelope: vec![],
+        parts,
+        issued_at: at(1),
+    };
     assignments::replace_set(&mut tx, keys, organisation, &agent, &assignment_set).await.unwrap();
 
     let json = serde_json::to_string(&spec()).unwrap();

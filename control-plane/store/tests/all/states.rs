@@ -98,8 +98,15 @@ async fn healthy_monitors_are_not_due_for_evaluation() {
         states::upsert_region_state(&mut tx, organisation, ids[2], other_region, &down_state(2))
             .await
             .unwrap();
-        let affected_ids =
-            states::find_monitors_affected_by_success(&mut tx, organisation, region, ids.clone(), at(0)).await.unwrap();
+        let affected_ids = states::find_monitors_affected_by_success(
+            &mut tx,
+            organisation,
+            region,
+            ids.clone(),
+            at(0),
+        )
+        .await
+        .unwrap();
         assert_eq!(affected_ids, ids[..2]);
 
         advance_watermarks(&mut tx, &fleet, at(50_000)).await;
@@ -212,7 +219,8 @@ async fn overview_lists_each_region_with_latest_result() {
         tx.execute(bump_revision, params![]).await.unwrap();
         let overviews_after_edit =
             states::load_overviews(&mut tx, organisation, &[monitor], at(61_000)).await.unwrap();
-        let all_unknown = overviews_after_edit[0].items.iter().all(|item| item.state == RegionState::Unknown);
+        let all_unknown =
+            overviews_after_edit[0].items.iter().all(|item| item.state == RegionState::Unknown);
         assert!(all_unknown, "nobody was asked the new question yet");
         let missing_overview =
             states::load_overview(&mut tx, organisation, MonitorId::nil(), at(1)).await.unwrap();

@@ -89,7 +89,12 @@ async fn store_works_through_transaction_mode_pooler() {
             store.now().await.unwrap();
         }
     };
-    tokio::join!(write(&first_store), write(&first_store), write(&second_store), write(&second_store));
+    tokio::join!(
+        write(&first_store),
+        write(&first_store),
+        write(&second_store),
+        write(&second_store)
+    );
     first_store.close().await;
     second_store.close().await;
 

@@ -66,7 +66,11 @@ impl DatabaseProxy {
     }
 }
 
-async fn forward(mut client: TcpStream, server: SocketAddr, mut freeze_signal: watch::Receiver<u64>) {
+async fn forward(
+    mut client: TcpStream,
+    server: SocketAddr,
+    mut freeze_signal: watch::Receiver<u64>,
+) {
     freeze_signal.mark_unchanged();
     let mut server = TcpStream::connect(server).await.unwrap();
     tokio::select! {

@@ -93,7 +93,13 @@ impl MockReceiver {
 
     /// Counts the received requests that match `predicate`.
     pub fn count(&self, predicate: impl Fn(&ReceivedRequest) -> bool) -> usize {
-        self.state.received_requests.lock().unwrap().iter().filter(|request| predicate(request)).count()
+        self.state
+            .received_requests
+            .lock()
+            .unwrap()
+            .iter()
+            .filter(|request| predicate(request))
+            .count()
     }
 
     /// Returns the event type of each received webhook, such as `incident.opened`, in order.

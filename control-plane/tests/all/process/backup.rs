@@ -68,7 +68,10 @@ async fn backup_under_load_is_consistent_and_restorable() {
         query_count(&destination.database_url(), count_queries[1]).await,
     ];
     assert_eq!(restored_counts[0], restored_counts[1], "the backup holds half a transaction");
-    assert!(restored_counts[0] > 0 && restored_counts[0] <= transaction_count, "{restored_counts:?} of {transaction_count}");
+    assert!(
+        restored_counts[0] > 0 && restored_counts[0] <= transaction_count,
+        "{restored_counts:?} of {transaction_count}"
+    );
     assert_eq!(destination.serve(&[]).get("/ready").0, 200);
 }
 
@@ -140,7 +143,8 @@ fn restore_validates_backup_before_writing() {
     let output =
         destination.run_err(&["restore", &installation.path_to("damaged")], &[PASSPHRASE_ENV]);
     assert!(output.contains("damaged"), "{output}");
-    fs::write(installation.path().join("cut"), &original_bytes[..original_bytes.len() / 2]).unwrap();
+    fs::write(installation.path().join("cut"), &original_bytes[..original_bytes.len() / 2])
+        .unwrap();
     let output = destination.run_err(&["restore", &installation.path_to("cut")], &[PASSPHRASE_ENV]);
     assert!(output.contains("cut"), "{output}");
     assert_eq!(fs::read_dir(destination.path()).unwrap().count(), 0, "nothing was touched");

@@ -16,17 +16,24 @@ fn check_config_error_names_source_setting_and_reason() {
     let error_output = installation.run(&["check-config", "--config", &file], &[], "");
     assert_eq!(error_output.code, Some(1), "{error_output:?}");
     assert!(error_output.stderr.contains(&file), "{error_output:?}");
-    assert!(error_output.stderr.contains("`log.levle`; did you mean `log.level`?"), "{error_output:?}");
+    assert!(
+        error_output.stderr.contains("`log.levle`; did you mean `log.level`?"),
+        "{error_output:?}"
+    );
 
     std::fs::write(&file, "[server]\npublic_url = \"ftp://x\"\n").unwrap();
-    let error_output = installation.run(&["check-config", "--config", &file], &[("PORT", "80")], "");
+    let error_output =
+        installation.run(&["check-config", "--config", &file], &[("PORT", "80")], "");
     assert!(
         error_output.stderr.contains("server.public_url must be an http or https URL"),
         "{error_output:?}"
     );
     let error_output =
         installation.run(&["check-config"], &[("HYPERVERGE_LINK__LISTEN", "nowhere")], "");
-    assert!(error_output.stderr.contains("HYPERVERGE_LINK__LISTEN: link.listen must be"), "{error_output:?}");
+    assert!(
+        error_output.stderr.contains("HYPERVERGE_LINK__LISTEN: link.listen must be"),
+        "{error_output:?}"
+    );
     assert!(!installation.path().join("cp.db").exists(), "checking starts nothing");
 }
 
@@ -93,7 +100,8 @@ fn egress_allow_accepts_common_network_notations() {
 #[test]
 fn organisation_create_validates_password_and_unique_email() {
     let installation = TestInstallation::new();
-    let create_args = ["organisation", "create", "--name", "acme", "--owner-email", "Ada@Example.com"];
+    let create_args =
+        ["organisation", "create", "--name", "acme", "--owner-email", "Ada@Example.com"];
     let output = installation.run(&create_args, &[], "a good long password\n");
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.stdout.starts_with("organisation "), "{output:?}");

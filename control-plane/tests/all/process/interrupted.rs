@@ -50,7 +50,8 @@ fn killed_backup_leaves_incomplete_file_and_can_be_retried() {
 async fn killed_restore_keeps_valid_database_and_retry_succeeds() {
     let installation = TestInstallation::initialised();
     let file = installation.path_to("b");
-    let create_args = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
+    let create_args =
+        ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
     assert_eq!(installation.run(&create_args, &[], "a good long password\n").code, Some(0));
     installation.run_ok(&["backup", &file]);
 

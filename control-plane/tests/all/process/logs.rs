@@ -66,7 +66,8 @@ fn server_runs_when_log_disk_is_full() {
     let listen_setting = format!("server.listen={}:4987", Ipv4Addr::new(127, a, b, c));
     let mut serve = installation.command(&["serve", "--set", &listen_setting]);
     let mut child = serve.stderr(dev_full()).spawn().unwrap();
-    let is_healthy = || installation.run(&["healthcheck", "--set", &listen_setting], &[], "").code == Some(0);
+    let is_healthy =
+        || installation.run(&["healthcheck", "--set", &listen_setting], &[], "").code == Some(0);
     while !is_healthy() {
         assert_eq!(child.try_wait().unwrap(), None, "it ended");
     }

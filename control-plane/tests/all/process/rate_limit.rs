@@ -39,7 +39,8 @@ fn session_refresh_does_not_reset_rate_limit() {
     let server = site.serve(&[LOW_RATE_LIMITS[0]]);
     site.create_organisation(&server, "first");
     let anonymous_client = server.client();
-    let mut tokens = anonymous_client.post("/auth/login", &credentials("owner@first.example")).json();
+    let mut tokens =
+        anonymous_client.post("/auth/login", &credentials("owner@first.example")).json();
     let is_limited = (0..100).any(|_| {
         let body = json!({ "refresh_token": tokens["refresh_token"] });
         tokens = anonymous_client.post("/auth/refresh", &body).json();

@@ -77,5 +77,8 @@ fn address_in_use_error_includes_address() {
     let listen = format!("server.listen={}", first_server.address);
     let second_output = installation.run(&["serve", "--set", &listen], &[], "");
     assert_eq!(second_output.code, Some(1));
-    assert!(second_output.stderr.contains(&format!("server.listen: {}", first_server.address)), "{second_output:?}");
+    assert!(
+        second_output.stderr.contains(&format!("server.listen: {}", first_server.address)),
+        "{second_output:?}"
+    );
 }

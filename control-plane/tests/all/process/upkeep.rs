@@ -44,7 +44,8 @@ async fn erasing_deleted_data_resumes_after_process_is_killed() {
         let initial_position = erase_position(&mut database).await;
         let server = ServerProcess::spawn(installation.command(&["serve"]));
         let position_at_kill =
-            wait_until(&mut database, |current| current > initial_position || current.is_none()).await;
+            wait_until(&mut database, |current| current > initial_position || current.is_none())
+                .await;
         server.signal(Signal::KILL);
         server.wait_for_exit();
         assert!(position_at_kill.is_some(), "it was done before it could be killed");

@@ -84,7 +84,9 @@ pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
     let labels = join_items(32, |n| format!("\"label-{n}\":\"{}\"", "v".repeat(20)));
     let headers = join_items(60, |n| format!("\"X-Field-{n}\":\"{}\"", "v".repeat(16)));
     let valid_fields = format!(r#""labels":{{{labels}}},"http":{{"headers":{{{headers}}}}}"#);
-    for (name, fields) in heavy_fields(1 << 19).into_iter().chain([("small valid values", valid_fields)]) {
+    for (name, fields) in
+        heavy_fields(1 << 19).into_iter().chain([("small valid values", valid_fields)])
+    {
         bodies.push((
             name,
             request(fill_with(bytes, 10_000, |n| monitor_json(n, &fields))),
@@ -141,7 +143,13 @@ pub(super) fn other_payloads() -> Vec<Payload> {
         ("endless name", "PATCH", monitors, change(format!("\"{}\":0", "a".repeat(bytes))), &[413]),
         ("too deep", "PATCH", monitors, change(deeply_nested_field.clone()), &[413]),
         ("wrong groups", "POST", pages, page(groups), &[422]),
-        ("too deep", "POST", "/api/v1/dead-letters/replay", format!("{{{deeply_nested_field}}}"), &[413]),
+        (
+            "too deep",
+            "POST",
+            "/api/v1/dead-letters/replay",
+            format!("{{{deeply_nested_field}}}"),
+            &[413],
+        ),
         (
             "tiny items",
             "POST",

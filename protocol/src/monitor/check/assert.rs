@@ -47,7 +47,8 @@ impl Scope<'_> {
 }
 
 pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
-    let captured_names = spec.flow.steps.iter().flat_map(|step| step.take.keys()).map(String::as_str);
+    let captured_names =
+        spec.flow.steps.iter().flat_map(|step| step.take.keys()).map(String::as_str);
     let has_uuid = spec.kind == Kind::Flow || spec.http.placeholders;
     let values = captured_names.chain(has_uuid.then_some(UUID)).collect();
     let scope = Scope { kind: spec.kind, values: &values };

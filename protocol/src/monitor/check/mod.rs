@@ -136,7 +136,11 @@ fn check_policy(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, consecutive_checks) in
         [("policy.fail_after", policy.fail_after), ("policy.recover_after", policy.recover_after)]
     {
-        problems.require((1..=limits::STREAK_MAX).contains(&consecutive_checks), field, "must be 1 to 100");
+        problems.require(
+            (1..=limits::STREAK_MAX).contains(&consecutive_checks),
+            field,
+            "must be 1 to 100",
+        );
     }
 
     if let Some(stale_after) = policy.stale_after {
@@ -211,7 +215,11 @@ fn check_lists(spec: &MonitorSpec, problems: &mut Problems) {
             let field = format!("depends_on[{index}]");
             problems.require(is_slug(dependency), &field, NAME_RULE);
             problems.require(*dependency != spec.name, &field, "must not be the monitor itself");
-            problems.require(!spec.depends_on[..index].contains(dependency), &field, "must not repeat");
+            problems.require(
+                !spec.depends_on[..index].contains(dependency),
+                &field,
+                "must not repeat",
+            );
         }
     }
 

@@ -50,9 +50,12 @@ impl HttpOptions {
     pub fn expand_graphql(&self) -> Cow<'_, Self> {
         let Some(graphql) = &self.graphql else { return Cow::Borrowed(self) };
         let body = Some(graphql.body());
-        let mut expanded_options = Self { method: Method::Post, body, graphql: None, ..self.clone() };
+        let mut expanded_options =
+            Self { method: Method::Post, body, graphql: None, ..self.clone() };
         if !expanded_options.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
-            expanded_options.headers.insert("content-type".to_owned(), "application/json".to_owned());
+            expanded_options
+                .headers
+                .insert("content-type".to_owned(), "application/json".to_owned());
         }
         Cow::Owned(expanded_options)
     }

@@ -40,7 +40,11 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
         check_step_url(spec, step, &step_field, problems);
         for name in step.placeholders() {
             let message = format!("uses {{{{{name}}}}}, which no earlier step takes");
-            problems.require(captured_names.contains(name) || is_built_in(name), &step_field, message);
+            problems.require(
+                captured_names.contains(name) || is_built_in(name),
+                &step_field,
+                message,
+            );
         }
 
         check_request(step, &step_field, problems);

@@ -12,7 +12,9 @@ pub(super) fn element_content(text: &str, name: &Range<usize>) -> Option<Range<u
     let preceding_text = &text[..name.start];
     let is_name_char = |c: char| c.is_ascii_alphanumeric() || "_-.:".contains(c);
     let prefix_len = preceding_text.len() - preceding_text.trim_end_matches(is_name_char).len();
-    if prefix_len > MAX_PREFIX_BYTES || !preceding_text[..preceding_text.len() - prefix_len].ends_with('<') {
+    if prefix_len > MAX_PREFIX_BYTES
+        || !preceding_text[..preceding_text.len() - prefix_len].ends_with('<')
+    {
         return None;
     }
 
@@ -51,8 +53,9 @@ pub(super) fn named_value(text: &str, word: &Range<usize>) -> Option<Range<usize
     if preceding_text[line_start..].contains("form-data") {
         return multipart_content(text, name_end);
     }
-    let is_inside_tag =
-        preceding_text.rfind(['<', '>']).is_some_and(|index| preceding_text[index..].starts_with('<'));
+    let is_inside_tag = preceding_text
+        .rfind(['<', '>'])
+        .is_some_and(|index| preceding_text[index..].starts_with('<'));
     if is_inside_tag { tag_value(text, name_end) } else { None }
 }
 

@@ -17,7 +17,8 @@ const SERVER_NAME: &str = "bench.example";
 pub(crate) fn case() -> Case {
     let certified_key =
         rcgen::generate_simple_self_signed([SERVER_NAME.to_owned()]).expect("a certificate");
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der()));
+    let key =
+        PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der()));
     let chain = vec![certified_key.cert.der().clone()];
     let server = ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key);
     let port = serve(TlsAcceptor::from(Arc::new(server.expect("a certificate and its key"))));
@@ -27,7 +28,8 @@ pub(crate) fn case() -> Case {
     let mut client = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
     client.resumption = Resumption::disabled();
     let client = TlsConnector::from(Arc::new(client));
-    let extra_fields = json!({ "tls": { "server_name": SERVER_NAME, "ca": certified_key.cert.pem() } });
+    let extra_fields =
+        json!({ "tls": { "server_name": SERVER_NAME, "ca": certified_key.cert.pem() } });
     Case::new("tls", port, extra_fields, move |addr| baseline_client(client.clone(), addr))
 }
 

@@ -53,7 +53,7 @@ pub(crate) async fn commit_events(fixture: &Fixture, channels: &[ChannelId], eve
     let rows: Vec<NewDelivery<'_>> = notices.iter().flat_map(fan_out).collect();
     assert_eq!(deliveries::insert_all(&mut tx, &rows).await.unwrap(), rows.len() as u64);
     tx.commit().await.unwrap();
-    fixture.shared.wake.delivery.notify_one();
+    fixture.shared.wake_signals.delivery.notify_one();
 }
 
 async fn measure_hyperverge(load: &LoadGenerator) -> LatencyStats {

@@ -67,7 +67,8 @@ pub(crate) async fn start_faulty_receivers() -> [String; 4] {
         });
         error_response(500).body(Body::from_stream(body)).unwrap()
     };
-    let large_body_handler = async move || error_response(500).body(Body::from(vec![b'x'; 10_000_000])).unwrap();
+    let large_body_handler =
+        async move || error_response(500).body(Body::from(vec![b'x'; 10_000_000])).unwrap();
     let rate_limit_handler =
         async move || error_response(429).header("retry-after", "2").body(Body::empty()).unwrap();
     [

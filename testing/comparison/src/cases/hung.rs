@@ -84,7 +84,9 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         table.add_goal(
             "hung targets: what they add to the others' lateness, p99, ms",
             "under 1",
-            format!("{reported_increase:+.2} reported, {observed_increase:+.1} by the target's log"),
+            format!(
+                "{reported_increase:+.2} reported, {observed_increase:+.1} by the target's log"
+            ),
             reported_increase < 1.0 && observed_increase < 1.0,
         );
     }

@@ -38,12 +38,16 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let mut table = Table::new("overload: twice the capacity is offered", &["", "figure"]);
     let mut add_row = |name: &str, value: String| table.add_row([name.to_owned(), value]);
     add_row("capacity (30,000/s offered), checks/s", format_decimal(capacity, 0));
-    add_row("CPU µs for a check there", format_decimal(saturated_run.window.cpu_us_per_request(), 1));
+    add_row(
+        "CPU µs for a check there",
+        format_decimal(saturated_run.window.cpu_us_per_request(), 1),
+    );
     add_row("offered, checks/s", offered_rate.to_string());
     add_row("made, checks/s", format_decimal(rows.len() as f64 / run.window.seconds, 0));
     add_row("outcomes", format!("{:?}", AgentResults::count_outcomes(&rows)));
     add_row("slots missed", run.missed_slots().to_string());
-    let scheduled_checks = f64::from(offered_rate) * (run.window_end_ms - run.window_start_ms) as f64 / 1_000.0;
+    let scheduled_checks =
+        f64::from(offered_rate) * (run.window_end_ms - run.window_start_ms) as f64 / 1_000.0;
     let unaccounted_checks = scheduled_checks - rows.len() as f64 - run.missed_slots() as f64;
     add_row("slots unaccounted for", unaccounted_checks.round().to_string());
     add_row(

@@ -23,7 +23,9 @@ pub fn breaking_changes(released: &Value, current: &Value) -> Vec<String> {
         for (method, operation) in object_entries(item) {
             let location = format!("{} {path}", method.to_uppercase());
             match current["paths"][path].get(method) {
-                Some(new_operation) => comparison.compare_operation(&location, operation, new_operation),
+                Some(new_operation) => {
+                    comparison.compare_operation(&location, operation, new_operation)
+                }
                 None => comparison.changes.push(format!("{location} is gone")),
             }
         }
@@ -116,9 +118,12 @@ impl Comparison<'_> {
     fn compare_content(&mut self, location: &str, old: &Value, new: &Value, direction: Direction) {
         for (media_type, content) in object_entries(&old["content"]) {
             match new["content"].get(media_type) {
-                Some(new_content) => {
-                    self.compare_schema(location, &content["schema"], &new_content["schema"], direction)
-                }
+                Some(new_content) => self.compare_schema(
+                    location,
+                    &content["schema"],
+                    &new_content["schema"],
+                    direction,
+                ),
                 None => self.changes.push(format!("{location} as {media_type} is gone")),
             }
         }

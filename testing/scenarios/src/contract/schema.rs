@@ -91,11 +91,14 @@ mod tests {
             "Named": { "type": "object", "properties": { "name": {} }, "required": ["name"] },
         } });
         let name_schema = json!({ "$ref": "#/schemas/Named" });
-        let size_schema = json!({ "type": "object", "properties": { "size": {} }, "required": ["size"] });
+        let size_schema =
+            json!({ "type": "object", "properties": { "size": {} }, "required": ["size"] });
         let all_of = flatten_schema(&document, &json!({ "allOf": [name_schema, size_schema] }));
         assert_eq!(all_of.required, ["name", "size"].map(str::to_owned).into());
-        let one_of =
-            flatten_schema(&document, &json!({ "oneOf": [{ "type": "null" }, name_schema, size_schema] }));
+        let one_of = flatten_schema(
+            &document,
+            &json!({ "oneOf": [{ "type": "null" }, name_schema, size_schema] }),
+        );
         assert_eq!(one_of.fields.len(), 2);
         assert!(one_of.required.is_empty());
         assert_eq!(one_of.types, ["null", "object"].map(str::to_owned).into());

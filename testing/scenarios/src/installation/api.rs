@@ -66,9 +66,12 @@ pub(super) async fn wait_for_deliveries(
         deliveries.retain(|delivery| delivery["incident_id"] == incident);
         let sent_kinds: Vec<_> =
             deliveries.iter().rev().filter_map(|delivery| delivery["kind"].as_str()).collect();
-        ensure!(kinds.starts_with(&sent_kinds), "{channel} must get {kinds:?}, but got {sent_kinds:?}");
-        let is_done =
-            sent_kinds == kinds && deliveries.iter().all(|delivery| delivery["state"] == "delivered");
+        ensure!(
+            kinds.starts_with(&sent_kinds),
+            "{channel} must get {kinds:?}, but got {sent_kinds:?}"
+        );
+        let is_done = sent_kinds == kinds
+            && deliveries.iter().all(|delivery| delivery["state"] == "delivered");
         Ok(if is_done {
             PollStatus::Ready(())
         } else {

@@ -38,7 +38,8 @@ async fn create_retired_channel(testbed: &Testbed) -> Result<()> {
         "name": RETIRED_CHANNEL, "kind": "webhook", "config": config, "default": false,
     });
     let created_channel = testbed.client.create_channel(&channel).await?;
-    receiver.set_secret(RETIRED_CHANNEL, created_channel["secret"].as_str().context("no secret")?)?;
+    receiver
+        .set_secret(RETIRED_CHANNEL, created_channel["secret"].as_str().context("no secret")?)?;
     receiver.set_gone(RETIRED_CHANNEL)
 }
 
@@ -131,7 +132,8 @@ async fn create_resolved_incident(testbed: &Testbed, monitor: &str) -> Result<()
 async fn wait_for_dead_letter(testbed: &Testbed) -> Result<()> {
     poll_until("a notification of the retired channel is a dead letter", TIMEOUT, async || {
         let dead_letters: Value = testbed.client.get("dead-letters").await?;
-        let has_dead_letter = dead_letters["items"].as_array().is_some_and(|items| !items.is_empty());
+        let has_dead_letter =
+            dead_letters["items"].as_array().is_some_and(|items| !items.is_empty());
         Ok(if has_dead_letter {
             PollStatus::Ready(())
         } else {

@@ -116,9 +116,15 @@ async fn check_apply_workflow(cli: &CliRunner, resources_dir: &Path) -> Result<(
         MONITORS_YAML.split("---").nth(1).unwrap_or_default(),
     )?;
     let prune_output = cli.run_ok(&apply_with(&["--yes", "--prune"])).await?;
-    ensure!(prune_output.contains("- Monitor checkout") && !prune_output.contains("by-hand"), "{prune_output}");
+    ensure!(
+        prune_output.contains("- Monitor checkout") && !prune_output.contains("by-hand"),
+        "{prune_output}"
+    );
     let remaining_monitors = cli.run_json(&["monitors", "list"]).await?;
-    ensure!(remaining_monitors["items"].as_array().is_some_and(|items| items.len() == 2), "{remaining_monitors}");
+    ensure!(
+        remaining_monitors["items"].as_array().is_some_and(|items| items.len() == 2),
+        "{remaining_monitors}"
+    );
     std::fs::remove_dir_all(resources_dir)?;
     std::fs::create_dir(resources_dir)?;
     cli.expect_failure(&apply_with(&["--yes", "--prune"]), 5, &["must not be empty"]).await?;

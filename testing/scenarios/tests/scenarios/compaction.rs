@@ -49,7 +49,10 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
     let mut backlog = database.compaction_backlog().await?;
     // Continue until something has been compacted, which takes longer runs on a busy machine.
     while completed_kills < kills || backlog.0 >= kills * RESULTS_PER_KILL {
-        ensure!(completed_kills < kills + MAX_EXTRA_RUNS, "nothing was packed while processes were killed");
+        ensure!(
+            completed_kills < kills + MAX_EXTRA_RUNS,
+            "nothing was packed while processes were killed"
+        );
         testbed.control_plane.start().await?;
         // Sleep for a random time, so that each kill interrupts compaction at a different point.
         let extra_ms = u64::try_from(completed_kills - kills).map_or(0, |extra| 1_000 << extra);

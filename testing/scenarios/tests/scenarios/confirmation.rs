@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_cli::wait::{PollStatus, poll_until};
-use hyperverge_e2e::database::{RegionConfirmation, Database};
+use hyperverge_e2e::database::{Database, RegionConfirmation};
 use hyperverge_e2e::{Testbed, TestbedConfig};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -34,7 +34,8 @@ async fn wait_for_confirmations(
 ) -> Result<Vec<RegionConfirmation>> {
     poll_until("a burst is settled", TIMEOUT, async || {
         let requests = database.region_confirmations(monitor).await?;
-        let is_finished = !requests.is_empty() && requests.iter().all(|request| request.outcome.is_some());
+        let is_finished =
+            !requests.is_empty() && requests.iter().all(|request| request.outcome.is_some());
         Ok(if is_finished {
             PollStatus::Ready(requests)
         } else {
@@ -67,13 +68,22 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
     let mut confirmation_failures: BTreeMap<String, usize> = BTreeMap::new();
     for check in database.checks(monitor).await? {
         if check.failed && check.received_at <= down_at {
-            let counts =
-                if check.confirmation_id.is_nil() { &mut scheduled_failures } else { &mut confirmation_failures };
+            let counts = if check.confirmation_id.is_nil() {
+                &mut scheduled_failures
+            } else {
+                &mut confirmation_failures
+            };
             *counts.entry(check.region).or_default() += 1;
         }
     }
-    ensure!(scheduled_failures.values().all(|slots| *slots == 1), "slots decided: {scheduled_failures:?}");
-    ensure!(confirmation_failures.len() >= 2, "a quorum of two was confirmed: {confirmation_failures:?}, {scheduled_failures:?}");
+    ensure!(
+        scheduled_failures.values().all(|slots| *slots == 1),
+        "slots decided: {scheduled_failures:?}"
+    );
+    ensure!(
+        confirmation_failures.len() >= 2,
+        "a quorum of two was confirmed: {confirmation_failures:?}, {scheduled_failures:?}"
+    );
 
     let checks = database.checks(monitor).await?;
     for region in REGIONS {
@@ -82,7 +92,10 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
         let indices: Vec<_> =
             confirmations.map(|check| (check.confirmation_id, check.index, check.failed)).collect();
         let confirmation_id = requests[0].confirmation_id;
-        ensure!(indices == [(confirmation_id, 1, true), (confirmation_id, 2, true)], "{region}: {indices:?}");
+        ensure!(
+            indices == [(confirmation_id, 1, true), (confirmation_id, 2, true)],
+            "{region}: {indices:?}"
+        );
     }
     testbed.finish().await
 }

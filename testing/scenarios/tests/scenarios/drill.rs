@@ -48,7 +48,10 @@ async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
 
     consistency::wait_for_no_gaps(&database, REGIONS.len(), TIMEOUT).await?;
     let missed_slots = database.missed_slots().await?;
-    ensure!(missed_slots.is_empty(), "the agents ran all the time, yet slots were missed: {missed_slots:?}");
+    ensure!(
+        missed_slots.is_empty(),
+        "the agents ran all the time, yet slots were missed: {missed_slots:?}"
+    );
     consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
     consistency::verify_batch_numbers(&database).await?;
     drop(database);

@@ -84,8 +84,12 @@ pub(crate) async fn check_all(cli: &CliRunner, dir: &Path) -> Result<()> {
         let path = file.to_str().context("a path of text")?;
         let output = cli.run(&["diff", "-f", path, "--source", importer, "--take-over"]).await?;
         // Count updated monitors as well as new ones, because one of the names already exists.
-        let accepted_count = output.stdout.lines().filter(|line| line.contains(" Monitor ")).count();
-        ensure!(output.code == Some(7) && accepted_count == monitor_count, "{importer}: {output:?}");
+        let accepted_count =
+            output.stdout.lines().filter(|line| line.contains(" Monitor ")).count();
+        ensure!(
+            output.code == Some(7) && accepted_count == monitor_count,
+            "{importer}: {output:?}"
+        );
     }
     Ok(())
 }

@@ -169,9 +169,12 @@ async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Resu
 fn verify_notified(testbed: &Testbed, incident: &IncidentRow, webhooks: &[Webhook]) -> Result<()> {
     let notified_directly =
         testbed.notification_kinds(&incident.id.to_string())?.iter().any(|kinds| !kinds.is_empty());
-    let notified_id =
-        if notified_directly { incident.id } else { incident.lead_incident_id.unwrap_or(incident.id) }
-            .to_string();
+    let notified_id = if notified_directly {
+        incident.id
+    } else {
+        incident.lead_incident_id.unwrap_or(incident.id)
+    }
+    .to_string();
     let opening_included = webhooks.iter().any(|webhook| {
         webhook.incident_id() == notified_id && webhook.body["data"]["opening_included"] == true
     });

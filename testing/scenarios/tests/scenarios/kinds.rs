@@ -54,9 +54,11 @@ async fn each_monitor_kind_reports_verdict_and_details() -> Result<()> {
     ensure!(details["flow"]["passed"] == 4, "{details}");
     let times = details["flow"]["times"].as_str().context("no times")?;
     ensure!(times.starts_with("sign in ") && times.contains(", delete "), "{times}");
-    let stored_monitor = testbed.client.get::<Value>(&format!("monitors/{flow}")).await?.to_string();
+    let stored_monitor =
+        testbed.client.get::<Value>(&format!("monitors/{flow}")).await?.to_string();
     ensure!(
-        stored_monitor.contains("Bearer {{token}}") && !stored_monitor.contains(OWNER_CREDENTIALS.1),
+        stored_monitor.contains("Bearer {{token}}")
+            && !stored_monitor.contains(OWNER_CREDENTIALS.1),
         "{stored_monitor}"
     );
 

@@ -27,7 +27,11 @@ pub(crate) async fn wait_for_alerts(
         let emails = testbed.receiver()?.emails()?;
         let is_notified =
             !webhooks.is_empty() && emails.iter().any(|email| email.subject().contains("[DOWN]"));
-        Ok(if is_notified { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{emails:?}")) })
+        Ok(if is_notified {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(format!("{emails:?}"))
+        })
     })
     .await
 }

@@ -125,8 +125,13 @@ async fn wait_for_new_checks(testbed: &Testbed, monitors: &[(String, String)]) -
             let latest_results: Value =
                 testbed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
             // API timestamps have a fixed width, so they can be compared as strings.
-            let is_new = latest_results["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
-            Ok(if is_new { PollStatus::Ready(()) } else { PollStatus::Pending(latest_results.to_string()) })
+            let is_new =
+                latest_results["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
+            Ok(if is_new {
+                PollStatus::Ready(())
+            } else {
+                PollStatus::Pending(latest_results.to_string())
+            })
         })
         .await?;
     }

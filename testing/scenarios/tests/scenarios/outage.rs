@@ -40,8 +40,14 @@ async fn outage_is_detected_and_notified_once() -> Result<()> {
     let global_incident = testbed
         .wait_for_incident(&monitor, "it is global", TIMEOUT, |incident| incident.scope == "global")
         .await?;
-    ensure!(global_incident.id == local_incident.id, "it widened into another incident: {global_incident:?}");
-    ensure!(global_incident.verdict == "down" && global_incident.cause.as_deref() == Some("status"), "{global_incident:?}");
+    ensure!(
+        global_incident.id == local_incident.id,
+        "it widened into another incident: {global_incident:?}"
+    );
+    ensure!(
+        global_incident.verdict == "down" && global_incident.cause.as_deref() == Some("status"),
+        "{global_incident:?}"
+    );
     testbed.wait_for_notifications(&local_incident.id.to_string(), &["opened"], TIMEOUT).await?;
 
     testbed.target.set_mode(TargetMode::Healthy);
@@ -50,8 +56,13 @@ async fn outage_is_detected_and_notified_once() -> Result<()> {
             incident.state == "resolved"
         })
         .await?;
-    ensure!(resolved_incident.id == local_incident.id && resolved_incident.resolved_at.is_some(), "{resolved_incident:?}");
-    testbed.wait_for_notifications(&local_incident.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;
+    ensure!(
+        resolved_incident.id == local_incident.id && resolved_incident.resolved_at.is_some(),
+        "{resolved_incident:?}"
+    );
+    testbed
+        .wait_for_notifications(&local_incident.id.to_string(), &["opened", "resolved"], TIMEOUT)
+        .await?;
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
 
     // Give any extra notifications time to arrive.

@@ -157,12 +157,12 @@ pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTarg
     };
 
     // Alertmanager accepts either a token or a password, so choose by length to cover both.
-    let omitted_fields: &[&str] = if secret.len() < 50 { &["token"] } else { &["username", "password"] };
-    let fields = kind
-        .info()
-        .fields
-        .iter()
-        .filter(|(name, _)| kind != ChannelKind::Alertmanager || !omitted_fields.contains(name));
+    let omitted_fields: &[&str] =
+        if secret.len() < 50 { &["token"] } else { &["username", "password"] };
+    let fields =
+        kind.info().fields.iter().filter(|(name, _)| {
+            kind != ChannelKind::Alertmanager || !omitted_fields.contains(name)
+        });
     Value::Object(
         fields
             .map(|(name, field_type)| ((*name).to_owned(), field_value(name, *field_type)))

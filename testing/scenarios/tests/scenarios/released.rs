@@ -116,7 +116,8 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
         installation::check_format_3(&testbed, recording.agents_stopped_at.parse()?).await?;
     }
     if format >= 4 {
-        let token = recording.enrollment_token.as_ref().context("no enrolment token is recorded")?;
+        let token =
+            recording.enrollment_token.as_ref().context("no enrolment token is recorded")?;
         installation::check_format_4(&testbed, token).await?;
     }
 
@@ -233,7 +234,8 @@ async fn wait_for_spooled_results(
 ) -> Result<()> {
     let path = format!("monitors/{monitor}/results?limit=200&region={region}");
     // API timestamps have a fixed width, so they can be compared as strings.
-    let downtime = recording.control_plane_stopped_at.as_str()..recording.agents_stopped_at.as_str();
+    let downtime =
+        recording.control_plane_stopped_at.as_str()..recording.agents_stopped_at.as_str();
     poll_until(&format!("the spool of {region} is delivered"), TIMEOUT, async || {
         let results: Value = testbed.client.get(&path).await?;
         let due_times =

@@ -26,7 +26,8 @@ fn api_is_compatible_with_released_versions() -> Result<()> {
 fn released_commands_and_flags_still_exist() -> Result<()> {
     let released_cli = read_from_all_releases("command-line.txt")?;
     let current_cli = contract::describe_cli(Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?))?;
-    let removed_entries: Vec<_> = released_cli.lines().filter(|line| !current_cli.contains(*line)).collect();
+    let removed_entries: Vec<_> =
+        released_cli.lines().filter(|line| !current_cli.contains(*line)).collect();
     ensure!(removed_entries.is_empty(), "scripts rely on this:\n{}", removed_entries.join("\n"));
     Ok(())
 }
@@ -39,8 +40,11 @@ fn released_metrics_keep_their_names_kinds_and_labels() -> Result<()> {
     let output = Command::new(binary).arg("metrics").output().context("the table of metrics")?;
     let table = String::from_utf8(output.stdout)?;
     let current_metrics: BTreeSet<_> = table.lines().map(without_description).collect();
-    let removed_metrics: Vec<_> =
-        released_metrics.lines().map(without_description).filter(|row| !current_metrics.contains(row)).collect();
+    let removed_metrics: Vec<_> = released_metrics
+        .lines()
+        .map(without_description)
+        .filter(|row| !current_metrics.contains(row))
+        .collect();
     ensure!(removed_metrics.is_empty(), "dashboards rely on this:\n{}", removed_metrics.join("\n"));
     Ok(())
 }

@@ -104,7 +104,10 @@ fn verify_slots_stored(
     let series = Series { monitor, region: region.to_owned(), revision: 1 };
     let series_counts = stored_counts.get(&series).cloned().unwrap_or_default();
     for slot in *first..=*last {
-        ensure!(series_counts.get(&slot) == Some(&1), "{region} lost slot {slot} of {first}..{last}");
+        ensure!(
+            series_counts.get(&slot) == Some(&1),
+            "{region} lost slot {slot} of {first}..{last}"
+        );
     }
     Ok(slots.len())
 }

@@ -91,8 +91,9 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
 
     let mut checkpoint = Checkpoint::default();
     for run in 1..=runs {
-        checkpoint =
-            run_outage(&testbed, &monitors, &checkpoint).await.with_context(|| format!("run {run}"))?;
+        checkpoint = run_outage(&testbed, &monitors, &checkpoint)
+            .await
+            .with_context(|| format!("run {run}"))?;
     }
     ensure_both_replicas_ingested(&testbed).await?;
     print_line(&format!("{runs} outages of {MONITOR_COUNT} monitors: one group and one page each"));
@@ -105,8 +106,10 @@ async fn run_outage(
     checkpoint: &Checkpoint,
 ) -> Result<Checkpoint> {
     testbed.target.set_mode(TargetMode::BrokenForAll);
-    wait_for_incidents(testbed, monitors, checkpoint, "down", |incident| incident.verdict == "down")
-        .await?;
+    wait_for_incidents(testbed, monitors, checkpoint, "down", |incident| {
+        incident.verdict == "down"
+    })
+    .await?;
     wait_for_notifications(testbed, checkpoint, &["opened"]).await?;
 
     testbed.target.set_mode(TargetMode::Healthy);
@@ -114,10 +117,14 @@ async fn run_outage(
         incident.state == "resolved"
     })
     .await?;
-    let notified_incident_id = wait_for_notifications(testbed, checkpoint, &["opened", "resolved"]).await?;
+    let notified_incident_id =
+        wait_for_notifications(testbed, checkpoint, &["opened", "resolved"]).await?;
 
     let group = wait_for_resolved_group(testbed, checkpoint).await?;
-    ensure!(group.lead == notified_incident_id && group.paged, "told about {notified_incident_id}, of {group:?}");
+    ensure!(
+        group.lead == notified_incident_id && group.paged,
+        "told about {notified_incident_id}, of {group:?}"
+    );
     for incident in &incidents {
         let group_id = incident.group.as_ref().map(|group| group.id.as_str());
         ensure!(group_id == Some(group.id.as_str()), "{incident:?} is not of {group:?}");
@@ -157,8 +164,8 @@ async fn wait_for_incidents(
         }
 
         let matching_count = by_monitor.values().filter(|incident| predicate(incident)).count();
-        let is_complete =
-            matching_count == monitors.len() && monitors.iter().all(|id| by_monitor.contains_key(id));
+        let is_complete = matching_count == monitors.len()
+            && monitors.iter().all(|id| by_monitor.contains_key(id));
         Ok(if is_complete {
             PollStatus::Ready(by_monitor.into_values().collect())
         } else {
@@ -193,7 +200,8 @@ async fn wait_for_notifications(
             );
         }
 
-        let incident_ids: BTreeSet<&str> = webhooks.iter().map(|webhook| webhook.incident_id()).collect();
+        let incident_ids: BTreeSet<&str> =
+            webhooks.iter().map(|webhook| webhook.incident_id()).collect();
         ensure!(incident_ids.len() <= 1, "one outage was told through {incident_ids:?}");
         let is_complete = webhook_kinds.len() == kinds.len() && email_kinds.len() == kinds.len();
         Ok(match incident_ids.first() {

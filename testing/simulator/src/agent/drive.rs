@@ -150,7 +150,8 @@ impl Process {
         while let Some(effect) = self.schedule.poll_effect() {
             match effect {
                 Effect::Start(due_check) => {
-                    let started_us = self.clock.to_control_plane_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
+                    let started_us =
+                        self.clock.to_control_plane_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
                     let check = Check {
                         monitor: due_check.check,
                         revision: due_check.revision,
@@ -164,7 +165,9 @@ impl Process {
                 }
                 // Only report missed checks once the clock is synchronised, because the control
                 // plane can't interpret times relative to the agent's boot.
-                Effect::Missed(missed) if is_clock_synced => self.batcher.handle_missed(missed, boot_ms),
+                Effect::Missed(missed) if is_clock_synced => {
+                    self.batcher.handle_missed(missed, boot_ms)
+                }
                 Effect::Missed(_) => {}
             }
         }
@@ -177,7 +180,8 @@ impl Process {
         }
 
         let is_clock_synced = self.clock.is_synced();
-        let complete_through = self.schedule.complete_through(clocks.control_ms).filter(|_| is_clock_synced);
+        let complete_through =
+            self.schedule.complete_through(clocks.control_ms).filter(|_| is_clock_synced);
         let context = SealContext {
             boot_id: host.boot.id,
             assignments_version: self.assignments_version,
@@ -200,7 +204,9 @@ impl Process {
                 None => dropped_batch = true,
             }
         }
-        requeued_ranges.into_iter().for_each(|missed| self.batcher.handle_missed(missed, clocks.boot_ms));
+        requeued_ranges
+            .into_iter()
+            .for_each(|missed| self.batcher.handle_missed(missed, clocks.boot_ms));
     }
 
     fn persist_clock_offset(&mut self, host: &mut HostContext<'_>) {
@@ -216,7 +222,8 @@ impl Process {
             match effect {
                 Asked::SendHello { boot_ms } => {
                     let assignments_version = self.assignments_version;
-                    host.actions.push(Action::Send(UplinkMessage::Hello { boot_ms, assignments_version }));
+                    host.actions
+                        .push(Action::Send(UplinkMessage::Hello { boot_ms, assignments_version }));
                 }
                 Asked::SendHeartbeat { boot_ms } => {
                     host.actions.push(Action::Send(UplinkMessage::Heartbeat { boot_ms }));
@@ -268,7 +275,9 @@ impl Process {
             DownlinkMessage::BatchAcknowledged(acknowledged) => {
                 self.session.handle_acknowledged(acknowledged)
             }
-            DownlinkMessage::Rejected(rejection) => self.session.handle_rejection(rejection, boot_ms),
+            DownlinkMessage::Rejected(rejection) => {
+                self.session.handle_rejection(rejection, boot_ms)
+            }
             DownlinkMessage::AssignmentSet(set) => {
                 if set.version > self.assignments_version {
                     host.disk.assignments = Some(set.clone());
@@ -344,7 +353,12 @@ impl Process {
             .collect();
 
         let issued_at = if is_clock_synced { set.issued_at } else { i64::MIN };
-        self.schedule.set_assignments(assigned_monitors, issued_at, clocks.boot_ms + ASSIGNMENTS_LIFETIME_MS, clocks);
+        self.schedule.set_assignments(
+            assigned_monitors,
+            issued_at,
+            clocks.boot_ms + ASSIGNMENTS_LIFETIME_MS,
+            clocks,
+        );
         self.drain_schedule_effects(host);
     }
 }

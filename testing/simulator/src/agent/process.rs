@@ -67,7 +67,10 @@ impl Process {
     /// Returns the virtual time of the process's next wakeup.
     pub(super) fn next_wake(&self, boot: Boot, now: i64) -> i64 {
         let clocks = self.now(boot, now);
-        let check_delay = self.schedule.next_wakeup().map_or(i64::MAX, |check_delay| check_delay - clocks.control_ms);
+        let check_delay = self
+            .schedule
+            .next_wakeup()
+            .map_or(i64::MAX, |check_delay| check_delay - clocks.control_ms);
         let seal_delay = self.batcher.next_seal_ms().saturating_sub(clocks.boot_ms);
         let session_delay =
             self.session.next_wakeup(clocks.boot_ms).map_or(i64::MAX, |wake| wake - clocks.boot_ms);

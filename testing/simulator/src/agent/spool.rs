@@ -16,7 +16,8 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 /// The production agent's default spool limits.
-const SPOOL_LIMITS: SpoolLimits = SpoolLimits { max_bytes: 256 << 20, max_age_ms: 7 * 24 * 3_600_000 };
+const SPOOL_LIMITS: SpoolLimits =
+    SpoolLimits { max_bytes: 256 << 20, max_age_ms: 7 * 24 * 3_600_000 };
 /// Number of batches in each segment file.
 const BATCHES_PER_SEGMENT: u64 = 64;
 
@@ -81,7 +82,9 @@ impl Disk {
             return (None, missed_ranges);
         }
 
-        let lane = self.spool.choose_lane(context.is_session_established, draft.complete_through_ms.is_some());
+        let lane = self
+            .spool
+            .choose_lane(context.is_session_established, draft.complete_through_ms.is_some());
         let number = self.spool.next_number(lane);
         let complete_through = draft.complete_through_ms;
         let batch = ResultBatch {
@@ -107,7 +110,8 @@ impl Disk {
     /// separately because the batch itself may omit it while other batches are pending.
     fn store_batch(
         &mut self,
-        lane: Lane, number: u64,
+        lane: Lane,
+        number: u64,
         batch: Arc<ResultBatch>,
         bytes: u64,
         complete_through_ms: Option<i64>,

@@ -15,7 +15,7 @@ pub struct MissedGoal {
     pub description: &'static str,
     /// Number of alerts involved, or 0 if the alert was missing.
     #[serde(rename = "pages")]
-pub alert_count: u64,
+    pub alert_count: u64,
 }
 
 /// Returns the goals that HyperVerge missed in one case. HyperVerge's score must be first in
@@ -36,5 +36,7 @@ pub(super) fn missed_goals(
     ];
     let kind = case.kind.name();
     let missed = goal_checks.into_iter().filter(|(missed, _, _)| *missed);
-    missed.map(|(_, description, alert_count)| MissedGoal { number, kind, description, alert_count }).collect()
+    missed
+        .map(|(_, description, alert_count)| MissedGoal { number, kind, description, alert_count })
+        .collect()
 }

@@ -52,14 +52,14 @@ pub struct Comparison {
     pub confirmation_probes: u64,
     /// Results for each alerting system when it runs its own probes, with HyperVerge first.
     #[serde(rename = "standings")]
-pub rule_summaries: Vec<RuleSummary>,
+    pub rule_summaries: Vec<RuleSummary>,
     /// Results for the other alerting systems when they are given HyperVerge's check results,
     /// including confirmation checks.
     #[serde(rename = "shown")]
     pub shared_probe_summaries: Vec<RuleSummary>,
     /// The cases in which HyperVerge missed a goal.
     #[serde(rename = "misses")]
-pub missed_goals: Vec<MissedGoal>,
+    pub missed_goals: Vec<MissedGoal>,
 }
 
 impl Comparison {
@@ -176,7 +176,8 @@ fn summarise_rules(
     cases: &[ScoredCase],
     select_scores: impl Fn(&ScoredCase) -> &Vec<RuleScore>,
 ) -> Vec<RuleSummary> {
-    let empty_summaries = cases.first().map(|case| select_scores(case).iter().map(RuleSummary::new));
+    let empty_summaries =
+        cases.first().map(|case| select_scores(case).iter().map(RuleSummary::new));
     let mut summaries: Vec<RuleSummary> = empty_summaries.into_iter().flatten().collect();
 
     let complete_campaigns = cases.len() as u64 / CAMPAIGN_SIZE;

@@ -214,7 +214,10 @@ mod tests {
             (1, 0)
         );
         assert_eq!(
-            (score_one(stale_alert.clone()).correct_alerts, score_one(stale_alert.clone()).false_alerts),
+            (
+                score_one(stale_alert.clone()).correct_alerts,
+                score_one(stale_alert.clone()).false_alerts
+            ),
             (0, 1)
         );
         assert!(!score_one(stale_alert).is_detected());
@@ -234,6 +237,10 @@ mod tests {
         assert_eq!((result.correct_alerts, result.false_alerts, result.delay), (2, 0, None));
         assert!(result.is_late() && !result.is_detected());
         let timely_score = score(&[alert(21_000, &[1]), late_alert], &long_fault);
-        assert_eq!((timely_score.correct_alerts, timely_score.delay), (2, Some(6_000)), "told again, but found");
+        assert_eq!(
+            (timely_score.correct_alerts, timely_score.delay),
+            (2, Some(6_000)),
+            "told again, but found"
+        );
     }
 }

@@ -75,7 +75,7 @@ pub struct Tally {
     pub correct_alerts: u64,
     /// Total number of notifications of any kind, across all faults.
     #[serde(rename = "notices")]
-pub notification_count: u64,
+    pub notification_count: u64,
     /// Number of notifications that are warnings about monitors not confirmed down by a quorum.
     pub warnings: u64,
     /// Sorted delays from the start of a fault to its alert, in milliseconds, excluding the group
@@ -85,7 +85,7 @@ pub notification_count: u64,
     #[serde(skip)]
     pub group_waits: Vec<i64>,
     #[serde(rename = "punctuality")]
-pub timeliness: Timeliness,
+    pub timeliness: Timeliness,
     pub delay_median_ms: Option<i64>,
     pub delay_p95_ms: Option<i64>,
     pub wait_median_ms: Option<i64>,

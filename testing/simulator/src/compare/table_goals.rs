@@ -154,7 +154,10 @@ fn write_missed_goals(text: &mut String, misses: &[MissedGoal]) -> Result {
         let ellipsis = if misses.len() > MAX_LISTED_FAULTS { ", …" } else { "" };
         let faults = misses.len();
         let fault_numbers = fault_numbers.join(", ");
-        writeln!(text, "| {kind} | {problem} | {faults} | {alert_count} | {fault_numbers}{ellipsis} |")?;
+        writeln!(
+            text,
+            "| {kind} | {problem} | {faults} | {alert_count} | {fault_numbers}{ellipsis} |"
+        )?;
     }
     Ok(())
 }

@@ -113,13 +113,18 @@ fn competing_alert_rules_count_only_check_results_they_evaluate() {
     let number = 0;
     let case = Case::generate(1, number).unwrap();
     let (world, baseline, competitor_runs) = run_hyperverge(&case);
-    let results_used = |name: &str| competitor_runs.iter().find(|rule| rule.name == name).unwrap().probes;
+    let results_used =
+        |name: &str| competitor_runs.iter().find(|rule| rule.name == name).unwrap().probes;
     let regions = world.topology.regions.len() as u64;
 
     assert_eq!(results_used("Uptime Kuma"), results_used("Gatus"));
     let estimated_total = results_used("Uptime Kuma") * regions;
     assert!(estimated_total > baseline.probes * 8 / 10, "{estimated_total} of {}", baseline.probes);
-    assert!(estimated_total < baseline.probes * 12 / 10, "{estimated_total} of {}", baseline.probes);
+    assert!(
+        estimated_total < baseline.probes * 12 / 10,
+        "{estimated_total} of {}",
+        baseline.probes
+    );
     assert!(results_used("openstatus") > baseline.probes * 9 / 10);
     assert!(results_used("openstatus") <= baseline.probes);
     assert!(competitor_runs.iter().all(|rule| rule.observation_source.is_some()));
@@ -259,8 +264,14 @@ fn expected_alert_depends_on_fault_duration_and_scope() {
         "as long as the interval and two checks"
     );
     assert_eq!(label_for_refused_connections("for = \"3s\"").expectation, Forbidden);
-    assert_eq!(label_for_refused_connections("for = \"5m\"\nregions = [\"a\"]").expectation, Forbidden);
-    assert_eq!(label_for_refused_connections("for = \"5m\"\nregions = [\"a\", \"b\"]").expectation, Required);
+    assert_eq!(
+        label_for_refused_connections("for = \"5m\"\nregions = [\"a\"]").expectation,
+        Forbidden
+    );
+    assert_eq!(
+        label_for_refused_connections("for = \"5m\"\nregions = [\"a\", \"b\"]").expectation,
+        Required
+    );
     assert_eq!(label_for_refused_connections("for = \"5m\"\nshare = 0.05").expectation, Forbidden);
     assert_eq!(label_for_refused_connections("for = \"5m\"\nshare = 0.5").expectation, Optional);
     assert_eq!(label_for_refused_connections("for = \"5m\"\nshare = 0.8").expectation, Required);

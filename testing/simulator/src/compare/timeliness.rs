@@ -11,7 +11,7 @@ use serde::Serialize;
 pub struct DelayStats {
     /// Number of alerts that have a target delay.
     #[serde(rename = "pages")]
-pub alert_count: usize,
+    pub alert_count: usize,
     /// Number of alerts that met their target.
     #[serde(rename = "within")]
     pub within_target: usize,
@@ -50,13 +50,14 @@ pub struct Timeliness {
     pub fast_failures: DelayStats,
     /// Faults in which checks fail after a timeout or a slow response.
     #[serde(rename = "hanging")]
-pub slow_failures: DelayStats,
+    pub slow_failures: DelayStats,
 }
 
 impl Timeliness {
     pub(super) fn add(&mut self, label: &Label, score: &Score) {
         let Some(delay) = score.delay else { return };
-        let stats = if label.fails_immediately { &mut self.fast_failures } else { &mut self.slow_failures };
+        let stats =
+            if label.fails_immediately { &mut self.fast_failures } else { &mut self.slow_failures };
         stats.add(delay, label);
     }
 

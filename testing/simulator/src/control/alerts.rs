@@ -19,8 +19,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// notification delay in milliseconds.
 pub(super) fn reconcile(
     db: &mut Database,
-    topology: &Topology, recipients: &RecipientResolver,
-    incidents: BTreeSet<IncidentId>, delays: &BTreeMap<IncidentId, i64>,
+    topology: &Topology,
+    recipients: &RecipientResolver,
+    incidents: BTreeSet<IncidentId>,
+    delays: &BTreeMap<IncidentId, i64>,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
@@ -46,7 +48,10 @@ pub(super) fn reconcile(
 
     let scheduled_ids: Vec<_> = incidents.iter().filter(|id| db.alert_marks.contains(id)).collect();
     scheduled_ids.into_iter().for_each(|id| db.alert_marks.remove(id));
-    changes.next_reconcile_at.into_iter().for_each(|(id, at)| db.alert_marks.put(uuid_to_number(id), at));
+    changes
+        .next_reconcile_at
+        .into_iter()
+        .for_each(|(id, at)| db.alert_marks.put(uuid_to_number(id), at));
 
     let mut messages_by_event: BTreeMap<_, Vec<AlertMessage>> = BTreeMap::new();
     for message in changes.messages {
@@ -77,8 +82,10 @@ fn with_related_incidents(db: &Database, mut ids: BTreeSet<IncidentId>) -> BTree
         .iter()
         .filter(|(_, row)| !row.is_ended)
         .map(|((id, _), row)| (*id, row.key.lead));
-    let links: Vec<_> =
-        group_links.chain(alert_links).map(|(id, leader_id)| [id, uuid_to_number(leader_id)]).collect();
+    let links: Vec<_> = group_links
+        .chain(alert_links)
+        .map(|(id, leader_id)| [id, uuid_to_number(leader_id)])
+        .collect();
 
     loop {
         let count = ids.len();
@@ -109,7 +116,9 @@ fn load_snapshot(
             )
         };
         snapshot.paging.monitors.extend(paging::incident_monitor(row).map(load_facts));
-        snapshot.sent_alerts.extend(db.sent_alerts.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
+        snapshot
+            .sent_alerts
+            .extend(db.sent_alerts.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
         snapshot.pending_incidents.extend(
             db.pending_notifications_for(id).next().map(|_| number_to_uuid::<ids::IncidentId>(id)),
         );

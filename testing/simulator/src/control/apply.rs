@@ -17,12 +17,12 @@ pub(super) fn apply(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> BTreeMap<IncidentId, i64> {
-    let announcement_keys = changes
-        .plan
-        .announcements
-        .iter()
-        .map(|announcement| (uuid_to_number(announcement.incident_id), announcement.event_number));
-    let delays = announcement_keys.filter_map(|key| Some((key.0, db.intents.get(&key)?.delay_ms))).collect();
+    let announcement_keys =
+        changes.plan.announcements.iter().map(|announcement| {
+            (uuid_to_number(announcement.incident_id), announcement.event_number)
+        });
+    let delays =
+        announcement_keys.filter_map(|key| Some((key.0, db.intents.get(&key)?.delay_ms))).collect();
 
     for incident in &changes.removed_from_group {
         update_incident(db, uuid_to_number(*incident), |row| row.group = None);
@@ -125,7 +125,8 @@ fn emit_group_joins(
     events: &mut Vec<ControlEvent>,
 ) {
     use hyperverge_control_core::paging::GroupRef;
-    let suppressed_members: Vec<_> = plan.new_groups.iter().flat_map(|new_group| new_group.dependant_memberships()).collect();
+    let suppressed_members: Vec<_> =
+        plan.new_groups.iter().flat_map(|new_group| new_group.dependant_memberships()).collect();
     for join in suppressed_members.iter().chain(&plan.joins) {
         let group = match join.group {
             GroupRef::Existing(id) => Some(id),

@@ -17,7 +17,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub(super) fn update_monitor(
     db: &mut Database,
     topology: &Topology,
-    monitor: MonitorIndex, new_spec: Option<&MonitorSpec>,
+    monitor: MonitorIndex,
+    new_spec: Option<&MonitorSpec>,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
@@ -52,7 +53,8 @@ pub(super) fn update_monitor(
 fn reset_monitor(
     db: &mut Database,
     topology: &Topology,
-    monitor: MonitorIndex, close_reason: IncidentCloseReason,
+    monitor: MonitorIndex,
+    close_reason: IncidentCloseReason,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
@@ -93,7 +95,9 @@ fn reset_monitor(
 
     let subject = (SubjectKind::Monitor, monitor);
     while let Some((incident, open_incident)) = lock_open_incident(db, subject) {
-        let Some(change) = end_incident(&spec.name, &spec.labels, &open_incident, close_reason, now) else {
+        let Some(change) =
+            end_incident(&spec.name, &spec.labels, &open_incident, close_reason, now)
+        else {
             break;
         };
         store_change(db, subject, Some(incident), (change, recovered_at.take()), events, now);

@@ -105,7 +105,9 @@ fn load_budget(
     let recent_requests = recent_rows.map(|(_, row)| {
         let host = topology.monitors[row.monitor].spec.connection_host();
         (
-            row.origin_agent.map_or(RECHECK_ORIGIN, |agent| &topology.agents[agent].name).to_owned(),
+            row.origin_agent
+                .map_or(RECHECK_ORIGIN, |agent| &topology.agents[agent].name)
+                .to_owned(),
             host,
             1,
         )
@@ -152,8 +154,11 @@ fn load_targets(
 
 /// Marks the monitor's latest request for confirmation checks as finished.
 pub(super) fn finish_latest_confirmation(db: &mut Database, monitor: MonitorIndex, now: Timestamp) {
-    let mut recent_rows =
-        db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - MAX_CONFIRMATION_AGE);
+    let mut recent_rows = db
+        .confirmations
+        .iter()
+        .rev()
+        .take_while(|(_, row)| row.requested_at > now - MAX_CONFIRMATION_AGE);
     let latest_id = recent_rows.find(|(_, row)| row.monitor == monitor).map(|(id, _)| *id);
     drop(recent_rows);
     latest_id.into_iter().for_each(|id| mark_finished(db, id));
@@ -199,8 +204,11 @@ pub(super) fn pending_requests(
     now: Timestamp,
 ) -> Vec<(u64, ConfirmationRound)> {
     let region = topology.agents[agent].region;
-    let recent_rows =
-        db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - MAX_CONFIRMATION_AGE);
+    let recent_rows = db
+        .confirmations
+        .iter()
+        .rev()
+        .take_while(|(_, row)| row.requested_at > now - MAX_CONFIRMATION_AGE);
     let requests = recent_rows.filter(|(_, confirmation)| is_active(confirmation, now)).filter_map(
         |(id, confirmation)| {
             let order = db.orders.get(&(*id, region))?;
@@ -220,7 +228,11 @@ fn is_active(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
     !confirmation.is_finished && confirmation.expires_at > now
 }
 
-fn build_request(topology: &Topology, id: u64, confirmation: &ConfirmationRow) -> ConfirmationRound {
+fn build_request(
+    topology: &Topology,
+    id: u64,
+    confirmation: &ConfirmationRow,
+) -> ConfirmationRound {
     ConfirmationRound {
         id: Uuid::from_u128(u128::from(id)),
         monitor: topology.monitors[confirmation.monitor].id.as_uuid(),

@@ -6,7 +6,9 @@ use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::ControlEvent;
 use super::{alerts, apply, paging, trust};
 use crate::world::topology::Topology;
-use hyperverge_control_core::paging::{DecisionContext, MAX_NOTIFICATION_DELAY, changes_from_plan, plan};
+use hyperverge_control_core::paging::{
+    DecisionContext, MAX_NOTIFICATION_DELAY, changes_from_plan, plan,
+};
 use hyperverge_control_core::time::Timestamp;
 
 /// Returns `true` if a notification is due or a group is ready to be resolved.

@@ -113,7 +113,8 @@ pub(super) fn load_monitor(
 fn load_region(
     db: &Database,
     topology: &Topology,
-    monitor: MonitorIndex, region: RegionIndex,
+    monitor: MonitorIndex,
+    region: RegionIndex,
     vote_exclusion: Option<VoteExclusion>,
 ) -> MonitorRegion {
     let revision = topology.monitors[monitor].revision;

@@ -85,7 +85,13 @@ pub(super) fn update_liveness(
             now,
         );
         // Don't replace an incident that the region already has because of faulty agents.
-        apply_condition(db, subject, |open_incident| open_incident.is_none().then_some(offline_condition), events, now);
+        apply_condition(
+            db,
+            subject,
+            |open_incident| open_incident.is_none().then_some(offline_condition),
+            events,
+            now,
+        );
     }
     for region in &plan.recovered_regions {
         let Some(index) = topology.region_by_id.get(region).copied() else { continue };
@@ -103,7 +109,8 @@ pub(super) fn update_liveness(
 fn update_long_offline_incidents(
     db: &mut Database,
     topology: &Topology,
-    input: &liveness::Input, plan: &liveness::Plan,
+    input: &liveness::Input,
+    plan: &liveness::Plan,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
@@ -111,8 +118,9 @@ fn update_long_offline_incidents(
         plan.escalated_regions.iter().filter_map(|id| topology.region_by_id.get(id).copied())
     {
         let name = &topology.regions[region].name;
-        let offline_condition =
-            |open_incident: Option<&OpenIncident>| Some(fleet::region_still_offline(name, open_incident?, now));
+        let offline_condition = |open_incident: Option<&OpenIncident>| {
+            Some(fleet::region_still_offline(name, open_incident?, now))
+        };
         apply_condition(db, (SubjectKind::Region, region), offline_condition, events, now);
     }
 
@@ -262,9 +270,13 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
     for end in &plan.to_end {
         let Some(key) = assignment_key(topology, end.monitor_id, end.region_id) else { continue };
         let Some(row) = db.assignments.lock(&key).cloned() else { continue };
-        let ended_assignment = AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
-        let mut history =
-            db.assignment_history.get(&(ended_assignment.agent, key.0)).cloned().unwrap_or_default();
+        let ended_assignment =
+            AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
+        let mut history = db
+            .assignment_history
+            .get(&(ended_assignment.agent, key.0))
+            .cloned()
+            .unwrap_or_default();
         if let Some(span) = history.iter_mut().find(|span| span.last_slot.is_none()) {
             span.clone_from(&ended_assignment);
         }
@@ -274,7 +286,9 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
     }
 
     for new_assignment in &plan.to_start {
-        let Some(key) = assignment_key(topology, new_assignment.monitor_id, new_assignment.region_id) else {
+        let Some(key) =
+            assignment_key(topology, new_assignment.monitor_id, new_assignment.region_id)
+        else {
             continue;
         };
         db.assignments.lock(&key);
@@ -331,6 +345,11 @@ fn issue_assignment_set(db: &mut Database, agent: AgentIndex, now: Timestamp) {
     let content_version = unchanged_set.map_or(version, |last| last.content_version);
     db.assignment_sets.put(
         agent,
-        Arc::new(AgentAssignments { version, content_version, issued_at: now.as_millis(), assignments }),
+        Arc::new(AgentAssignments {
+            version,
+            content_version,
+            issued_at: now.as_millis(),
+            assignments,
+        }),
     );
 }

@@ -58,8 +58,10 @@ pub(super) fn find_subject(topology: &Topology, kind: SubjectKind, id: &str) -> 
 pub(super) fn platform_incidents(
     db: &Database,
 ) -> impl Iterator<Item = (Subject, Option<&String>)> {
-    let open_incidents = db.open_incidents.iter().filter(|((kind, _), _)| *kind != SubjectKind::Monitor);
-    open_incidents.map(|(subject, id)| (*subject, db.incidents.get(id).and_then(|row| row.cause.as_ref())))
+    let open_incidents =
+        db.open_incidents.iter().filter(|((kind, _), _)| *kind != SubjectKind::Monitor);
+    open_incidents
+        .map(|(subject, id)| (*subject, db.incidents.get(id).and_then(|row| row.cause.as_ref())))
 }
 
 /// Locks and returns the subject's open incident, with the state needed to update it.
@@ -70,10 +72,12 @@ pub(super) fn lock_open_incident(
     let id = *db.open_incidents.lock(&subject)?;
     let row = db.incidents.lock(&id)?.clone();
     let mut pending_notifications = db.pending_notifications_for(id).map(|(_, intent)| intent);
-    let opening_notification =
-        pending_notifications.find(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
-    let phase =
-        OutagePhase::new(row.paged, opening_notification.map(|intent| intent.suppression_reason.is_some()));
+    let opening_notification = pending_notifications
+        .find(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
+    let phase = OutagePhase::new(
+        row.paged,
+        opening_notification.map(|intent| intent.suppression_reason.is_some()),
+    );
 
     let open_incident = OpenIncident {
         verdict: row.verdict,
@@ -124,7 +128,8 @@ pub(super) fn store_change(
         db.suspended_warnings.put(subject, warning);
     }
     let incident = incident.filter(|_| change.kind() != EventKind::Opened);
-    let existing_incident = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
+    let existing_incident =
+        incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
     let (id, mut row) = existing_incident.unwrap_or_else(|| {
         db.next_incident += 1;
         (db.next_incident, IncidentRow::new(subject, &change, now))

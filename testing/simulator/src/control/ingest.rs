@@ -131,7 +131,10 @@ fn advance_watermark(
     max_watermark: Timestamp,
 ) {
     let watermark = watermark.min(max_watermark);
-    if db.complete_through.get(&agent).is_none_or(|stored| *stored < watermark || *stored > max_watermark)
+    if db
+        .complete_through
+        .get(&agent)
+        .is_none_or(|stored| *stored < watermark || *stored > max_watermark)
     {
         db.complete_through.put(agent, watermark);
     }

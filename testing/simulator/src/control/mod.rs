@@ -127,7 +127,8 @@ impl ControlPlane {
         changes::update_monitor(
             &mut self.db,
             topology,
-            monitor, spec,
+            monitor,
+            spec,
             &mut events,
             Timestamp::from_millis(clock),
         );

@@ -210,7 +210,10 @@ fn last_outage(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
         is_down |= row.resolved_at.is_none() && row.verdict == Verdict::Down;
         resolved_at = resolved_at.max(row.resolved_at);
     }
-    Some(LastOutage { is_ongoing: is_down, resolved_at: if has_open_incident { None } else { resolved_at } })
+    Some(LastOutage {
+        is_ongoing: is_down,
+        resolved_at: if has_open_incident { None } else { resolved_at },
+    })
 }
 
 /// Counts the monitors that share each possible common cause of the candidate incidents.
@@ -230,7 +233,10 @@ pub(super) fn count_monitors_by_cause(
     let regions = monitors().map(|(index, monitor)| {
         let regions = monitor.regions.iter();
         let assigned_regions = regions.filter(|region| db.assignments.contains(&(index, **region)));
-        (monitor.id, assigned_regions.map(|region| topology.regions[*region].name.clone()).collect())
+        (
+            monitor.id,
+            assigned_regions.map(|region| topology.regions[*region].name.clone()).collect(),
+        )
     });
     let population = MonitorPopulation {
         sample_weight: None,

@@ -73,7 +73,11 @@ impl Replica {
 
     pub(super) fn record_liveness_run(&mut self, now: i64) {
         let since = match self.listening_period {
-            Some((since, last_run_at)) if now - last_run_at <= MAX_LIVENESS_GAP_MS && now >= last_run_at => since,
+            Some((since, last_run_at))
+                if now - last_run_at <= MAX_LIVENESS_GAP_MS && now >= last_run_at =>
+            {
+                since
+            }
             _ => now,
         };
         self.listening_period = Some((since, now));

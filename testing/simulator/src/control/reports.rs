@@ -28,7 +28,9 @@ impl PendingReports {
     /// Queues a report for evaluation. `report` is `None` if the result has no reliable timestamp.
     pub(super) fn add(
         &mut self,
-        monitor: MonitorIndex, region: RegionIndex, revision: i64,
+        monitor: MonitorIndex,
+        region: RegionIndex,
+        revision: i64,
         agent: AgentIndex,
         report: Option<SlotReport>,
     ) {
@@ -47,7 +49,10 @@ impl PendingReports {
                 continue;
             }
             let monitor = key.1;
-            let current_revision = db.assignments.get(&(monitor, region)).map(|current_revision| current_revision.revision);
+            let current_revision = db
+                .assignments
+                .get(&(monitor, region))
+                .map(|current_revision| current_revision.revision);
             if let Some((revision, latest)) = db.latest_checks.get(&(monitor, region))
                 && current_revision == Some(*revision)
             {

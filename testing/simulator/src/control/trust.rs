@@ -87,7 +87,9 @@ pub(super) fn update_agent_trust(
         apply_condition(
             db,
             subject,
-            |open_incident| Some(changes.closing_condition((*kind, id), &name, open_incident?, now)),
+            |open_incident| {
+                Some(changes.closing_condition((*kind, id), &name, open_incident?, now))
+            },
             events,
             now,
         );

@@ -213,8 +213,11 @@ fn randomise_parameters(fault: &mut Fault, random: &mut Random) {
                 if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
             let forward_step = random_span(1_000, 3_600_000);
             let backward_step = random_span(1_000, max_backward_ms);
-            fault.clock_offset =
-                Some(if random.chance(0.5) { forward_step.to_string() } else { format!("-{backward_step}") });
+            fault.clock_offset = Some(if random.chance(0.5) {
+                forward_step.to_string()
+            } else {
+                format!("-{backward_step}")
+            });
         }
         FaultKind::AgentCrash => fault.reboot = random.chance(0.3),
         _ => {}

@@ -48,7 +48,12 @@ impl GuaranteeChecker {
     }
 
     /// Records a verdict change.
-    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, new_verdict: Verdict, now: i64) {
+    pub(super) fn on_verdict_changed(
+        &mut self,
+        monitor: MonitorIndex,
+        new_verdict: Verdict,
+        now: i64,
+    ) {
         let down_since = &mut self.timers[monitor].down_since;
         *down_since = (new_verdict == Verdict::Down).then(|| down_since.unwrap_or(now));
     }
@@ -97,10 +102,10 @@ impl GuaranteeChecker {
                 ctx.now - previous < MIN_GROUP_UPDATE_INTERVAL.as_millis() - DECISION_LAG_MS
             });
             // An update that announces more failing monitors is not a repeat.
-            let recent_alert_at =
-                recent_alert_at.filter(|_| notice.kind == NoticeKind::Opened || announced_incidents.is_empty());
-            if let Some(previous) =
-                recent_alert_at.filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous))
+            let recent_alert_at = recent_alert_at
+                .filter(|_| notice.kind == NoticeKind::Opened || announced_incidents.is_empty());
+            if let Some(previous) = recent_alert_at
+                .filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous))
             {
                 let channel = &ctx.topology.channels[*channel];
                 let elapsed = ctx.now - previous;

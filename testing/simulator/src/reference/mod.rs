@@ -154,7 +154,13 @@ impl ReferenceModel {
                 violations.extend(self.results.on_result_stored(ctx, result));
                 self.observations.record_result(ctx, result);
             }
-            ControlEvent::BatchCommitted { agent, lane, number, rejected: rejected_count, outdated } => {
+            ControlEvent::BatchCommitted {
+                agent,
+                lane,
+                number,
+                rejected: rejected_count,
+                outdated,
+            } => {
                 let batch = (*agent, *lane, *number);
                 let rejected = (*rejected_count, *outdated);
                 violations.extend(self.results.on_batch_committed(
@@ -179,7 +185,9 @@ impl ReferenceModel {
                             violations.extend(self.check_current_quorum(ctx, *monitor));
                         }
                     }
-                    Verdict::Up => violations.extend(self.missing_data.check_up_verdict(ctx, *monitor)),
+                    Verdict::Up => {
+                        violations.extend(self.missing_data.check_up_verdict(ctx, *monitor))
+                    }
                     Verdict::Degraded | Verdict::Unknown => {}
                 }
             }

@@ -63,7 +63,12 @@ pub(super) struct NoticeChecker {
 
 impl NoticeChecker {
     /// Records a verdict change.
-    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, new_verdict: Verdict, now: i64) {
+    pub(super) fn on_verdict_changed(
+        &mut self,
+        monitor: MonitorIndex,
+        new_verdict: Verdict,
+        now: i64,
+    ) {
         if matches!(new_verdict, Verdict::Up | Verdict::Degraded) {
             self.recovered_since_alert.insert(monitor);
         }
@@ -101,12 +106,12 @@ impl NoticeChecker {
                 }
 
                 let open_ids = self.open_incidents.entry(subject).or_default();
-                let conflicting_id = open_ids
-                    .last()
-                    .copied()
-                    .filter(|other| open_ids.len() > 1 || !is_outage_during_warning(ctx, *other, id));
+                let conflicting_id = open_ids.last().copied().filter(|other| {
+                    open_ids.len() > 1 || !is_outage_during_warning(ctx, *other, id)
+                });
                 open_ids.push(id);
-                conflicting_id.map(|other| format!("{} has two open incidents, #{other} and #{id}", name()))
+                conflicting_id
+                    .map(|other| format!("{} has two open incidents, #{other} and #{id}", name()))
             }
             EventKind::Resolved => {
                 let latest_open_id = self.open_incidents.get_mut(&subject).and_then(Vec::pop);
@@ -189,8 +194,10 @@ impl NoticeChecker {
         let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
         // Only the group's primary incident is marked as announced here, because the other members
         // were marked when they joined.
-        let announces_primary_incident = is_opening && notice.newly_announced.contains(&notice.incident);
-        let violation = announces_primary_incident.then(|| self.mark_announced(ctx, notice.incident)).flatten();
+        let announces_primary_incident =
+            is_opening && notice.newly_announced.contains(&notice.incident);
+        let violation =
+            announces_primary_incident.then(|| self.mark_announced(ctx, notice.incident)).flatten();
         let is_announcement = is_opening || notice.kind == NoticeKind::Widened;
         (
             violation.into_iter().collect(),
@@ -273,7 +280,11 @@ impl NoticeChecker {
 
     /// Returns a violation if a flapping monitor's incident resolved before the monitor had been
     /// healthy for the policy's settle time.
-    fn check_premature_resolution(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+    fn check_premature_resolution(
+        &self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+    ) -> Option<String> {
         let config = &ctx.topology.monitors[monitor];
         if config.changed_at == Some(ctx.now) {
             return None;

@@ -405,15 +405,24 @@ impl Observations {
             compared_count += 1;
             let comparable_peers: Vec<_> =
                 peers.iter().filter(|other| other.is_comparable_with(agent_state)).collect();
-            let failing_peer_count = comparable_peers.iter().filter(|state| state.failures > 0).count();
+            let failing_peer_count =
+                comparable_peers.iter().filter(|state| state.failures > 0).count();
             let is_quorum = config.quorum > 1 && failing_regions >= config.quorum;
-            if is_failing(agent_state) && comparable_peers.len() > 2 * failing_peer_count && !is_quorum {
+            if is_failing(agent_state)
+                && comparable_peers.len() > 2 * failing_peer_count
+                && !is_quorum
+            {
                 isolated_failures.push(monitor);
             }
         }
 
-        let is_outlier = isolated_failures.len() * 3 >= compared_count * 2 && peer_failures * 3 <= peer_checks;
-        if is_outlier && peer_checks > 0 { count_unrelated(ctx.topology, &isolated_failures) } else { 0 }
+        let is_outlier =
+            isolated_failures.len() * 3 >= compared_count * 2 && peer_failures * 3 <= peer_checks;
+        if is_outlier && peer_checks > 0 {
+            count_unrelated(ctx.topology, &isolated_failures)
+        } else {
+            0
+        }
     }
 }
 

@@ -76,7 +76,8 @@ pub(super) fn check_failure_rate(
         (fault.failure, fault.kind) == (FailureLevel::Down, FaultKind::ServerError)
             && fault.failure_rate >= 0.2
             && config.regions.iter().all(|region| fault.regions.contains(region))
-            && (fault.start_ms + MAX_CHECKS_TO_DETECT * config.interval..fault.end_ms).contains(&ctx.now)
+            && (fault.start_ms + MAX_CHECKS_TO_DETECT * config.interval..fault.end_ms)
+                .contains(&ctx.now)
             && !timeliness.overlaps_infrastructure_fault(fault.start_ms, ctx.now)
             && ctx.control.db.distrust_periods.iter().next().is_none()
     };

@@ -23,7 +23,8 @@ pub(super) fn check_steady_state(
     }
 
     let is_enabled = |monitor: usize| ctx.topology.monitors[monitor].spec.enabled;
-    let unhealthy_states = db.monitor_states.iter().filter(|(_, state)| state.verdict != Verdict::Up);
+    let unhealthy_states =
+        db.monitor_states.iter().filter(|(_, state)| state.verdict != Verdict::Up);
     for (monitor, state) in unhealthy_states.filter(|(monitor, _)| is_enabled(**monitor)) {
         let name = ctx.topology.monitors[*monitor].name();
         violations.push(format!("{name} is {} though nothing hurts", state.verdict));

@@ -69,8 +69,11 @@ impl MissingDataChecker {
         let (voters, quorum) = min_voters_and_quorum(ctx, monitor);
         let required_regions = voters.saturating_sub(quorum) + 1;
         let name = config.name();
-        (reporting_regions < required_regions)
-            .then(|| format!("{name} is up with {reporting_regions} regions heard; {required_regions} must be"))
+        (reporting_regions < required_regions).then(|| {
+            format!(
+                "{name} is up with {reporting_regions} regions heard; {required_regions} must be"
+            )
+        })
     }
 
     /// Returns a violation if a monitor stays up for too long without enough regions reporting.

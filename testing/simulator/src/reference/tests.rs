@@ -467,10 +467,15 @@ fn reports_late_or_missing_down_verdict() {
     run_with_skip(Some(SkipReason::Active)).assert_violation("was down 12000 ms later");
     let rate_limited_run = run_with_skip(Some(SkipReason::HostLimit));
     assert_eq!(
-        (rate_limited_run.reference.coverage.fast_detections, rate_limited_run.reference.coverage.slow_detections),
+        (
+            rate_limited_run.reference.coverage.fast_detections,
+            rate_limited_run.reference.coverage.slow_detections
+        ),
         (0, 1)
     );
-    assert!(!rate_limited_run.reference.violations.iter().any(|message| message.contains("ms later")));
+    assert!(
+        !rate_limited_run.reference.violations.iter().any(|message| message.contains("ms later"))
+    );
 }
 
 #[test]

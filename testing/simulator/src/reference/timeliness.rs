@@ -161,7 +161,8 @@ impl TimelinessChecker {
         monitor: MonitorIndex,
     ) -> bool {
         let regions = &ctx.topology.monitors[monitor].regions;
-        let affected_regions = regions.iter().filter(|region| effect.regions.contains(region)).count();
+        let affected_regions =
+            regions.iter().filter(|region| effect.regions.contains(region)).count();
         2 * affected_regions <= regions.len()
             && count_unrelated(ctx.topology, &effect.monitors) >= MIN_UNRELATED_TARGETS
     }
@@ -270,10 +271,12 @@ impl TimelinessChecker {
         let until = effect.start_ms + max_delay;
         let other_effects =
             ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
-        let overlaps = other_effects.filter(|other| other.monitors.contains(&monitor)).any(|other| {
-            other.start_ms < until
-                && other.end_ms > effect.start_ms - config.thresholds.stale_after.as_millis() - max_delay
-        });
+        let overlaps =
+            other_effects.filter(|other| other.monitors.contains(&monitor)).any(|other| {
+                other.start_ms < until
+                    && other.end_ms
+                        > effect.start_ms - config.thresholds.stale_after.as_millis() - max_delay
+            });
         let is_long_enough = effect.end_ms >= until && effect.start_ms >= WARM_UP_MS;
         !overlaps
             && is_long_enough
@@ -296,7 +299,9 @@ impl TimelinessChecker {
         let mut other_effects =
             ctx.truth.effects.iter().filter(|other| other.fault_index != effect.fault_index);
         let overlaps = other_effects.any(|other| {
-            other.monitors.contains(&monitor) && other.start_ms < deadline && other.end_ms > effect.start_ms
+            other.monitors.contains(&monitor)
+                && other.start_ms < deadline
+                && other.end_ms > effect.start_ms
         });
         if overlaps
             || deadline > self.duration

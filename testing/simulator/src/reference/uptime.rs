@@ -75,10 +75,14 @@ pub(super) fn compare(
         let is_long = |span: &Range<i64>| {
             span.end - span.start > MAX_CONSECUTIVE_INTERMITTENT_FAILURES * timeline.max_interval
         };
-        outages.iter().any(|span| span.contains(&now) && (!may_be_intermittent(now) || is_long(span)))
+        outages
+            .iter()
+            .any(|span| span.contains(&now) && (!may_be_intermittent(now) || is_long(span)))
     };
-    let may_be_down =
-        |now| may_be_intermittent(now) || timeline.has_quorum(now, |region| timeline.may_fail(region, now));
+    let may_be_down = |now| {
+        may_be_intermittent(now)
+            || timeline.has_quorum(now, |region| timeline.may_fail(region, now))
+    };
     let missed_outages = ranges_where(ctx, |now| must_be_down(now) && !is_down(now));
     let false_outages = ranges_where(ctx, |now| is_down(now) && !may_be_down(now));
 
@@ -185,10 +189,14 @@ impl<'a> MonitorTimeline<'a> {
 
         // A region stays down across a short gap, and across fewer than `recover_after` successes.
         let recovery_ms = (i64::from(policy.recover_after) + 1) * self.max_interval;
-        let overlaps = |gap: &Range<i64>| gap.start < now + recovery_ms && now - recovery_ms < gap.end;
+        let overlaps =
+            |gap: &Range<i64>| gap.start < now + recovery_ms && now - recovery_ms < gap.end;
         let has_gap = self.gaps[region].iter().any(overlaps);
-        let lag =
-            if has_gap { recovery_ms + policy.stale_after.as_millis() } else { 2 * self.max_interval };
+        let lag = if has_gap {
+            recovery_ms + policy.stale_after.as_millis()
+        } else {
+            2 * self.max_interval
+        };
         let first_check = ctx.control.db.first_check_at.get(&(monitor, region));
         fails_between(now - lag, now + STEP_MS)
             || (fails_between(now - recovery_ms, now)

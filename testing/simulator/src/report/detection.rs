@@ -40,7 +40,8 @@ fn detection_cutoff(world: &World, monitor: MonitorIndex, effect: &FaultEffect) 
 /// Returns `true` if the fault makes the monitor fail in a quorum of regions.
 pub(crate) fn reaches_quorum(world: &World, monitor: MonitorIndex, effect: &FaultEffect) -> bool {
     let config = &world.topology.monitors[monitor];
-    let failing_regions = config.regions.iter().filter(|region| effect.regions.contains(region)).count();
+    let failing_regions =
+        config.regions.iter().filter(|region| effect.regions.contains(region)).count();
     failing_regions >= config.quorum && !was_paused_during(world, monitor, effect)
 }
 
@@ -51,7 +52,9 @@ fn was_paused_during(world: &World, monitor: MonitorIndex, effect: &FaultEffect)
         let is_enabled = change.spec.as_ref().is_some_and(|spec| spec.enabled);
         match (paused_from, is_enabled) {
             (None, false) => paused_from = Some(change.at),
-            (Some(from), true) if from < effect.end_ms && change.at > effect.start_ms => return true,
+            (Some(from), true) if from < effect.end_ms && change.at > effect.start_ms => {
+                return true;
+            }
             (Some(_), true) => paused_from = None,
             _ => {}
         }
@@ -114,7 +117,8 @@ fn detection_time(changes: &[(i64, Verdict)], effect: &FaultEffect, until: i64) 
     if previous_change.is_some_and(|(_, verdict)| matches_fault(*verdict)) {
         return Some(effect.start_ms);
     }
-    let changes_during_fault = changes.iter().filter(|(at, _)| (effect.start_ms..=until).contains(at));
+    let changes_during_fault =
+        changes.iter().filter(|(at, _)| (effect.start_ms..=until).contains(at));
     changes_during_fault.clone().find(|(_, verdict)| matches_fault(*verdict)).map(|(at, _)| *at)
 }
 

@@ -42,7 +42,8 @@ pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation
 /// then proves nothing.
 fn check_detection_time(limit_ms: i64, report: &Report) -> Expectation {
     let detectable_faults = report.detections.iter().filter(|fault| fault.detectable_count > 0);
-    let missed_count: usize = detectable_faults.clone().map(|fault| fault.detectable_count - fault.detected_count).sum();
+    let missed_count: usize =
+        detectable_faults.clone().map(|fault| fault.detectable_count - fault.detected_count).sum();
     let max_delay =
         detectable_faults.filter_map(|fault| fault.verdict_delay_ms).map(|[_, _, max]| max).max();
     let met = missed_count == 0 && max_delay.is_some_and(|delay| delay <= limit_ms);
@@ -51,7 +52,11 @@ fn check_detection_time(limit_ms: i64, report: &Report) -> Expectation {
     Expectation {
         name: "detected_within".to_owned(),
         expected: format!("{limit_ms} ms"),
-        actual: if missed_count == 0 { max_delay } else { format!("{max_delay}, {missed_count} never") },
+        actual: if missed_count == 0 {
+            max_delay
+        } else {
+            format!("{max_delay}, {missed_count} never")
+        },
         met,
     }
 }

@@ -30,7 +30,7 @@ pub struct Report {
     pub incidents: Vec<IncidentRecord>,
     pub groups: Vec<GroupRecord>,
     #[serde(rename = "pages")]
-pub notifications: Vec<NotificationRecord>,
+    pub notifications: Vec<NotificationRecord>,
     #[serde(rename = "held")]
     pub suppressed: Vec<SuppressionRecord>,
     pub detections: Vec<Detection>,
@@ -89,7 +89,7 @@ pub struct VerdictRecord {
     pub since_ms: i64,
     /// A human-readable summary of the region states that led to the verdict.
     #[serde(rename = "vote")]
-pub vote_summary: String,
+    pub vote_summary: String,
 }
 
 /// An incident and its timeline.
@@ -198,18 +198,18 @@ pub struct Detection {
     pub detectable_count: usize,
     /// Number of detectable failures that were actually detected.
     #[serde(rename = "detected")]
-pub detected_count: usize,
+    pub detected_count: usize,
     #[serde(rename = "missed")]
-pub missed_monitors: Vec<String>,
+    pub missed_monitors: Vec<String>,
     /// Minimum, median and maximum delay from the start of the fault to the verdict.
     pub verdict_delay_ms: Option<[i64; 3]>,
     /// Delay from the start of the fault to its first alert, excluding the group wait.
     #[serde(rename = "page_delay_ms")]
-pub alert_delay_ms: Option<i64>,
+    pub alert_delay_ms: Option<i64>,
     pub group_wait_ms: Option<i64>,
     /// Number of new-incident alerts sent for the fault.
     #[serde(rename = "pages")]
-pub alert_count: usize,
+    pub alert_count: usize,
 }
 
 /// The result of checking one of the scenario's expectations.

@@ -91,7 +91,8 @@ impl ProbeAgreement {
         let down_votes = count_votes(true);
         let up_votes = count_votes(false);
         let threshold = required_votes.min(connected_regions.len());
-        (down_votes.max(up_votes) >= threshold && down_votes != up_votes).then_some(down_votes > up_votes)
+        (down_votes.max(up_votes) >= threshold && down_votes != up_votes)
+            .then_some(down_votes > up_votes)
     }
 }
 

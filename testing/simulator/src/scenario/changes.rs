@@ -101,7 +101,8 @@ pub(super) fn resolve(
             *current_spec = new_spec;
         }
 
-        let message = "change nothing: the monitors do not exist then, or already have these values";
+        let message =
+            "change nothing: the monitors do not exist then, or already have these values";
         errors.ensure(changes.len() > previous_len, format!("{path}.monitors"), message);
         check_parents(&specs, &path, &mut errors);
     }
@@ -117,7 +118,8 @@ fn is_well_formed(entry: &ChangeEntry, path: &str, errors: &mut ValidationErrors
     let in_range = to_millis(entry.at) <= MAX_DURATION_MS;
     errors.ensure(in_range, format!("{path}.at"), "must be at most 7d");
     for field in entry.set.keys().filter(|field| !MUTABLE_FIELDS.contains(&field.as_str())) {
-        let message = format!("cannot change in a scenario; these can: {}", MUTABLE_FIELDS.join(", "));
+        let message =
+            format!("cannot change in a scenario; these can: {}", MUTABLE_FIELDS.join(", "));
         errors.add(FieldProblem::new(format!("{path}.set.{field}"), message));
     }
     errors.len() == previous_len

@@ -73,7 +73,11 @@ fn check_regions(scenario: &Scenario, errors: &mut ValidationErrors) {
     for (index, region) in scenario.regions.iter().enumerate() {
         let path = format!("regions[{index}]");
         errors.ensure(is_slug(&region.name), format!("{path}.name"), INVALID_SLUG_MESSAGE);
-        errors.ensure(seen_names.insert(&region.name), format!("{path}.name"), "must be given once");
+        errors.ensure(
+            seen_names.insert(&region.name),
+            format!("{path}.name"),
+            "must be given once",
+        );
         let valid_agent_count = (1..=MAX_AGENTS_PER_REGION).contains(&region.agents);
         errors.ensure(
             valid_agent_count,

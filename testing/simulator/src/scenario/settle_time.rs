@@ -39,7 +39,11 @@ pub(super) fn min_settle_time(scenario: &Scenario) -> MinSettleTime {
     }
     let initial_minimum = min_for_config(scenario);
     let final_minimum = min_for_config(&scenario.with_changes_applied());
-    if final_minimum.duration_ms > initial_minimum.duration_ms { final_minimum } else { initial_minimum }
+    if final_minimum.duration_ms > initial_minimum.duration_ms {
+        final_minimum
+    } else {
+        initial_minimum
+    }
 }
 
 fn min_for_config(scenario: &Scenario) -> MinSettleTime {
@@ -142,10 +146,9 @@ fn may_flap(truth: &GroundTruth, faults: &[&FaultEffect], flap: &Flap, stale_aft
     let disruptions =
         truth.effects.iter().filter(|disruption| may_break_quorum(disruption, stale_after));
     for disruption in disruptions {
-        if faults
-            .iter()
-            .any(|effect| effect.start_ms < disruption.end_ms && disruption.start_ms < effect.end_ms)
-        {
+        if faults.iter().any(|effect| {
+            effect.start_ms < disruption.end_ms && disruption.start_ms < effect.end_ms
+        }) {
             transitions.push(disruption.end_ms);
         }
     }

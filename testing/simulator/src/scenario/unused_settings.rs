@@ -100,7 +100,9 @@ fn has_effect(world: ResolvedScenario<'_>, index: usize, fault: &Fault) -> bool 
                 let regions = crate::world::truth::agent_regions(world.0, &effect.agents);
                 let dns_monitors =
                     world.0.monitors.iter().filter(|config| config.monitor.needs_dns_lookup());
-                dns_monitors.flat_map(|config| &config.regions).any(|region| regions.contains(region))
+                dns_monitors
+                    .flat_map(|config| &config.regions)
+                    .any(|region| regions.contains(region))
             })
         }
         _ => true,
@@ -148,8 +150,9 @@ fn check_target_fault(
     let is_listed_by_name = |monitor: &MonitorIndex| {
         fault.monitors.iter().any(|name| *name == *topology.monitors[*monitor].name())
     };
-    for monitor in
-        selected_monitors.iter().filter(|monitor| is_listed_by_name(monitor) && !is_failing(monitor))
+    for monitor in selected_monitors
+        .iter()
+        .filter(|monitor| is_listed_by_name(monitor) && !is_failing(monitor))
     {
         let config = &topology.monitors[*monitor].monitor;
         let message = format!(
@@ -159,14 +162,17 @@ fn check_target_fault(
         );
         errors.ensure(false, field("monitors"), message);
     }
-    if let (Some(first), false) = (selected_monitors.first(), selected_monitors.iter().any(&is_failing)) {
+    if let (Some(first), false) =
+        (selected_monitors.first(), selected_monitors.iter().any(&is_failing))
+    {
         let reason = no_effect_reason(fault, &topology.monitors[*first].monitor);
         let message = format!("affects none of the monitors it names: {reason}");
         errors.ensure(selected_monitors.iter().any(&is_listed_by_name), field("kind"), message);
         return;
     }
 
-    let failing_monitors: Vec<MonitorIndex> = selected_monitors.into_iter().filter(is_failing).collect();
+    let failing_monitors: Vec<MonitorIndex> =
+        selected_monitors.into_iter().filter(is_failing).collect();
     check_fault_regions(topology, fault, &effects, &failing_monitors, path, errors);
 }
 
@@ -180,7 +186,8 @@ fn check_fault_regions(
     errors: &mut ValidationErrors,
 ) {
     let checks_any_monitor = |region: &String| {
-        let mut regions = failing_monitors.iter().flat_map(|monitor| &topology.monitors[*monitor].regions);
+        let mut regions =
+            failing_monitors.iter().flat_map(|monitor| &topology.monitors[*monitor].regions);
         regions.any(|index| topology.regions[*index].name == *region)
     };
     for region in &fault.regions {
@@ -260,7 +267,8 @@ fn check_suppressions(scenario: &Scenario, errors: &mut ValidationErrors) {
     for (path, entry) in scenario.suppressions() {
         let starts_in_time = to_millis(entry.at) < scenario.duration;
         errors.ensure(starts_in_time, format!("{path}.at"), "must be before the run ends");
-        let is_match = |monitor: &Monitor| entry.matchers.matches_incident(&outage_attributes(monitor));
+        let is_match =
+            |monitor: &Monitor| entry.matchers.matches_incident(&outage_attributes(monitor));
         let message = "must take a monitor: none matches all that they say";
         errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.matchers"), message);
     }

@@ -72,7 +72,8 @@ impl World {
     }
 
     fn deliver_to_agent(&mut self, agent: AgentIndex, connection: u64, message: &DownlinkMessage) {
-        let current_connection = self.agents[agent].process.as_ref().and_then(|process| process.connection);
+        let current_connection =
+            self.agents[agent].process.as_ref().and_then(|process| process.connection);
         if current_connection == Some(connection) {
             let output = self.agents[agent].handle_message(&self.topology, message, self.now);
             self.apply_agent_output(agent, output);
@@ -189,7 +190,8 @@ impl World {
         };
 
         let connection = self.connections.len() as u64;
-        let new_connection = Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
+        let new_connection =
+            Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
         self.connections.push(new_connection);
 
         let uplink_arrival = self.links.arrival_time(
@@ -206,8 +208,9 @@ impl World {
             Direction::ToAgent,
             self.now,
         );
-        let round_trip =
-            uplink_arrival.zip(downlink_arrival).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
+        let round_trip = uplink_arrival
+            .zip(downlink_arrival)
+            .map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
         self.queue.push(self.now + round_trip, Event::Connected { agent, epoch, connection });
     }
 }

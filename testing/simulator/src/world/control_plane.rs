@@ -68,7 +68,8 @@ impl World {
                 if let Some((work, attempt, delay)) = outcome.retry {
                     // Retries to acquire a lease or sign confirmation requests don't count as
                     // transaction conflicts.
-                    let is_waiting = matches!(work, Work::AcquireLease(_) | Work::SignConfirmations);
+                    let is_waiting =
+                        matches!(work, Work::AcquireLease(_) | Work::SignConfirmations);
                     self.counts.conflicts += u64::from(!is_waiting);
                     let retry = Event::Retry { replica, epoch, work, attempt };
                     self.queue.push(self.now + delay, retry);
@@ -96,9 +97,9 @@ impl World {
 
     /// Wakes the tasks that have new work as a result of `events`.
     pub(super) fn trigger_follow_up_work(&mut self, replica: usize, events: &[ControlEvent]) {
-        let has_new_notifications = events
-            .iter()
-            .any(|event| matches!(event, ControlEvent::NotificationRequestChanged { outcome: None, .. }));
+        let has_new_notifications = events.iter().any(|event| {
+            matches!(event, ControlEvent::NotificationRequestChanged { outcome: None, .. })
+        });
         if events.iter().any(|event| matches!(event, ControlEvent::ConfirmationRequested { .. })) {
             self.start_work(replica, Work::SignConfirmations, 1);
         }
@@ -134,7 +135,8 @@ impl World {
     /// Sends any unsent confirmation requests to the agents connected to the replica.
     fn send_confirmation_requests(&mut self, replica: usize) {
         if self.control.is_database_reachable(self.now) {
-            let requests = self.control.take_unsent_confirmations(&self.topology, replica, self.now);
+            let requests =
+                self.control.take_unsent_confirmations(&self.topology, replica, self.now);
             let send = |(connection, request)| {
                 self.send_to_agent(connection, DownlinkMessage::ConfirmationRequest(request))
             };

@@ -77,7 +77,12 @@ impl World {
     }
 
     /// Returns `true` if another fault of the given kind is active.
-    fn has_other_active_fault(&self, kind: FaultKind, excluded_index: usize, agent: Option<usize>) -> bool {
+    fn has_other_active_fault(
+        &self,
+        kind: FaultKind,
+        excluded_index: usize,
+        agent: Option<usize>,
+    ) -> bool {
         self.truth.effects.iter().enumerate().any(|(index, effect)| {
             index != excluded_index
                 && effect.kind == kind

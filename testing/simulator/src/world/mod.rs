@@ -128,7 +128,7 @@ pub struct RunStats {
     /// Number of transactions retried after a conflict.
     pub conflicts: u64,
     #[serde(rename = "connects")]
-pub connection_attempts: u64,
+    pub connection_attempts: u64,
 }
 
 /// The complete state of a simulation.

@@ -206,7 +206,8 @@ fn build_monitor_config(
 ) -> MonitorConfig {
     let spec = &monitor.spec;
     let requested_regions = spec.regions.iter().map(String::as_str);
-    let names = voting_region_names(requested_regions, regions.iter().map(|region| region.name.as_str()));
+    let names =
+        voting_region_names(requested_regions, regions.iter().map(|region| region.name.as_str()));
     let index = |name: &String| regions.iter().position(|region| region.name == *name);
     let region_indices: Vec<RegionIndex> = names.iter().filter_map(index).collect();
     let quorum = spec.policy.quorum.votes(u32::try_from(region_indices.len()).unwrap_or(u32::MAX));

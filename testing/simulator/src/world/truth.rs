@@ -123,7 +123,9 @@ impl GroundTruth {
         until: i64,
     ) -> bool {
         let mut effects = self.faults_in_region(monitor, region);
-        effects.any(|effect| effect.is_intermittent() && effect.start_ms < until && effect.end_ms > from)
+        effects.any(|effect| {
+            effect.is_intermittent() && effect.start_ms < until && effect.end_ms > from
+        })
     }
 
     /// Returns the faults that affect `monitor` in any region at time `at`.
@@ -167,10 +169,9 @@ impl GroundTruth {
         until: i64,
         predicate: impl Fn(FaultKind) -> bool,
     ) -> bool {
-        self.by_agent[agent]
-            .iter()
-            .map(|index| &self.effects[*index])
-            .any(|effect| effect.start_ms < until && effect.end_ms >= from && predicate(effect.kind))
+        self.by_agent[agent].iter().map(|index| &self.effects[*index]).any(|effect| {
+            effect.start_ms < until && effect.end_ms >= from && predicate(effect.kind)
+        })
     }
 
     /// Simulates a check that starts at time `at`.
@@ -281,8 +282,11 @@ fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultE
     let by_level = [FailureLevel::Down, FailureLevel::Degraded]
         .map(|failure| (failure, monitors_at_level(failure)));
     let affected_levels = by_level.into_iter().filter(|(_, monitors)| !monitors.is_empty());
-    let effects =
-        affected_levels.map(|(failure, monitors)| FaultEffect { failure, monitors, ..effect.clone() });
+    let effects = affected_levels.map(|(failure, monitors)| FaultEffect {
+        failure,
+        monitors,
+        ..effect.clone()
+    });
     let effects: Vec<FaultEffect> = effects.collect();
     if effects.is_empty() { vec![effect] } else { effects }
 }

@@ -240,7 +240,8 @@ fn notifications_match_documented_schema() {
                 channels list, summary text, group_wait_ms integer, opening_included bool, \
                 quiet bool";
     let notifications = assert_array_schema(&report, "pages", schema);
-    let kinds: Vec<&Value> = notifications.iter().map(|notification| &notification["kind"]).collect();
+    let kinds: Vec<&Value> =
+        notifications.iter().map(|notification| &notification["kind"]).collect();
     assert_eq!(kinds, ["opened", "resolved"]);
     assert_eq!(notifications[0]["group"], report["groups"][0]["id"]);
     assert_eq!(notifications[0]["channels"], serde_json::json!(["default"]));

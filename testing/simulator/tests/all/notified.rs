@@ -61,7 +61,9 @@ fn alert_delays_match_documented_quorum_table() {
         (5, 2, None, Some(Some(AFTER_TWO_MINUTES))),
         (5, 3, Some(IMMEDIATELY), Some(Some(IMMEDIATELY))),
     ] {
-        for (offline, expected) in [(false, Some(delay_if_all_online)), (true, delay_if_one_offline)] {
+        for (offline, expected) in
+            [(false, Some(delay_if_all_online)), (true, delay_if_one_offline)]
+        {
             let Some(expected) = expected else { continue };
             let delay = alert_delay(regions, failing, offline);
             let context = format!("{failing} of {regions} fail, one offline: {offline}; {delay:?}");

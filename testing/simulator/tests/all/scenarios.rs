@@ -19,7 +19,8 @@ fn scenario_files(dir: &str) -> Vec<PathBuf> {
 fn run_and_verify(scenario: &Scenario) -> Report {
     let report = simulate(scenario, scenario.seed);
     assert_eq!(report.violations, [""; 0], "{}", scenario.name);
-    let unmet_expectations: Vec<_> = report.expectations.iter().filter(|expectation| !expectation.met).collect();
+    let unmet_expectations: Vec<_> =
+        report.expectations.iter().filter(|expectation| !expectation.met).collect();
     assert!(unmet_expectations.is_empty(), "{}: {unmet_expectations:?}", scenario.name);
     report
 }
@@ -120,8 +121,11 @@ fn slow_fault_impact_depends_on_monitor_thresholds() {
         report.faults.iter().map(|fault| (fault.failure, fault.monitors.clone())).collect();
     let names = |name: &str| vec![name.to_owned()];
     assert_eq!(effects, [(Some("down"), names("strict")), (Some("degraded"), names("patient"))]);
-    let detections: Vec<_> =
-        report.detections.iter().map(|detection| (detection.failure, detection.detected_count)).collect();
+    let detections: Vec<_> = report
+        .detections
+        .iter()
+        .map(|detection| (detection.failure, detection.detected_count))
+        .collect();
     assert_eq!(detections, [("down", 1), ("degraded", 1)]);
     let outages = report
         .incidents
@@ -144,7 +148,8 @@ fn shared_upstream_outage_sends_one_alert() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/shared-upstream.toml");
     let text = std::fs::read_to_string(path).unwrap().replace("2800", "700");
     let report = run_and_verify(&read(&text, LARGE_SCENARIO).unwrap());
-    let outage_alerts: Vec<_> = report.notifications.iter().filter(|page| page.kind == "opened").collect();
+    let outage_alerts: Vec<_> =
+        report.notifications.iter().filter(|page| page.kind == "opened").collect();
     assert_eq!(outage_alerts.len(), 1);
     assert!(outage_alerts[0].group.is_some());
 }

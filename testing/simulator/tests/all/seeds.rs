@@ -65,7 +65,9 @@ fn partial_outages_are_notified_once() {
 fn hourly_monitor_recovers_within_minutes() {
     let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/recheck.toml");
     let report = command::simulate(&command::load(&file).unwrap(), 1);
-    let [opened, resolved] = &report.notifications[..] else { panic!("{:?}", report.notifications) };
+    let [opened, resolved] = &report.notifications[..] else {
+        panic!("{:?}", report.notifications)
+    };
     assert!(resolved.at_ms - opened.at_ms < 360_000, "{:?}", report.notifications);
     assert!(report.confirmations_requested <= 8, "{}", report.confirmations_requested);
 }

@@ -229,7 +229,8 @@ fn rejects_fault_kind_that_cannot_affect_monitor() {
         "faults[0].monitors names `a`, which `status`",
     );
 
-    let accepts_any_status = monitor("target = \"http://a.example\"\nexpect.status = [\"200-599\"]");
+    let accepts_any_status =
+        monitor("target = \"http://a.example\"\nexpect.status = [\"200-599\"]");
     assert_rejected(
         &format!("{accepts_any_status}{}", fault("status")),
         "faults[0].monitors names `a`, which `status`",
@@ -510,7 +511,8 @@ fn serialised_scenario_omits_unused_settings() {
             stripped_count += 1;
             let run_to_json = |scenario| {
                 let report = hyperverge_sim::command::simulate(scenario, seed);
-                serde_json::to_string(&(report.verdicts, report.incidents, report.notifications)).unwrap()
+                serde_json::to_string(&(report.verdicts, report.incidents, report.notifications))
+                    .unwrap()
             };
             assert_eq!(run_to_json(&generated), run_to_json(&reparsed), "seed {seed}");
         }

@@ -26,7 +26,8 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     for (line, number) in text.lines().zip(1..) {
         let missing_paths = extract_paths(line).into_iter().filter(|path| !path_exists(tree, path));
         findings.extend(
-            missing_paths.map(|path| Finding::at_line(PAGE, number, format!("`{path}` does not exist"))),
+            missing_paths
+                .map(|path| Finding::at_line(PAGE, number, format!("`{path}` does not exist"))),
         );
     }
     findings

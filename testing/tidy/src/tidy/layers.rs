@@ -79,7 +79,8 @@ fn check_crate(tree: &Tree, dir: &str, layers: Layers) -> Vec<Finding> {
     let is_missing = |name: &&&str| sources.iter().all(|source| source.top_module != **name);
     let missing_modules = layers.iter().copied().flatten().filter(is_missing);
     findings.extend(
-        missing_modules.map(|name| Finding::for_path(dir, format!("`{name}` has a layer but no file"))),
+        missing_modules
+            .map(|name| Finding::for_path(dir, format!("`{name}` has a layer but no file"))),
     );
     findings
 }

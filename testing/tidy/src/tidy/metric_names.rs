@@ -39,9 +39,11 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         let files = tree
             .files_under("")
             .filter(|(path, _)| paths.iter().any(|prefix| path.starts_with(prefix)));
-        let exported_names: BTreeSet<&str> = files.flat_map(|(_, code)| exported_metrics(code)).collect();
+        let exported_names: BTreeSet<&str> =
+            files.flat_map(|(_, code)| exported_metrics(code)).collect();
         findings.extend(documented_names.symmetric_difference(&exported_names).map(|name| {
-            let problem = if documented_names.contains(name) { "has the unknown metric" } else { "lacks" };
+            let problem =
+                if documented_names.contains(name) { "has the unknown metric" } else { "lacks" };
             Finding::for_path(METRICS_REFERENCE, format!("{title} {problem} `{name}`"))
         }));
     }

@@ -36,8 +36,8 @@ pub(super) fn extract_metrics(expression: &str) -> Vec<&str> {
             let (word, tail) = rest.split_at(end);
             rest = tail;
             let lowercase_word = word.to_ascii_lowercase();
-            let is_keyword =
-                KEYWORDS.contains(&lowercase_word.as_str()) || MORE_KEYWORDS.contains(&lowercase_word.as_str());
+            let is_keyword = KEYWORDS.contains(&lowercase_word.as_str())
+                || MORE_KEYWORDS.contains(&lowercase_word.as_str());
             expect_label_list = LABEL_LIST_KEYWORDS.contains(&lowercase_word.as_str());
 
             // A word followed by `(`, `by` or `without` is a function, as in `sum (x)` and

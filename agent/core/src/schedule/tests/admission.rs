@@ -98,10 +98,14 @@ fn healthy_monitors_stay_on_schedule_when_half_of_targets_hang() {
     sim.missed_ranges.clear();
     sim.run_until(12 * INTERVAL, duration_ms);
 
-    let delayed_starts: Vec<_> =
-        sim.started_checks.iter().filter(|(monitor, delay_ms)| !hangs(*monitor) && *delay_ms > 0).collect();
+    let delayed_starts: Vec<_> = sim
+        .started_checks
+        .iter()
+        .filter(|(monitor, delay_ms)| !hangs(*monitor) && *delay_ms > 0)
+        .collect();
     assert!(delayed_starts.is_empty(), "{delayed_starts:?}");
-    let missed_healthy = sim.missed_ranges.iter().filter(|missed| !hangs(missed.monitor.as_u128() as i64));
+    let missed_healthy =
+        sim.missed_ranges.iter().filter(|missed| !hangs(missed.monitor.as_u128() as i64));
     assert_eq!(missed_healthy.count(), 0);
 
     // The 500 hanging monitors share the 150 concurrent checks that slow monitors are allowed.
@@ -119,7 +123,10 @@ fn healthy_monitors_stay_on_schedule_when_half_of_targets_hang() {
 #[test]
 fn per_target_limit_delays_only_that_target() {
     let with_shared_host = |mut assignments: Vec<AssignedMonitor<()>>| {
-        assignments.iter_mut().take(100).for_each(|assignment| assignment.target = "hung.example".into());
+        assignments
+            .iter_mut()
+            .take(100)
+            .for_each(|assignment| assignment.target = "hung.example".into());
         assignments
     };
     let mut sim = Simulation::new(
@@ -129,8 +136,12 @@ fn per_target_limit_delays_only_that_target() {
     let mut peak_in_flight = 0;
     for _ in 0..20_000 {
         sim.tick(|due| if monitor_index(due) < 100 { 1_000 } else { 3 });
-        let hung_count =
-            sim.schedule.running_checks.values().filter(|check| &*check.host == "hung.example").count();
+        let hung_count = sim
+            .schedule
+            .running_checks
+            .values()
+            .filter(|check| &*check.host == "hung.example")
+            .count();
         peak_in_flight = peak_in_flight.max(hung_count);
         sim.now_ms += 1;
     }
@@ -209,7 +220,8 @@ fn fast_monitor_is_not_blocked_behind_slow_monitors() {
 fn updating_assignments_preserves_queue_order() {
     let limits = ConcurrencyLimits { in_flight: 1, per_target: 1 };
     let mut schedule = Schedule::new(limits, ResumeState::default());
-    let assignments_in_order = |order: [u128; 4]| order.map(|monitor| test_assignment(monitor, 1, 60_000)).to_vec();
+    let assignments_in_order =
+        |order: [u128; 4]| order.map(|monitor| test_assignment(monitor, 1, 60_000)).to_vec();
     schedule.set_assignments(assignments_in_order([3, 1, 4, 2]), 0, i64::MAX, time_at(0));
     let mut order = Vec::new();
     for ms in 1..5 {
@@ -303,8 +315,10 @@ fn scheduler_starts_fewer_checks_after_slow_ticks() {
         .into_iter()
         .map(|assignment| AssignedMonitor { anchor_ms: 0, ..assignment })
         .collect();
-    let mut sim =
-        Simulation::new(ConcurrencyLimits { in_flight: 2_000, per_target: 500 }, simultaneous_assignments);
+    let mut sim = Simulation::new(
+        ConcurrencyLimits { in_flight: 2_000, per_target: 500 },
+        simultaneous_assignments,
+    );
     let mut tick = |elapsed_us| {
         let previous_count = sim.started_checks.len();
         sim.tick(|_| 1);

@@ -61,9 +61,15 @@ fn confirmation_checks_run_one_second_apart_until_success() {
     assert_eq!(starts, [(100, Some(1), 0), (1_120, Some(2), 0), (2_140, Some(3), 0)]);
     for success in [Outcome::Ok, Outcome::Degraded] {
         let mut recovering_schedule = failing_schedule(5);
-        recovering_schedule.handle_confirmation(confirmation_request(1, 1, 3), time_at(100)).expect("taken");
-        let starts =
-            run_with_outcomes(&mut recovering_schedule, &[Outcome::Policy, success, Outcome::Fail], 100, 20);
+        recovering_schedule
+            .handle_confirmation(confirmation_request(1, 1, 3), time_at(100))
+            .expect("taken");
+        let starts = run_with_outcomes(
+            &mut recovering_schedule,
+            &[Outcome::Policy, success, Outcome::Fail],
+            100,
+            20,
+        );
         assert_eq!(starts.len(), 2, "{success:?}");
     }
 }
@@ -102,7 +108,10 @@ fn abandoned_check_does_not_change_last_outcome() {
     schedule.handle_abandoned(abandoned[0].ticket, MissedReason::Overload, time_at(SECOND + 5));
     schedule.handle_timeout(time_at(2 * SECOND));
     let next_ticket = drain_effects(&mut schedule).0.remove(0).ticket;
-    assert!(schedule.is_urgent(next_ticket, Outcome::Fail) && !schedule.is_urgent(next_ticket, Outcome::Ok));
+    assert!(
+        schedule.is_urgent(next_ticket, Outcome::Fail)
+            && !schedule.is_urgent(next_ticket, Outcome::Ok)
+    );
 }
 
 #[test]
@@ -111,8 +120,9 @@ fn duplicate_expired_and_invalid_confirmation_requests_are_rejected() {
     schedule.handle_confirmation(confirmation_request(1, 1, 1), time_at(100)).expect("taken");
     assert_eq!(run_with_outcomes(&mut schedule, &[Outcome::Fail; 3], 100, 20).len(), 1);
 
-    let submit =
-        |schedule: &mut Schedule<()>, request| schedule.handle_confirmation(request, time_at(2_000));
+    let submit = |schedule: &mut Schedule<()>, request| {
+        schedule.handle_confirmation(request, time_at(2_000))
+    };
     assert_eq!(submit(&mut schedule, confirmation_request(1, 1, 1)), Err(ConfirmationError::Known));
     let expired_request = ConfirmationRound { expires_ms: 2_000, ..confirmation_request(2, 1, 1) };
     assert_eq!(submit(&mut schedule, expired_request), Err(ConfirmationError::Expired));
@@ -130,11 +140,17 @@ fn duplicate_expired_and_invalid_confirmation_requests_are_rejected() {
         let request = confirmation_request(2, 1, failures);
         assert_eq!(submit(&mut schedule, request), Err(ConfirmationError::Failures), "{failures}");
     }
-    for unassigned_request in [confirmation_request(2, 9, 1), ConfirmationRound { revision: 2, ..confirmation_request(2, 1, 1) }] {
+    for unassigned_request in [
+        confirmation_request(2, 9, 1),
+        ConfirmationRound { revision: 2, ..confirmation_request(2, 1, 1) },
+    ] {
         assert_eq!(submit(&mut schedule, unassigned_request), Err(ConfirmationError::NotHeld));
     }
     schedule.stop();
-    assert_eq!(submit(&mut schedule, confirmation_request(2, 1, 1)), Err(ConfirmationError::NotHeld));
+    assert_eq!(
+        submit(&mut schedule, confirmation_request(2, 1, 1)),
+        Err(ConfirmationError::NotHeld)
+    );
 }
 
 #[test]
@@ -165,7 +181,11 @@ fn confirmations_interleave_with_scheduled_checks() {
     schedule.handle_finished(first_confirmation[0].ticket, Outcome::Fail, time_at(3_100));
     schedule.handle_timeout(time_at(4_050));
     let (next_scheduled, _) = drain_effects(&mut schedule);
-    assert_eq!((next_scheduled[0].slot, next_scheduled[0].confirmation), (2, None), "between two checks of the burst");
+    assert_eq!(
+        (next_scheduled[0].slot, next_scheduled[0].confirmation),
+        (2, None),
+        "between two checks of the burst"
+    );
     schedule.handle_timeout(time_at(4_200));
     assert!(drain_effects(&mut schedule).0.is_empty());
 
@@ -223,7 +243,9 @@ fn confirmation_check_starts_while_scheduled_check_hangs() {
         let mut schedule = Schedule::new(limits(8), ResumeState::default());
         schedule.set_assignments(vec![test_assignment(1, 1, 60 * SECOND)], 0, i64::MAX, time_at(0));
         let (scheduled, _) = drain_effects(&mut schedule);
-        schedule.handle_confirmation(confirmation_request(1, 1, 2), time_at(requested_at)).expect("taken");
+        schedule
+            .handle_confirmation(confirmation_request(1, 1, 2), time_at(requested_at))
+            .expect("taken");
         let starts = run_with_timeouts(&mut schedule, requested_at, 9_000, 10_000);
         assert_eq!(starts, [(starts_at, 1)], "not a third beside two");
         schedule.handle_finished(scheduled[0].ticket, Outcome::Fail, time_at(10_000));
@@ -267,7 +289,10 @@ fn throttled_confirmation_starts_first_in_next_tick() {
     let queued_monitor =
         (1..=100).find(|monitor| started.iter().all(|due| due.monitor.as_u128() != *monitor));
     schedule
-        .handle_confirmation(confirmation_request(1, queued_monitor.expect("not all at once"), 1), time_at(1))
+        .handle_confirmation(
+            confirmation_request(1, queued_monitor.expect("not all at once"), 1),
+            time_at(1),
+        )
         .expect("taken");
     assert!(drain_effects(&mut schedule).0.is_empty());
     assert!(schedule.is_throttled());
@@ -302,7 +327,8 @@ fn confirmation_checks_stop_when_monitor_is_unassigned() {
         let (second, missed) = drain_effects(&mut schedule);
         assert_eq!(second.iter().any(|due| due.confirmation.is_some()), should_continue);
         assert!(missed.is_empty(), "a burst owns no slot");
-        let duplicate = schedule.handle_confirmation(confirmation_request(1, 1, 2), time_at(12_000));
+        let duplicate =
+            schedule.handle_confirmation(confirmation_request(1, 1, 2), time_at(12_000));
         assert_eq!(duplicate, Err(ConfirmationError::Known), "remembered all the same");
     }
 }
@@ -318,9 +344,12 @@ fn confirmation_request_over_limit_is_rejected_unless_replacing_another() {
         time_at(0),
     );
     for monitor in 1..=limit {
-        schedule.handle_confirmation(confirmation_request(monitor, monitor, 5), time_at(1)).expect("taken");
+        schedule
+            .handle_confirmation(confirmation_request(monitor, monitor, 5), time_at(1))
+            .expect("taken");
     }
-    let result = schedule.handle_confirmation(confirmation_request(7_000, limit + 1, 5), time_at(1));
+    let result =
+        schedule.handle_confirmation(confirmation_request(7_000, limit + 1, 5), time_at(1));
     assert_eq!(result, Err(ConfirmationError::Full));
     schedule
         .handle_confirmation(confirmation_request(7_001, 1, 5), time_at(1))
@@ -406,7 +435,10 @@ impl ConfirmationModel {
         let accepted = self.accepted_requests.get_mut(&check.id).expect("only what was taken runs");
         let request = accepted.request;
         prop_assert!(!accepted.is_finished, "{request:?} goes on after its end");
-        prop_assert_eq!((due_check.monitor, due_check.revision), (request.monitor, request.revision));
+        prop_assert_eq!(
+            (due_check.monitor, due_check.revision),
+            (request.monitor, request.revision)
+        );
         prop_assert_eq!(assignment.map(|assignment| assignment.revision), Some(request.revision));
         prop_assert!(
             (request.requested_at_ms..request.expires_ms).contains(&now_ms),
@@ -422,12 +454,21 @@ impl ConfirmationModel {
                 "{previous_ms} to {now_ms}"
             );
         }
-        prop_assert_eq!(Some(due_check.slot), assignment.map(|assignment| assignment.slot_at(now_ms)));
+        prop_assert_eq!(
+            Some(due_check.slot),
+            assignment.map(|assignment| assignment.slot_at(now_ms))
+        );
         Ok(())
     }
 
-    pub(super) fn on_check_finished(&mut self, due_check: &DueCheck<()>, succeeded: bool, now_ms: i64) {
-        let accepted = due_check.confirmation.and_then(|check| self.accepted_requests.get_mut(&check.id));
+    pub(super) fn on_check_finished(
+        &mut self,
+        due_check: &DueCheck<()>,
+        succeeded: bool,
+        now_ms: i64,
+    ) {
+        let accepted =
+            due_check.confirmation.and_then(|check| self.accepted_requests.get_mut(&check.id));
         if let Some(accepted) = accepted {
             accepted.finished_checks += 1;
             if due_check.confirmation.is_some_and(|check| check.index == accepted.started_checks) {

@@ -94,8 +94,10 @@ fn hung_check_does_not_affect_other_monitors() {
         time_at(0),
     );
     let (started, _) = drain_effects(&mut schedule);
-    let hung_check = started.iter().find(|due| due.monitor == Uuid::from_u128(1)).expect("both start");
-    let healthy_check = started.iter().find(|due| due.ticket != hung_check.ticket).expect("both start");
+    let hung_check =
+        started.iter().find(|due| due.monitor == Uuid::from_u128(1)).expect("both start");
+    let healthy_check =
+        started.iter().find(|due| due.ticket != hung_check.ticket).expect("both start");
     schedule.handle_finished(healthy_check.ticket, Outcome::Ok, time_at(5));
 
     let (slots, missed) = run_for(&mut schedule, 1_000, 2_400);
@@ -154,9 +156,8 @@ fn checks_are_rate_limited_after_suspend() {
     let (started, missed) = drain_effects(&mut schedule);
     assert!(started.len() <= 2, "{} at once", started.len());
     assert!(
-        missed
-            .iter()
-            .all(|range| (range.first_slot, range.last_slot, range.reason) == (1, 9, MissedReason::Suspend))
+        missed.iter().all(|range| (range.first_slot, range.last_slot, range.reason)
+            == (1, 9, MissedReason::Suspend))
     );
     assert_eq!(missed.len(), 500);
 

@@ -110,7 +110,12 @@ impl Model {
             let monitor = range.monitor.as_u128();
             let revision = range.revision;
             if range.first_slot < first_tracked {
-                self.long_missed_ranges.push((monitor, revision, range.first_slot, first_tracked - 1));
+                self.long_missed_ranges.push((
+                    monitor,
+                    revision,
+                    range.first_slot,
+                    first_tracked - 1,
+                ));
             }
             for slot in first_tracked..=range.last_slot {
                 let key = (range.monitor.as_u128(), range.revision, slot);
@@ -189,12 +194,14 @@ impl Model {
             })
             .collect();
         let latest_slot_for = |monitor, revision| latest_slots.get(&(monitor, revision)).copied();
-        let is_in_past =
-            |key: &(u128, u64, i64)| latest_slot_for(key.0, key.1).is_none_or(|latest| key.2 <= latest);
+        let is_in_past = |key: &(u128, u64, i64)| {
+            latest_slot_for(key.0, key.1).is_none_or(|latest| key.2 <= latest)
+        };
         self.started_slots.retain(is_in_past);
         self.missed_slots.retain(is_in_past);
         for range in &mut self.long_missed_ranges {
-            range.3 = latest_slot_for(range.0, range.1).map_or(range.3, |latest| range.3.min(latest));
+            range.3 =
+                latest_slot_for(range.0, range.1).map_or(range.3, |latest| range.3.min(latest));
         }
 
         for (retired, last) in &mut self.removed_assignments {
@@ -259,7 +266,8 @@ impl Model {
     /// Asserts that every check in the period that the schedule reports as complete has finished or
     /// been reported as missed.
     fn assert_no_lost_slots(&mut self) -> Result<(), TestCaseError> {
-        let complete_through_ms = self.schedule.complete_through(self.now.control_ms).expect("a set came");
+        let complete_through_ms =
+            self.schedule.complete_through(self.now.control_ms).expect("a set came");
         prop_assert!(complete_through_ms <= self.now.control_ms);
         let is_running = |key| {
             let matches_key = |check: &(DueCheck<()>, i64)| {
@@ -269,7 +277,8 @@ impl Model {
             self.running_checks.iter().any(matches_key)
         };
 
-        let current_assignments = self.assignments.values().map(|assignment| (assignment, i64::MAX));
+        let current_assignments =
+            self.assignments.values().map(|assignment| (assignment, i64::MAX));
         let ended = self.removed_assignments.iter().map(|(ended, last)| (ended, *last));
         for (assignment, last) in current_assignments.chain(ended) {
             let last = last.min(assignment.slot_at(complete_through_ms));
@@ -279,8 +288,8 @@ impl Model {
                 let contains_slot = |range: &(u128, u64, i64, i64)| {
                     (range.0, range.1) == (key.0, key.1) && (range.2..=range.3).contains(&slot)
                 };
-                let missed =
-                    self.missed_slots.contains(&key) || self.long_missed_ranges.iter().any(contains_slot);
+                let missed = self.missed_slots.contains(&key)
+                    || self.long_missed_ranges.iter().any(contains_slot);
                 prop_assert!(finished || missed, "{key:?} lost");
             }
         }
@@ -299,7 +308,8 @@ impl Model {
         for _ in 0..60 {
             self.apply(Step::Advance(200))?;
             while let Some((due, _)) = self.running_checks.first() {
-                checked_monitors.extend(due.confirmation.is_none().then_some(due.monitor.as_u128()));
+                checked_monitors
+                    .extend(due.confirmation.is_none().then_some(due.monitor.as_u128()));
                 self.apply(Step::FinishOldest(true))?;
             }
         }

@@ -17,7 +17,8 @@ fn checks_continue_after_backward_clock_step() {
     for jump_ms in [YEAR, HOUR, 8 * SECOND] {
         let mut schedule = Schedule::new(limits(8), ResumeState::default());
         let start = 10 * YEAR;
-        let assignments = || vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, 600 * SECOND)];
+        let assignments =
+            || vec![test_assignment(1, 1, SECOND), test_assignment(2, 1, 600 * SECOND)];
         schedule.set_assignments(assignments(), start, i64::MAX, clocks(start, 0));
         run_for(&mut schedule, start, SECOND);
         run_for(&mut schedule, start + jump_ms, 2 * SECOND);
@@ -41,7 +42,12 @@ fn checks_continue_after_backward_clock_step() {
 fn backward_clock_step_during_hung_check_skips_no_checks() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
     let start = YEAR;
-    schedule.set_assignments(vec![test_assignment(1, 1, 60 * SECOND)], start, i64::MAX, time_at(start));
+    schedule.set_assignments(
+        vec![test_assignment(1, 1, 60 * SECOND)],
+        start,
+        i64::MAX,
+        time_at(start),
+    );
     run_for(&mut schedule, start, 120 * SECOND);
     // Step the clock back while a check hangs, so that the check queued behind it is now in the
     // future.
@@ -50,7 +56,12 @@ fn backward_clock_step_during_hung_check_skips_no_checks() {
     schedule.handle_timeout(time_at(start + 241 * SECOND));
     let rewound_ms = start - HOUR;
     schedule.handle_timeout(time_at(rewound_ms));
-    assert!(drain_effects(&mut schedule).1.iter().all(|missed| missed.last_slot == hung_checks[0].slot + 1));
+    assert!(
+        drain_effects(&mut schedule)
+            .1
+            .iter()
+            .all(|missed| missed.last_slot == hung_checks[0].slot + 1)
+    );
     schedule.handle_finished(hung_checks[0].ticket, Outcome::Ok, time_at(rewound_ms + 10));
     let (slots, missed) = run_for(&mut schedule, rewound_ms + 20, 180 * SECOND);
     assert_eq!(slots.len(), 3);
@@ -67,7 +78,12 @@ fn saved_progress_with_future_timestamp_is_ignored() {
         reported_slots: (0..10).map(|offset| (monitor, 1, future_slot + offset)).collect(),
     };
     let mut schedule = Schedule::new(limits(8), resume);
-    schedule.set_assignments(vec![test_assignment(1, 1, SECOND)], now, i64::MAX, time_at(now + 500));
+    schedule.set_assignments(
+        vec![test_assignment(1, 1, SECOND)],
+        now,
+        i64::MAX,
+        time_at(now + 500),
+    );
     let (slots, missed) = run_for(&mut schedule, now + 510, 5 * SECOND);
     assert_eq!(slots.len(), 5);
     assert!(missed.is_empty());
@@ -79,10 +95,16 @@ fn saved_progress_with_future_timestamp_is_ignored() {
 #[test]
 fn updated_assignment_can_move_first_check_earlier() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
-    let assignments_starting_at = |first_slot| vec![AssignedMonitor { first_slot, ..test_assignment(1, 1, SECOND) }];
+    let assignments_starting_at =
+        |first_slot| vec![AssignedMonitor { first_slot, ..test_assignment(1, 1, SECOND) }];
     let now = YEAR;
     let future_ms = YEAR + HOUR;
-    schedule.set_assignments(assignments_starting_at(future_ms / SECOND + 3), future_ms, i64::MAX, time_at(future_ms));
+    schedule.set_assignments(
+        assignments_starting_at(future_ms / SECOND + 3),
+        future_ms,
+        i64::MAX,
+        time_at(future_ms),
+    );
     assert!(run_for(&mut schedule, now, 5 * SECOND).0.is_empty());
     schedule.set_assignments(
         assignments_starting_at(now / SECOND + 8),
@@ -124,8 +146,10 @@ fn monitor_keeps_queue_position_when_its_waiting_check_expires() {
 
     schedule.handle_timeout(time_at(60_000 + MAX_SLOT_WAIT_MS));
     let (_, missed) = drain_effects(&mut schedule);
-    let ranges: Vec<_> =
-        missed.iter().map(|range| (range.monitor, range.first_slot, range.last_slot, range.reason)).collect();
+    let ranges: Vec<_> = missed
+        .iter()
+        .map(|range| (range.monitor, range.first_slot, range.last_slot, range.reason))
+        .collect();
     let waiting_monitor = if third_checks[0].monitor.as_u128() == 1 { 4 } else { 1 };
     assert_eq!(ranges, [(Uuid::from_u128(waiting_monitor), 1, 1, MissedReason::Overload)]);
 
@@ -160,7 +184,8 @@ fn daily_checks_catch_up_promptly_after_suspend() {
         let (due_checks, missed) = drain_effects(&mut schedule);
         started_count += due_checks.len();
         for due in due_checks {
-            checked_daily_monitors.extend((interval(due.monitor.as_u128()) > HOUR).then_some(due.monitor));
+            checked_daily_monitors
+                .extend((interval(due.monitor.as_u128()) > HOUR).then_some(due.monitor));
             schedule.handle_finished(due.ticket, Outcome::Ok, time_at(now + 1));
         }
         let missed_after_resume = missed

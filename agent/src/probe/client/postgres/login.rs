@@ -120,12 +120,13 @@ impl User {
             SASL_CONTINUE => {
                 let exchange =
                     scram.exchange.take().ok_or_else(|| unexpected_response(conn, ""))?;
-                let (proof, expected_signature) = exchange.respond(&text).map_err(|error| match error {
-                    ChallengeError::Malformed => unexpected_response(conn, ""),
-                    ChallengeError::TooManyIterations(count) => {
-                        unsupported(conn, &format!("{count} rounds of SCRAM"))
-                    }
-                })?;
+                let (proof, expected_signature) =
+                    exchange.respond(&text).map_err(|error| match error {
+                        ChallengeError::Malformed => unexpected_response(conn, ""),
+                        ChallengeError::TooManyIterations(count) => {
+                            unsupported(conn, &format!("{count} rounds of SCRAM"))
+                        }
+                    })?;
                 scram.server_signature = Some(expected_signature);
                 proof.into_bytes()
             }

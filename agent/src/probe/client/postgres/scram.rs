@@ -126,7 +126,10 @@ impl ScramExchange<'_> {
 
         let server_key = sign(&salted_password, "Server Key");
         let server_signature = sign(server_key.as_ref(), &auth_message).as_ref().to_vec();
-        Ok((format!("{client_final},p={}", STANDARD.encode(proof)), ServerSignature(server_signature)))
+        Ok((
+            format!("{client_final},p={}", STANDARD.encode(proof)),
+            ServerSignature(server_signature),
+        ))
     }
 }
 

@@ -79,12 +79,19 @@ impl Dialogue for Handshake<'_> {
 
         let presented_key = || PresentedKey { fingerprint: fingerprint(key), key_types };
         let actual_fingerprint = &self.presented_key.get_or_init(presented_key).fingerprint;
-        observation.details_mut().facts.add(&ssh::HOST_KEY, FactValue::Text(actual_fingerprint.clone()));
-        if self.expected_fingerprints.is_empty() || self.expected_fingerprints.contains(actual_fingerprint) {
+        observation
+            .details_mut()
+            .facts
+            .add(&ssh::HOST_KEY, FactValue::Text(actual_fingerprint.clone()));
+        if self.expected_fingerprints.is_empty()
+            || self.expected_fingerprints.contains(actual_fingerprint)
+        {
             return Ok(());
         }
-        let message =
-            format!("{} has the key {actual_fingerprint}, which is not expected", conn.display_name());
+        let message = format!(
+            "{} has the key {actual_fingerprint}, which is not expected",
+            conn.display_name()
+        );
         Err(Failure::target(Reason::Of(&ssh::UNKNOWN_KEY), message))
     }
 }

@@ -69,7 +69,11 @@ impl Websocket {
                 }
             };
             received_bytes.extend_from_slice(&data);
-            if self.expected_text.iter().all(|text| memmem::find(&received_bytes, text.as_bytes()).is_some()) {
+            if self
+                .expected_text
+                .iter()
+                .all(|text| memmem::find(&received_bytes, text.as_bytes()).is_some())
+            {
                 return Ok(());
             }
             last_message = Some(String::from_utf8_lossy(&data).into_owned());
@@ -126,6 +130,11 @@ fn closed_by_server(
     let code = frame
         .map(|frame| format!(" with code {} {}", frame.code, frame.reason))
         .unwrap_or_default();
-    let last_message_suffix = last_message.map(|last_message_suffix| format!(", after the answer {last_message_suffix}")).unwrap_or_default();
-    unexpected_response(conn, &format!("it closed the connection{}{last_message_suffix}", code.trim_end()))
+    let last_message_suffix = last_message
+        .map(|last_message_suffix| format!(", after the answer {last_message_suffix}"))
+        .unwrap_or_default();
+    unexpected_response(
+        conn,
+        &format!("it closed the connection{}{last_message_suffix}", code.trim_end()),
+    )
 }

@@ -96,7 +96,8 @@ impl WebsocketProbe {
         let request = || Request { method: "GET", url: &self.url, headers: Vec::new(), body: &[] };
         let mut digest_header: Option<HeaderValue> = None;
         loop {
-            let auth_headers = auth_session.iter().flat_map(|login| login.headers(context, request));
+            let auth_headers =
+                auth_session.iter().flat_map(|login| login.headers(context, request));
             let credentials =
                 auth_headers.chain(digest_header.clone().map(|value| (AUTHORIZATION, value)));
             let headers = credentials.chain(check.traceparent()).collect();
@@ -104,7 +105,8 @@ impl WebsocketProbe {
                 Attempt { websocket: &self.websocket, headers, challenges: OnceLock::new() };
             let result = self.server.check(&attempt, context, deadline, observation).await;
 
-            let Some(auth_session) = auth_session.as_mut().filter(|_| digest_header.is_none()) else {
+            let Some(auth_session) = auth_session.as_mut().filter(|_| digest_header.is_none())
+            else {
                 return result;
             };
             let Some(challenges) = attempt.challenges.get() else {

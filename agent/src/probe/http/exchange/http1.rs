@@ -120,7 +120,8 @@ impl<'a> Exchange<'a> {
             return failure_builder.headers_too_large();
         }
         if error.is_parse_version_h2() {
-            return failure_builder.version_mismatch("answered in HTTP/2 without having agreed on it");
+            return failure_builder
+                .version_mismatch("answered in HTTP/2 without having agreed on it");
         }
 
         // hyper uses these error kinds for invalid chunked encoding.

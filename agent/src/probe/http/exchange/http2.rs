@@ -158,7 +158,8 @@ impl<'a> Exchange<'a> {
     fn classify_error(&self, error: &h2::Error) -> Failure {
         let failure_builder = self.failure_builder();
         if self.meter.is_http1() {
-            return failure_builder.version_mismatch("answered in HTTP/1 where HTTP/2 was expected");
+            return failure_builder
+                .version_mismatch("answered in HTTP/1 where HTTP/2 was expected");
         }
         if let Some(failure) =
             self.meter.take_error().and_then(|error| failure_builder.classify_io_error(&error))
@@ -174,9 +175,13 @@ impl<'a> Exchange<'a> {
                 failure_builder.aborted(&format!("ended the request ({})", reason.description()))
             }
             // `h2` uses this code for too many CONTINUATION frames and for oversized header lists.
-            Some(Reason::ENHANCE_YOUR_CALM) if self.body.is_none() => failure_builder.headers_too_large(),
+            Some(Reason::ENHANCE_YOUR_CALM) if self.body.is_none() => {
+                failure_builder.headers_too_large()
+            }
             // `h2` also reports a truncated body as a protocol error.
-            Some(Reason::PROTOCOL_ERROR) if error.is_reset() && self.remaining_bytes.has_remaining() => {
+            Some(Reason::PROTOCOL_ERROR)
+                if error.is_reset() && self.remaining_bytes.has_remaining() =>
+            {
                 failure_builder.aborted("ended the request")
             }
             Some(_) => failure_builder.malformed(),

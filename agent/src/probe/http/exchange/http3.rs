@@ -202,7 +202,9 @@ impl<'a> Exchange<'a> {
     fn classify_error(&self, error: &RequestError) -> Failure {
         let failure_builder = self.failure_builder();
         match error {
-            RequestError::ResponseTooLarge if self.response.is_some() => failure_builder.body_too_large(),
+            RequestError::ResponseTooLarge if self.response.is_some() => {
+                failure_builder.body_too_large()
+            }
             RequestError::ResponseTooLarge
             | RequestError::Stream(StreamError::HeaderTooBig { .. }) => {
                 failure_builder.headers_too_large()

@@ -32,7 +32,9 @@ pub(super) fn delay(millis: u32) {
 /// PEM format.
 pub(super) fn tls_config(names: Vec<String>) -> (Arc<ServerConfig>, String) {
     let self_signed_cert = rcgen::generate_simple_self_signed(names).expect("a certificate");
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(self_signed_cert.signing_key.serialize_der()));
+    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(
+        self_signed_cert.signing_key.serialize_der(),
+    ));
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

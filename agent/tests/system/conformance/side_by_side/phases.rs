@@ -271,7 +271,10 @@ impl PhaseSamples {
             delay_ms => format!("{delay_ms:.0}"),
         };
         let difference = agent - exporter;
-        format!("| {} | {injected_delay} | {agent:.2} | {exporter:.2} | {difference:+.2} |\n", self.label)
+        format!(
+            "| {} | {injected_delay} | {agent:.2} | {exporter:.2} | {difference:+.2} |\n",
+            self.label
+        )
     }
 }
 

@@ -17,7 +17,9 @@ use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::auth::page_guard::{PageAccessError, is_valid_page_token, issue_page_token};
+use hyperverge_control_services::auth::page_guard::{
+    PageAccessError, is_valid_page_token, issue_page_token,
+};
 use hyperverge_control_services::limits::STATUS_PAGE_TOKEN_LIFETIME;
 use maud::html;
 use serde::Deserialize;
@@ -51,9 +53,9 @@ impl Visitor {
     ) -> Result<(), PageAccessError> {
         let Some(stored_password) = &page.password else { return Ok(()) };
         let cookie = credentials::cookie(&self.headers, &cookie_name(page_id));
-        if cookie
-            .is_some_and(|token| is_valid_page_token(&api.shared.keys, stored_password, &token, clock::wall()))
-        {
+        if cookie.is_some_and(|token| {
+            is_valid_page_token(&api.shared.keys, stored_password, &token, clock::wall())
+        }) {
             return Ok(());
         }
 
@@ -139,12 +141,16 @@ pub(super) async fn submit_password(
     let shared = &api.shared;
     let settings = api.shared.settings();
     let lookup = shared.status_pages.get(&shared.store, &settings.server, &name).await?;
-    let Some(cached_page) = lookup.filter(|cached_page| cached_page.page.allows_visitor(visitor.address)) else {
+    let Some(cached_page) =
+        lookup.filter(|cached_page| cached_page.page.allows_visitor(visitor.address))
+    else {
         return Ok(not_found_page());
     };
 
     let redirect = Redirect::to(&cached_page.page.name);
-    let Some(stored_password) = &cached_page.page.password else { return Ok(redirect.into_response()) };
+    let Some(stored_password) = &cached_page.page.password else {
+        return Ok(redirect.into_response());
+    };
     let result = api
         .page_guard
         .verify_password((cached_page.id, visitor.network), stored_password, &form.password)

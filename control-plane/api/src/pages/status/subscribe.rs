@@ -133,8 +133,11 @@ async fn subscribe(
     };
 
     // Throttle by address, so that the form cannot be used to flood someone else's inbox.
-    let origin =
-        AttemptOrigin { account: address.clone(), network: visitor.network, is_known_network: false };
+    let origin = AttemptOrigin {
+        account: address.clone(),
+        network: visitor.network,
+        is_known_network: false,
+    };
     if let Err(wait) = api.email_throttle.try_attempt(&origin, clock::monotonic()) {
         let message = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
         return Ok(error_page(StatusCode::TOO_MANY_REQUESTS, &message));
@@ -142,7 +145,9 @@ async fn subscribe(
 
     let expires_at = clock::wall() + link_ttl();
     let subscription = PendingSubscription { page: stored_page.id, address, expires_at };
-    if let Err(error) = send_confirmation_request(&api.shared, &stored_page.page, kind, &subscription).await {
+    if let Err(error) =
+        send_confirmation_request(&api.shared, &stored_page.page, kind, &subscription).await
+    {
         warn!(page = name, why = error.to_string(), "a visitor's address was not reached");
         let message = "We could not reach this address. Try again later.";
         return Ok(error_page(StatusCode::BAD_GATEWAY, message));
@@ -184,7 +189,9 @@ async fn show_confirmation(
     visitor: Visitor,
     Path(link): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let Some((_, stored_page, subscription)) = resolve_confirmation_link(&api, &visitor, &link).await? else {
+    let Some((_, stored_page, subscription)) =
+        resolve_confirmation_link(&api, &visitor, &link).await?
+    else {
         return Ok(expired_page());
     };
     let body = html! {

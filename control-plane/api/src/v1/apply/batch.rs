@@ -90,7 +90,9 @@ impl<'a> ApplyBatch<'a> {
                 self.pending_bytes += resource.json_len();
                 return self.pending_monitors.add(tx, api, caller, draft).await;
             }
-            Some(Some(stored_revision @ (id, _))) if unchanged_monitors.get(&index) == Some(&stored_revision) => {
+            Some(Some(stored_revision @ (id, _)))
+                if unchanged_monitors.get(&index) == Some(&stored_revision) =>
+            {
                 return Ok(UpsertOutcome {
                     id: Some(id.as_uuid()),
                     name,

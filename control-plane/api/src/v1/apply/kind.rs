@@ -121,8 +121,15 @@ impl ResourceKind {
         let ApplyContext { api, caller, secret_values, .. } = ctx;
         match self {
             Self::Secret => {
-                Secrets::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid), secret_values)
-                    .await
+                Secrets::upsert(
+                    tx,
+                    api,
+                    caller,
+                    body,
+                    existing_id.map(Id::from_uuid),
+                    secret_values,
+                )
+                .await
             }
             Self::Channel => {
                 Channels::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
@@ -130,9 +137,12 @@ impl ResourceKind {
             Self::Monitor => {
                 Monitors::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
             }
-            Self::Route => Routes::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await,
+            Self::Route => {
+                Routes::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
+            }
             Self::MaintenanceWindow => {
-                MaintenanceWindows::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
+                MaintenanceWindows::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid))
+                    .await
             }
             Self::Objective => {
                 definitions::put::<_, Objective>(tx, caller, body, existing_id.map(Id::from_uuid))
@@ -140,7 +150,8 @@ impl ResourceKind {
             }
             Self::ReportSchedule => {
                 definitions::put::<_, ReportSchedule>(
-                    tx, caller,
+                    tx,
+                    caller,
                     body,
                     existing_id.map(Id::from_uuid),
                 )

@@ -128,9 +128,11 @@ async fn apply(
         tx.commit().await?;
         api.shared.status_pages.invalidate();
         api.shared.wake_signals.objectives.notify_one();
-        for wake in
-            [&api.shared.wake_signals.planner, &api.shared.wake_signals.correlator, &api.shared.wake_signals.delivery]
-        {
+        for wake in [
+            &api.shared.wake_signals.planner,
+            &api.shared.wake_signals.correlator,
+            &api.shared.wake_signals.delivery,
+        ] {
             wake.notify_one();
         }
     }

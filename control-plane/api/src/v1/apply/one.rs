@@ -63,13 +63,8 @@ pub(super) async fn upsert(
         source: options.source.clone(),
         repository: options.repository.clone().or(existing_repository),
     };
-    sources::set_owner(
-        tx,
-        caller.organisation,
-        (kind.as_ref(), &[id]),
-        &new_owner, &options.paths,
-    )
-    .await?;
+    sources::set_owner(tx, caller.organisation, (kind.as_ref(), &[id]), &new_owner, &options.paths)
+        .await?;
 
     if existing_id.is_some() && (owner.is_none() || conflict.is_some()) {
         let changes = match conflict {
@@ -98,7 +93,8 @@ fn ownership_conflict<'a>(
     if owner.source != options.source {
         return Some(("source", &owner.source, &options.source));
     }
-    let (stored_repository, requested_repository) = repository_conflict(owner.repository.as_deref(), options)?;
+    let (stored_repository, requested_repository) =
+        repository_conflict(owner.repository.as_deref(), options)?;
     Some(("repository", stored_repository, requested_repository))
 }
 
@@ -107,5 +103,7 @@ pub(super) fn repository_conflict<'a>(
     stored_repository: Option<&'a str>,
     options: &'a ApplyOptions,
 ) -> Option<(&'a str, &'a str)> {
-    stored_repository.zip(options.repository.as_deref()).filter(|(current, requested)| current != requested)
+    stored_repository
+        .zip(options.repository.as_deref())
+        .filter(|(current, requested)| current != requested)
 }

@@ -26,8 +26,13 @@ pub(super) fn dependency_order(monitors: &[(&str, &[String])]) -> Vec<usize> {
     let mut sorted_indices = Vec::new();
     loop {
         let cursor = sorted_indices.last().copied().unwrap_or(0);
-        let next_index_in = |set: &BTreeSet<usize>| set.range(cursor..).next().or(set.first()).copied();
-        let Some(index) = next_index_in(&ready_indices).or_else(|| next_index_in(&remaining_indices)) else { return sorted_indices };
+        let next_index_in =
+            |set: &BTreeSet<usize>| set.range(cursor..).next().or(set.first()).copied();
+        let Some(index) =
+            next_index_in(&ready_indices).or_else(|| next_index_in(&remaining_indices))
+        else {
+            return sorted_indices;
+        };
 
         ready_indices.remove(&index);
         remaining_indices.remove(&index);
@@ -61,7 +66,9 @@ mod tests {
             };
             remaining_indices.rotate_left(remaining_indices.iter().position(is_ready).unwrap_or(0));
             sorted_indices.extend(
-                remaining_indices.pop_front().inspect(|index| _ = pending_names.remove(monitors[*index].0)),
+                remaining_indices
+                    .pop_front()
+                    .inspect(|index| _ = pending_names.remove(monitors[*index].0)),
             );
         }
         sorted_indices

@@ -23,13 +23,15 @@ pub(super) async fn prune(
     response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
-    let managed_resources = sources::list_resources(tx, organisation, &options.source).await?.into_iter();
     let managed_resources =
-        managed_resources.filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
+        sources::list_resources(tx, organisation, &options.source).await?.into_iter();
+    let managed_resources = managed_resources
+        .filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
     let managed_resources = managed_resources
         .filter_map(|entry| Some((entry.kind.parse().ok()?, entry.resource_id, entry.paths)));
-    let mut queue: VecDeque<(ResourceKind, Uuid, _)> =
-        managed_resources.filter(|(kind, id, _)| !applied_resources.contains(&(*kind, *id))).collect();
+    let mut queue: VecDeque<(ResourceKind, Uuid, _)> = managed_resources
+        .filter(|(kind, id, _)| !applied_resources.contains(&(*kind, *id)))
+        .collect();
 
     // Delete each resource before those that it references. Maintenance windows, status pages, SLOs
     // and report schedules reference monitors, and monitors and routes reference channels.
@@ -119,6 +121,8 @@ fn unread_path_warning(stored_paths: &[String], request_paths: &[String]) -> Opt
         stored_paths.iter().filter(|path| !was_read(path)).map(String::as_str).collect();
     (!request_paths.is_empty() && !unread_paths.is_empty()).then(|| {
         let unread_paths = unread_paths.join(", ");
-        format!("it may come from {unread_paths}, which was not read; give each folder its own --source")
+        format!(
+            "it may come from {unread_paths}, which was not read; give each folder its own --source"
+        )
     })
 }

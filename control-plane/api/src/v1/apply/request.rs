@@ -75,7 +75,8 @@ pub(super) fn parse(
             |message: String| Problem::invalid_field(format!("resources[{index}]"), message);
         let json = body.slice_ref(item.get().as_bytes());
         peak_memory = peak_memory.max(estimate_resource_memory(&json).map_err(invalid_resource)?);
-        let resource = RawResource::new(json).map_err(|message| invalid_resource(message.to_owned()))?;
+        let resource =
+            RawResource::new(json).map_err(|message| invalid_resource(message.to_owned()))?;
         memory.reserve(resource.memory_overhead())?;
         resources.push(resource);
     }

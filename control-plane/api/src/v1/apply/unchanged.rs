@@ -31,13 +31,19 @@ pub(super) async fn find(
         let names = valid_slugs(batch.iter().map(|(_, resource)| *resource));
         let mut tx = api.shared.store.read().await?;
         let ids = monitors::ids_by_name(&mut tx, caller.organisation, names).await?;
-        let monitors_query = monitors::get_many(&mut tx, caller.organisation, ids.into_values().collect());
-        let mut stored_monitors: BTreeMap<String, Monitor> =
-            monitors_query.await?.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)).collect();
+        let monitors_query =
+            monitors::get_many(&mut tx, caller.organisation, ids.into_values().collect());
+        let mut stored_monitors: BTreeMap<String, Monitor> = monitors_query
+            .await?
+            .into_iter()
+            .map(|monitor| (monitor.spec.name.clone(), monitor))
+            .collect();
         drop(tx);
 
         for (index, resource) in batch {
-            let Some(monitor) = stored_monitors.remove(&to_slug(resource.name.clone())) else { continue };
+            let Some(monitor) = stored_monitors.remove(&to_slug(resource.name.clone())) else {
+                continue;
+            };
             let draft = resource.to_request_body().and_then(|body| Monitors::parse_draft(&body));
             if draft.is_ok_and(|draft| Monitors::is_unchanged(api, caller, &monitor, draft)) {
                 unchanged_monitors.insert(*index, (monitor.id, monitor.revision));

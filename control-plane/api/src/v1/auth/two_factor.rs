@@ -55,7 +55,8 @@ pub(in crate::v1) async fn verify_code(
 /// password.
 pub(in crate::v1) fn record_code_attempt(api: &Api, user: &User) -> Result<AttemptOrigin, Problem> {
     let network = IpAddr::from(Ipv4Addr::UNSPECIFIED).into();
-    let origin = AttemptOrigin { account: format!("code of {}", user.id), network, is_known_network: true };
+    let origin =
+        AttemptOrigin { account: format!("code of {}", user.id), network, is_known_network: true };
     api.sign_in_throttle
         .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;

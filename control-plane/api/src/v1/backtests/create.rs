@@ -63,7 +63,8 @@ pub(super) async fn create(
     let proposed_spec = proposed_draft.value;
     let group_wait = api.shared.settings().correlator.group_wait.as_millis();
     let group_wait = TimeDelta::from_millis(i64::try_from(group_wait).unwrap_or(i64::MAX));
-    let params = BacktestParams { proposed: proposed_spec, current: current_spec, from, until, group_wait };
+    let params =
+        BacktestParams { proposed: proposed_spec, current: current_spec, from, until, group_wait };
 
     let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
         return Err(Problem::unavailable("too many backtests are running; try again"));
@@ -133,7 +134,8 @@ fn build_proposed_spec(
         merge_patch(&mut merged_json, json!({ "regions": regions }));
     }
 
-    let mut proposed_draft: Draft<MonitorSpec> = JsonBody(merged_json.to_string().into()).parse_draft()?;
+    let mut proposed_draft: Draft<MonitorSpec> =
+        JsonBody(merged_json.to_string().into()).parse_draft()?;
     proposed_draft.problems = hyperverge_control_core::secrets::named::validate_monitor(
         &proposed_draft.value,
         Some(&proposed_draft.value),
@@ -156,7 +158,8 @@ async fn validate_regions(
 ) -> Result<Vec<FieldProblem>, Problem> {
     let all_regions = history::load_regions(tx, organisation).await?;
     let is_known = |name: &str| name == "*" || all_regions.iter().any(|region| region.name == name);
-    let unknown_regions = proposed_spec.regions.iter().enumerate().filter(|(_, name)| !is_known(name));
+    let unknown_regions =
+        proposed_spec.regions.iter().enumerate().filter(|(_, name)| !is_known(name));
     Ok(unknown_regions
         .map(|(index, _)| {
             FieldProblem::new(format!("regions[{index}]"), "names a region that never existed")

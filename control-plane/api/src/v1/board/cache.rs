@@ -47,7 +47,9 @@ impl CachedDashboard {
     /// Returns `true` if requests can be served from the cache while a refresh is in progress.
     pub(super) fn can_serve_stale(&self) -> bool {
         self.items.len() > DASHBOARD_PAGE_SIZE
-            && self.last_refresh.is_some_and(|(refreshed_at, _)| refreshed_at.elapsed() < self.max_age())
+            && self
+                .last_refresh
+                .is_some_and(|(refreshed_at, _)| refreshed_at.elapsed() < self.max_age())
     }
 
     fn max_age(&self) -> Duration {

@@ -61,7 +61,8 @@ impl DashboardContext {
             .suppressions
             .iter()
             .filter(|suppression| suppression.matchers.matches_monitor(&item.name, &item.labels));
-        let group_silence_end = self.group_silence_ends.get(&MonitorId::from_uuid(item.id)).copied();
+        let group_silence_end =
+            self.group_silence_ends.get(&MonitorId::from_uuid(item.id)).copied();
         matching_suppressions
             .map(|suppression| suppression.ends_at)
             .chain(group_silence_end)

@@ -30,7 +30,8 @@ impl BoardCache {
     ) -> Result<OwnedMutexGuard<CachedDashboard>, StoreError> {
         let shared_board = self.0.lock().await.entry(organisation).or_default().clone();
         let board = shared_board.board.clone().lock_owned().await;
-        if !board.is_stale() || (board.can_serve_stale() && shared_board.reader.try_lock().is_err()) {
+        if !board.is_stale() || (board.can_serve_stale() && shared_board.reader.try_lock().is_err())
+        {
             return Ok(board);
         }
 

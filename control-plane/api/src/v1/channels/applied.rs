@@ -64,7 +64,8 @@ impl ManagedResource for Channels {
             super::references::lock_for_update(tx, organisation, id, Some(&name)).await?;
         let (_, change) =
             JsonBody(desired_channel.to_string().into()).parse_update(&returned::CHANNEL, id)?;
-        let (_, changes) = update_locked_channel(tx, api, &caller, existing_channel, change).await?;
+        let (_, changes) =
+            update_locked_channel(tx, api, &caller, existing_channel, change).await?;
         Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: false, changes })
     }
 

@@ -117,7 +117,10 @@ pub(super) async fn insert(
 
 /// Validates a new channel and returns its configuration. All invalid fields are reported in a
 /// single error.
-fn validate(request: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
+fn validate(
+    request: types::NewChannel,
+    problems: Vec<FieldProblem>,
+) -> Result<ChannelConfig, Problem> {
     let mut errors: Vec<FieldProblem> = validate_name(&request.name).into_iter().collect();
     errors.extend(request.templates.validate());
     errors.extend(validate_time_settings(request.remind_every, request.time_zone.as_deref()));

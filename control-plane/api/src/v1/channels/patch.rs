@@ -77,11 +77,13 @@ pub(super) async fn patch(
     let (body_revision, change) = body.parse_update::<ChannelChange>(&returned::CHANNEL, id)?;
     let mut tx = api.shared.store.begin().await?;
     let name = change.value.name.as_deref();
-    let existing_channel = references::lock_for_update(&mut tx, caller.organisation, id, name).await?;
+    let existing_channel =
+        references::lock_for_update(&mut tx, caller.organisation, id, name).await?;
     preconditions.require(existing_channel.revision)?;
     body_revision.require(existing_channel.revision)?;
 
-    let (channel, changes) = update_locked_channel(&mut tx, &api, &caller, existing_channel, change).await?;
+    let (channel, changes) =
+        update_locked_channel(&mut tx, &api, &caller, existing_channel, change).await?;
     let view = super::build_responses(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
     if !changes.is_empty() {
         tx.commit().await?;
@@ -112,7 +114,8 @@ pub(super) async fn update_locked_channel(
     if channel.name != existing_channel.name {
         let now = tx.now().await?;
         let mut ctx = Context { tx, caller: *caller, now };
-        references::propagate_rename(&mut ctx, &api.shared.keys, &existing_channel.name, &channel).await?;
+        references::propagate_rename(&mut ctx, &api.shared.keys, &existing_channel.name, &channel)
+            .await?;
     }
 
     let old_channel = types::Channel::from_stored(existing_channel);
@@ -160,7 +163,8 @@ async fn apply_change(
             Ok(config) => {
                 let key = (channel.organisation_id, channel.id);
                 (channel.config, channel.sealed_config) =
-                    super::secrets::encrypt_config(tx, keys, key, &config, stored_config.as_ref()).await?;
+                    super::secrets::encrypt_config(tx, keys, key, &config, stored_config.as_ref())
+                        .await?;
             }
             Err(errors) => problems.extend(errors),
         }

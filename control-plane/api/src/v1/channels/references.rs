@@ -79,7 +79,8 @@ pub(super) async fn lock_for_update(
     name: Option<&str>,
 ) -> Result<Channel, Problem> {
     let existing_channel = channels::get(tx, organisation, id).await?;
-    if let Some(existing_channel) = existing_channel.filter(|channel| name.is_some_and(|name| name != channel.name))
+    if let Some(existing_channel) =
+        existing_channel.filter(|channel| name.is_some_and(|name| name != channel.name))
     {
         let referrers = ChannelReferences::load(tx, organisation, &existing_channel.name).await?;
         for (id, _) in referrers.routes {

@@ -52,8 +52,9 @@ pub(super) async fn rotate_secret(
     }
 
     let now = tx.now().await?;
-    let old_secret_expiry =
-        grace_period.filter(|period| *period > TimeDelta::ZERO).map(|period| now.saturating_add(period));
+    let old_secret_expiry = grace_period
+        .filter(|period| *period > TimeDelta::ZERO)
+        .map(|period| now.saturating_add(period));
     let secret = rotate_signing_keys(
         &api.shared.keys,
         &mut channel,

@@ -66,7 +66,8 @@ pub(super) async fn list(
     drop(tx);
 
     let matches_region = |id: RegionId| region.as_ref().is_none_or(|region| region.id == id);
-    let monitors = api.region_difference_cache.get_or_load(&api.shared.store, caller.organisation).await?;
+    let monitors =
+        api.region_difference_cache.get_or_load(&api.shared.store, caller.organisation).await?;
     let mut matches = differences(monitors.iter().filter(|monitor| {
         monitor_filter.is_none_or(|id| id == monitor.id)
             && has_labels(&monitor.labels, &label_filter)
@@ -76,7 +77,8 @@ pub(super) async fn list(
         difference.representative.region.is_none_or(|region| matches_region(region.id))
     });
 
-    let numbered_differences = (1..).zip(matches).filter(|(number, _)| *number > offset).take(fetch_limit).collect();
+    let numbered_differences =
+        (1..).zip(matches).filter(|(number, _)| *number > offset).take(fetch_limit).collect();
     Ok(Paged::new(numbered_differences, &page, |(number, _)| number.to_string())?
         .map(|(_, difference)| to_response(difference)))
 }

@@ -94,14 +94,15 @@ pub(super) async fn compare(
     let mut series_count = 0;
     let mut processed_count = 0;
     while processed_count < ids.len() && series_count < COMPARISON_SERIES_PER_PAGE {
-        let monitor = loaded_monitors.iter().find(|monitor| monitor.monitor_id == ids[processed_count]);
+        let monitor =
+            loaded_monitors.iter().find(|monitor| monitor.monitor_id == ids[processed_count]);
         page_monitors.extend(monitor.filter(|monitor| monitor.spec.kind != Kind::Heartbeat));
         series_count += monitor.map_or(0, |monitor| monitor.regions.len());
         processed_count += 1;
     }
 
-    let next_cursor =
-        (processed_count < remaining_monitors.len()).then(|| format!("{as_of} {}", remaining_monitors[processed_count - 1].0));
+    let next_cursor = (processed_count < remaining_monitors.len())
+        .then(|| format!("{as_of} {}", remaining_monitors[processed_count - 1].0));
     Ok(Paged::with_next_key(
         stats::load(&mut tx, organisation, &page_monitors, &range, now).await?,
         next_cursor,

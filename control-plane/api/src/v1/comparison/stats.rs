@@ -47,7 +47,8 @@ pub(super) async fn load(
         let monitor_id = monitor.monitor_id;
         let mut data_by_region: BTreeMap<String, RegionData<'_>> = BTreeMap::new();
         for monitor_region in &monitor.regions {
-            let region_view = view(monitor_region, Thresholds::from_spec(&monitor.spec).stale_after, now);
+            let region_view =
+                view(monitor_region, Thresholds::from_spec(&monitor.spec).stale_after, now);
             data_by_region.entry(region_view.region).or_default().state = Some(region_view.state);
         }
 

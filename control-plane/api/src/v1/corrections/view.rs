@@ -30,7 +30,10 @@ impl CrudResource for Correction {
     const NAME: &'static str = "correction";
     const LIMIT: (i64, &'static str) = (limits::MAX_CORRECTIONS, "corrections");
 
-    async fn build_row(ctx: &mut Context<'_>, request: NewCorrection) -> Result<Self::Row, Problem> {
+    async fn build_row(
+        ctx: &mut Context<'_>,
+        request: NewCorrection,
+    ) -> Result<Self::Row, Problem> {
         let NewCorrection { kind, monitors, labels, starts_at, ends_at, reason } = request;
         let end = Timestamp::from(ends_at);
         let period = Timestamp::from(starts_at)..if end <= ctx.now + MAX_CLOCK_SKEW {
@@ -50,11 +53,14 @@ impl CrudResource for Correction {
             members.into_iter().partition(|member| member.monitor.existed_before(period.end));
         newer_members.retain(|member| {
             labels.is_empty()
-                && existing_members.iter().all(|existing_member| existing_member.monitor.name() != member.monitor.name())
+                && existing_members
+                    .iter()
+                    .all(|existing_member| existing_member.monitor.name() != member.monitor.name())
         });
 
-        let ids =
-            Vec::from_iter(existing_members.iter().chain(&newer_members).map(|member| member.monitor.id));
+        let ids = Vec::from_iter(
+            existing_members.iter().chain(&newer_members).map(|member| member.monitor.id),
+        );
         let correction = ManualCorrection {
             id: hyperverge_control_base::clock::new_id(),
             kind,

@@ -36,7 +36,8 @@ pub(super) async fn replay(
         return Err(not_found());
     }
 
-    let replayed_delivery = deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    let replayed_delivery =
+        deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     audit::record_action(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
     tx.commit().await?;
     api.shared.wake_signals.delivery.notify_one();

@@ -35,7 +35,8 @@ pub(super) async fn replay_all(
 
     let time_range = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from)
         ..to.map_or(Timestamp::MAX, Timestamp::from);
-    let replayed_count = deliveries::replay_all(&mut tx, organisation, channel, time_range, now).await?;
+    let replayed_count =
+        deliveries::replay_all(&mut tx, organisation, channel, time_range, now).await?;
     let all_channels = channels::list_all(&mut tx, organisation).await?.into_iter();
     let skipped_channels = all_channels.filter(|candidate| {
         candidate.disabled_reason.is_some() && channel.is_none_or(|channel| channel == candidate.id)

@@ -5,7 +5,9 @@ use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, describe_skip_reason};
-use hyperverge_control_store::confirmations::{ConfirmationRound, RegionConfirmation, SkippedRound};
+use hyperverge_control_store::confirmations::{
+    ConfirmationRound, RegionConfirmation, SkippedRound,
+};
 
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     fn from_stored(round: ConfirmationRound) -> Self {

@@ -20,12 +20,15 @@ pub(super) async fn load_group_at(
     incident: &Incident,
     at: Timestamp,
 ) -> Result<Option<types::ExplainedGroup>, Problem> {
-    let latest_membership = history::load_memberships(tx, organisation, incident.id, at).await?.pop();
+    let latest_membership =
+        history::load_memberships(tx, organisation, incident.id, at).await?.pop();
     let owned_group = groups::find_by_primary_incident(tx, organisation, incident.id).await?;
     let owned_group = owned_group.filter(|owned_group| owned_group.opened_at <= at);
     let (group, role, joined_at) = match (owned_group, latest_membership) {
         (Some(group), latest_membership)
-            if latest_membership.as_ref().is_none_or(|membership| membership.joined_at <= group.opened_at) =>
+            if latest_membership
+                .as_ref()
+                .is_none_or(|membership| membership.joined_at <= group.opened_at) =>
         {
             let opened_at = group.opened_at;
             (group, Role::Lead, opened_at)
@@ -48,8 +51,8 @@ pub(super) async fn load_group_at(
         incidents::list_earliest_in_groups(tx, organisation, vec![id], MAX_GROUP_MEMBERS_IN_LIST)
             .await?;
     let name = history::subject_name(tx, organisation, lead_incident_id).await?.unwrap_or_default();
-    let was_notified =
-        group.paged && alerts::find_undelivered(tx, organisation, vec![lead_incident_id]).await?.is_empty();
+    let was_notified = group.paged
+        && alerts::find_undelivered(tx, organisation, vec![lead_incident_id]).await?.is_empty();
 
     Ok(Some(types::ExplainedGroup {
         id: id.as_uuid(),
@@ -75,6 +78,7 @@ pub(super) async fn load_group_at(
 /// suppressed is considered to have left the group once a later decision was made about that
 /// notification.
 fn is_still_member(membership: &GroupMembership, incident: &Incident, at: Timestamp) -> bool {
-    let has_left = at == Timestamp::MAX || membership.is_suppressed && membership.has_later_decision;
+    let has_left =
+        at == Timestamp::MAX || membership.is_suppressed && membership.has_later_decision;
     incident.group_id == Some(membership.group_id) || !has_left
 }

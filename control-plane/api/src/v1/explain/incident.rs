@@ -57,7 +57,8 @@ pub(super) async fn explain(
         .ok_or_else(|| Problem::not_found("incident"))?;
 
     let events = load_events(&mut tx, organisation, id).await?;
-    let planned_notifications = history::load_notification_requests(&mut tx, organisation, id).await?;
+    let planned_notifications =
+        history::load_notification_requests(&mut tx, organisation, id).await?;
     let resolved_at = incident.resolved_at;
     let deliveries =
         history::incident_deliveries(&mut tx, organisation, id, resolved_at, Timestamp::MAX)
@@ -78,13 +79,27 @@ pub(super) async fn explain(
     Ok(Json(types::IncidentExplanation {
         left_out: truncation_notes(&incident, &events, &deliveries, &confirmation_history),
         summary: retention_notice.unwrap_or_else(|| {
-            build_summary(&incident, &events, &planned_notifications, &deliveries, &channels, group.as_ref())
+            build_summary(
+                &incident,
+                &events,
+                &planned_notifications,
+                &deliveries,
+                &channels,
+                group.as_ref(),
+            )
         }),
         decisions: events.into_iter().map(|event| explain_decision(event, &incident)).collect(),
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
         bursts: confirmation_history.rounds.into_iter().map(FromStored::from_stored).collect(),
-        not_asked: confirmation_history.skipped_rounds.into_iter().map(FromStored::from_stored).collect(),
-        intents: planned_notifications.into_iter().map(types::PlannedNotification::from_stored).collect(),
+        not_asked: confirmation_history
+            .skipped_rounds
+            .into_iter()
+            .map(FromStored::from_stored)
+            .collect(),
+        intents: planned_notifications
+            .into_iter()
+            .map(types::PlannedNotification::from_stored)
+            .collect(),
         group,
         deliveries: deliveries
             .into_iter()
@@ -110,7 +125,10 @@ fn explain_decision(event: Event, incident: &Incident) -> types::ExplainedDecisi
         vote: input.as_ref().map(|input| views::vote_count(&input.evaluation)),
         flapping_until: delayed_input
             .map(|input| ApiTimestamp::from(event.at.saturating_add(input.flap.settle))),
-        replay: types::ExplainedReplay { result: replay_result.result.into(), with: replay_result.notes },
+        replay: types::ExplainedReplay {
+            result: replay_result.result.into(),
+            with: replay_result.notes,
+        },
         input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
     }
 }
@@ -206,7 +224,9 @@ fn truncation_notes(
     if let Some(second_event) = events.get(1).filter(|event| event.number > 2) {
         let last_omitted_number = second_event.number - 1;
         let id = incident.id;
-        notes.push(format!("decisions 2 to {last_omitted_number}: see GET /api/v1/incidents/{id}/timeline"));
+        notes.push(format!(
+            "decisions 2 to {last_omitted_number}: see GET /api/v1/incidents/{id}/timeline"
+        ));
     }
     if incident_deliveries.len()
         >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX)
@@ -263,7 +283,9 @@ async fn load_checks(
 fn affected_regions(events: &[Event]) -> BTreeSet<String> {
     let evaluations = events.iter().filter_map(event_evaluation);
     evaluations
-        .flat_map(|evaluation| failing_region_names(&evaluation).map(str::to_owned).collect::<Vec<_>>())
+        .flat_map(|evaluation| {
+            failing_region_names(&evaluation).map(str::to_owned).collect::<Vec<_>>()
+        })
         .collect()
 }
 
@@ -273,7 +295,9 @@ fn is_region_failing(event: &Event, region: &str) -> bool {
 }
 
 fn failing_region_names(evaluation: &Evaluation) -> impl Iterator<Item = &str> {
-    let failing_regions = evaluation.regions_in(RegionState::Down).chain(evaluation.regions_in(RegionState::Degraded));
+    let failing_regions = evaluation
+        .regions_in(RegionState::Down)
+        .chain(evaluation.regions_in(RegionState::Degraded));
     failing_regions.map(|region| region.region.as_str())
 }
 
@@ -281,7 +305,8 @@ fn build_summary(
     incident: &Incident,
     events: &[Event],
     planned_notifications: &[StoredNotificationRequest],
-    deliveries: &[IncidentDelivery], channels: &[Channel],
+    deliveries: &[IncidentDelivery],
+    channels: &[Channel],
     group: Option<&types::ExplainedGroup>,
 ) -> String {
     let notices: Vec<NoticeStatus<'_>> = deliveries
@@ -295,14 +320,17 @@ fn build_summary(
                 created_at: delivery.created_at,
                 settled_at: delivery.settled_at,
                 last_error: delivery.last_error.as_deref(),
-                group_lead: primary_incident_id.and_then(|_| group.map(|group| group.lead.name.as_str())),
+                group_lead: primary_incident_id
+                    .and_then(|_| group.map(|group| group.lead.name.as_str())),
                 is_low_priority: *is_low_priority,
             }
         })
         .collect();
 
-    let worst_evaluation =
-        events.iter().filter_map(event_evaluation).max_by_key(|evaluation| (evaluation.down, evaluation.degraded));
+    let worst_evaluation = events
+        .iter()
+        .filter_map(event_evaluation)
+        .max_by_key(|evaluation| (evaluation.down, evaluation.degraded));
     let failure_notifications: Vec<&StoredNotificationRequest> =
         planned_notifications.iter().filter(|intent| intent.kind != "resolved").collect();
     let outage_notifications: Vec<&StoredNotificationRequest> =
@@ -310,10 +338,12 @@ fn build_summary(
 
     // Once a notification has been sent, ignore pending low-priority ones. Only a pending outage
     // notification is worth reporting.
-    let pending_notification = find_pending_notification(planned_notifications, incident.verdict, Timestamp::MAX)
-        .filter(|intent| !intent.quiet || notices.is_empty());
-    let last_outcome =
-        |intents: &[&StoredNotificationRequest]| intents.iter().rev().find_map(|intent| intent.outcome.clone());
+    let pending_notification =
+        find_pending_notification(planned_notifications, incident.verdict, Timestamp::MAX)
+            .filter(|intent| !intent.quiet || notices.is_empty());
+    let last_outcome = |intents: &[&StoredNotificationRequest]| {
+        intents.iter().rev().find_map(|intent| intent.outcome.clone())
+    };
     let not_notified_reason = match pending_notification {
         Some(intent) => Some(
             intent
@@ -323,7 +353,9 @@ fn build_summary(
         ),
         None if outage_notifications.is_empty() && !notices.is_empty() => None,
         None if failure_notifications.is_empty() => Some("it needed no notification".to_owned()),
-        None => last_outcome(&outage_notifications).or_else(|| last_outcome(&failure_notifications)),
+        None => {
+            last_outcome(&outage_notifications).or_else(|| last_outcome(&failure_notifications))
+        }
     };
 
     incident_headline(&HeadlineInput {

@@ -109,7 +109,9 @@ pub(super) async fn explain(
         (results_unavailable && !is_heartbeat).then_some(retention_days),
     );
     let rebuilt_from = match replayed_evaluation {
-        Some(_) if stored_evaluation.is_none() => describe_replay_inputs(&history, &load_stats, span),
+        Some(_) if stored_evaluation.is_none() => {
+            describe_replay_inputs(&history, &load_stats, span)
+        }
         _ => Vec::new(),
     };
 
@@ -132,7 +134,11 @@ pub(super) async fn explain(
         hold: suppression,
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
         bursts: confirmation_history.rounds.into_iter().map(FromStored::from_stored).collect(),
-        not_asked: confirmation_history.skipped_rounds.into_iter().map(FromStored::from_stored).collect(),
+        not_asked: confirmation_history
+            .skipped_rounds
+            .into_iter()
+            .map(FromStored::from_stored)
+            .collect(),
         intents: snapshot
             .planned_notifications
             .into_iter()

@@ -67,7 +67,8 @@ pub(super) async fn load_snapshot(
 
     let incident = incidents::get(tx, organisation_id, id).await?;
     let events = incidents::latest_events(tx, organisation_id, id, at, MAX_EVENTS).await?;
-    let mut planned_notifications = history::load_notification_requests(tx, organisation_id, id).await?;
+    let mut planned_notifications =
+        history::load_notification_requests(tx, organisation_id, id).await?;
     planned_notifications.retain(|intent| intent.created_at <= at);
 
     let resolved_at = incident.as_ref().and_then(|incident| incident.resolved_at);
@@ -80,8 +81,14 @@ pub(super) async fn load_snapshot(
         None => None,
     };
 
-    let notification_state =
-        notification_state_at(&events, &planned_notifications, &deliveries, &channels, group.as_ref(), at);
+    let notification_state = notification_state_at(
+        &events,
+        &planned_notifications,
+        &deliveries,
+        &channels,
+        group.as_ref(),
+        at,
+    );
     let last_decision = events.iter().rev().find_map(|event| {
         stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation))
     });
@@ -99,14 +106,20 @@ pub(super) async fn load_snapshot(
 fn notification_state_at(
     events: &[Event],
     planned_notifications: &[StoredNotificationRequest],
-    deliveries: &[IncidentDelivery], channels: &[Channel], group: Option<&types::ExplainedGroup>,
+    deliveries: &[IncidentDelivery],
+    channels: &[Channel],
+    group: Option<&types::ExplainedGroup>,
     at: Timestamp,
 ) -> OwnedNotificationState {
-    let opening_deliveries = || deliveries.iter().filter(|entry| announces_opening(&entry.delivery.notice));
-    let accepted_deliveries = || opening_deliveries().filter(|entry| entry.delivery.was_accepted_by(at));
+    let opening_deliveries =
+        || deliveries.iter().filter(|entry| announces_opening(&entry.delivery.notice));
+    let accepted_deliveries =
+        || opening_deliveries().filter(|entry| entry.delivery.was_accepted_by(at));
     let describe_delivery = |entry: &IncidentDelivery| {
-        let lead_incident_name = entry.primary_incident_id.and_then(|_| group.map(|group| group.lead.name.as_str()));
-        let group_suffix = lead_incident_name.map(|name| format!(" with {name}, which leads its group"));
+        let lead_incident_name =
+            entry.primary_incident_id.and_then(|_| group.map(|group| group.lead.name.as_str()));
+        let group_suffix =
+            lead_incident_name.map(|name| format!(" with {name}, which leads its group"));
         format!("{}{}", format_utc(entry.created_at), group_suffix.unwrap_or_default())
     };
 
@@ -117,13 +130,16 @@ fn notification_state_at(
     // Use the last event's verdict, because events record the verdict that applied when they
     // occurred.
     let verdict = events.last().map_or(Verdict::Unknown, |event| event.verdict);
-    if let Some(pending_notification) = find_pending_notification(planned_notifications, verdict, at) {
+    if let Some(pending_notification) =
+        find_pending_notification(planned_notifications, verdict, at)
+    {
         return OwnedNotificationState::Pending(pending_reason(pending_notification, events, at));
     }
 
-    let undelivered_entry = opening_deliveries().rfind(|entry| !entry.is_low_priority || verdict != Verdict::Down);
-    if let Some(entry) =
-        undelivered_entry.filter(|entry| !entry.is_low_priority || accepted_deliveries().next().is_none())
+    let undelivered_entry =
+        opening_deliveries().rfind(|entry| !entry.is_low_priority || verdict != Verdict::Down);
+    if let Some(entry) = undelivered_entry
+        .filter(|entry| !entry.is_low_priority || accepted_deliveries().next().is_none())
     {
         return undelivered_state(&entry.delivery, channels, at);
     }
@@ -163,14 +179,19 @@ pub(super) fn find_pending_notification(
     verdict: Verdict,
     at: Timestamp,
 ) -> Option<&StoredNotificationRequest> {
-    let pending_notifications =
-        planned_notifications.iter().filter(|intent| intent.settled_at.is_none_or(|settled_at| settled_at > at));
+    let pending_notifications = planned_notifications
+        .iter()
+        .filter(|intent| intent.settled_at.is_none_or(|settled_at| settled_at > at));
     let candidates = pending_notifications.filter(|intent| !intent.quiet || verdict != Verdict::Up);
     candidates.min_by_key(|intent| intent.quiet)
 }
 
 /// Explains why a notification was still pending at time `at`.
-fn pending_reason(notification: &StoredNotificationRequest, events: &[Event], at: Timestamp) -> String {
+fn pending_reason(
+    notification: &StoredNotificationRequest,
+    events: &[Event],
+    at: Timestamp,
+) -> String {
     let recorded_reason =
         events.iter().rev().find_map(|event| suppression_reason(event, notification.event_number));
     match (recorded_reason, &notification.suppression_reason) {
@@ -182,7 +203,9 @@ fn pending_reason(notification: &StoredNotificationRequest, events: &[Event], at
             )
         }
         // Ignore the notification's suppression reason, because it was recorded after `at`.
-        (None, Some(_)) if notification.due_at > at => "other incidents may have the same cause".into(),
+        (None, Some(_)) if notification.due_at > at => {
+            "other incidents may have the same cause".into()
+        }
         (None, _) => "it was due, but not sent yet".into(),
     }
 }
@@ -199,10 +222,19 @@ fn suppression_reason(event: &Event, event_number: i64) -> Option<String> {
         .map(|suppression| suppression.explanation)
 }
 
-fn not_sent_reason(events: &[Event], planned_notifications: &[StoredNotificationRequest], at: Timestamp) -> String {
-    let was_processed =
-        |intent: &&StoredNotificationRequest| intent.settled_at.is_some_and(|settled_at| settled_at <= at);
-    let latest_notification = planned_notifications.iter().rev().filter(|intent| intent.kind != "resolved").find(was_processed);
+fn not_sent_reason(
+    events: &[Event],
+    planned_notifications: &[StoredNotificationRequest],
+    at: Timestamp,
+) -> String {
+    let was_processed = |intent: &&StoredNotificationRequest| {
+        intent.settled_at.is_some_and(|settled_at| settled_at <= at)
+    };
+    let latest_notification = planned_notifications
+        .iter()
+        .rev()
+        .filter(|intent| intent.kind != "resolved")
+        .find(was_processed);
     let outcome = latest_notification.and_then(|intent| intent.outcome.clone());
     let last_reason = events.iter().rev().find_map(|event| {
         let reasons: Vec<String> =

@@ -40,7 +40,8 @@ pub(super) async fn list(
     let fetch_limit = page.fetch_limit()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let stored_groups = groups::list_page(&mut tx, organisation, is_open, before_id, fetch_limit).await?;
+    let stored_groups =
+        groups::list_page(&mut tx, organisation, is_open, before_id, fetch_limit).await?;
     let Page { items, next_cursor } =
         Paged::new(stored_groups, &page, |group| group.id.to_string())?.0;
     let items =

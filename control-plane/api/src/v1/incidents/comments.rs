@@ -52,9 +52,10 @@ pub(super) async fn comment(
 
     let organisation = caller.organisation;
     let now = operation.now;
-    let new_comment = comments::insert(&mut operation.tx, organisation, id, caller.user, &text, now)
-        .await?
-        .ok_or_else(|| Problem::not_found("incident"))?;
+    let new_comment =
+        comments::insert(&mut operation.tx, organisation, id, caller.user, &text, now)
+            .await?
+            .ok_or_else(|| Problem::not_found("incident"))?;
     if comments::count(&mut operation.tx, organisation, id).await? > limits::MAX_COMMENTS {
         let limit = limits::MAX_COMMENTS;
         return Err(Problem::conflict(format!("an incident may have at most {limit} comments")));

@@ -34,12 +34,13 @@ pub(super) async fn load_evidence(
     incident: &Incident,
 ) -> Result<IncidentEvidence, Problem> {
     let checks = results::find_evidence(tx, organisation, incident).await?;
-    let (failed_check, healthy_check) = checks.map(|checks| (checks.failed_check, checks.healthy_check)).unzip();
+    let (failed_check, healthy_check) =
+        checks.map(|checks| (checks.failed_check, checks.healthy_check)).unzip();
     let trace_url = match incident.monitor_id() {
         Some(id) => load_trace_url(tx, organisation, id).await?,
         None => None,
     };
-    let [failed, healthy] =
-        [failed_check, healthy_check.flatten()].map(|result| Some(result_view(result?, trace_url.as_deref())));
+    let [failed, healthy] = [failed_check, healthy_check.flatten()]
+        .map(|result| Some(result_view(result?, trace_url.as_deref())));
     Ok(IncidentEvidence { failed, healthy })
 }

@@ -38,7 +38,9 @@ pub(super) async fn follow_ups(
             unacknowledged: next_follow_ups.unacknowledged_count,
             acknowledged: next_follow_ups.acknowledged_count,
             suppression: next_follow_ups.suppression.map(FromStored::from_stored),
-            escalation: next_follow_ups.escalation.map(|escalation| to_response(escalation, &recipients)),
+            escalation: next_follow_ups
+                .escalation
+                .map(|escalation| to_response(escalation, &recipients)),
             reminder: next_follow_ups.reminder.map(|reminder| to_response(reminder, &recipients)),
         }
     });

@@ -101,7 +101,8 @@ async fn load_region_timelines(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitor_id: MonitorId,
-    from: Timestamp, to: Timestamp,
+    from: Timestamp,
+    to: Timestamp,
 ) -> Result<Vec<RegionTimelineView>, Problem> {
     let specs = monitors::latest_specs(tx, organisation, vec![monitor_id]).await?;
     let max_gap = specs
@@ -120,9 +121,8 @@ async fn load_region_timelines(
         )
         .await?;
         if !checks.is_empty() {
-            let spans = build_state_spans(checks, max_gap, from, to)
-                .into_iter()
-                .map(StateSpanView::from);
+            let spans =
+                build_state_spans(checks, max_gap, from, to).into_iter().map(StateSpanView::from);
             regions.push(RegionTimelineView { region: series.region, spans: spans.collect() });
         }
     }
@@ -140,9 +140,11 @@ async fn load_markers(
     let find_event =
         |predicate: &dyn Fn(&Event) -> bool| events.iter().find(|event| predicate(event));
     let find_by_kind = |kind: EventKind| find_event(&|event| event.kind == kind.as_str());
-    let quorum_event = find_event(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
+    let quorum_event =
+        find_event(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
     // Use the last acknowledgement, because any earlier ones have been removed.
-    let acknowledgement = events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
+    let acknowledgement =
+        events.iter().rfind(|event| event.kind == EventKind::Acknowledged.as_str());
 
     let to_marker = |kind, event: Option<&Event>| {
         event.map(|event| TimelineMarkerView {

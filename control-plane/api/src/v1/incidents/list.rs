@@ -63,7 +63,8 @@ pub(super) async fn list(
     let monitor =
         named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
-    let matches = incidents::list_page(&mut tx, organisation, &filter, before_id, fetch_limit).await?;
+    let matches =
+        incidents::list_page(&mut tx, organisation, &filter, before_id, fetch_limit).await?;
     let Page { items, next_cursor } =
         Paged::new(matches, &page, |incident| incident.id.to_string())?.0;
     Ok(Paged(Page { items: build_responses(&mut tx, organisation, items).await?, next_cursor }))

@@ -85,7 +85,9 @@ async fn load_post_mortem_data(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
-        is_settling: flapping_by_incident.get(&id).is_some_and(|status| status.resolves_at.is_some()),
+        is_settling: flapping_by_incident
+            .get(&id)
+            .is_some_and(|status| status.resolves_at.is_some()),
         acknowledged: incident.acknowledged_at.map(|at| {
             let user_name = incident.acknowledged_by.map(|id| users.display_name(id));
             (at, incident.acknowledged_as.clone().or(user_name).unwrap_or_default())
@@ -184,7 +186,8 @@ async fn load_deliveries(
         let latest_event =
             events.iter().rfind(|event| event.at <= created_at).map_or(0, |event| event.number);
         deliveries.push(DeliveryRecord {
-            event_number: primary_incident_id.map_or(delivery.notice.event_number, |_| latest_event),
+            event_number: primary_incident_id
+                .map_or(delivery.notice.event_number, |_| latest_event),
             kind: delivery.notice.kind.to_string(),
             channel,
             recipient: delivery.recipient,

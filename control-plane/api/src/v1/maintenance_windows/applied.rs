@@ -81,10 +81,14 @@ impl ManagedResource for MaintenanceWindows {
         }
 
         let new_draft = || {
-            Ok(Draft { value: NewSuppression { text: name.clone(), ..new_window }, problems: Vec::new() })
+            Ok(Draft {
+                value: NewSuppression { text: name.clone(), ..new_window },
+                problems: Vec::new(),
+            })
         };
         let outcome = resource::upsert::<types::MaintenanceWindow>(
-            tx, caller,
+            tx,
+            caller,
             name.clone(),
             matching_row,
             (new_draft, |_| change),
@@ -102,7 +106,8 @@ impl ManagedResource for MaintenanceWindows {
         let Some(window) = window else { return Ok(None) };
         let name = window.suppression.text.clone();
         let already_ended =
-            !suppressions::expire_locked_row::<types::MaintenanceWindow>(tx, caller, window).await?;
+            !suppressions::expire_locked_row::<types::MaintenanceWindow>(tx, caller, window)
+                .await?;
         Ok((!already_ended).then_some(name))
     }
 }

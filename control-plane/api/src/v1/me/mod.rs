@@ -77,8 +77,11 @@ async fn require_password(
     password: String,
     field: &str,
 ) -> Result<(), Problem> {
-    let origin =
-        AttemptOrigin { account: user.email.clone(), network: caller.network, is_known_network: true };
+    let origin = AttemptOrigin {
+        account: user.email.clone(),
+        network: caller.network,
+        is_known_network: true,
+    };
     let now = hyperverge_control_base::clock::monotonic();
     api.sign_in_throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 

@@ -47,7 +47,8 @@ pub(super) async fn check(
     }
 
     let now = tx.now().await?;
-    if confirmations::count_manual_checks(&mut tx, organisation, now - to_time_delta(MINUTE)).await?
+    if confirmations::count_manual_checks(&mut tx, organisation, now - to_time_delta(MINUTE))
+        .await?
         >= MAX_MANUAL_CHECKS_PER_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
@@ -77,7 +78,9 @@ pub(super) async fn check(
         let mut tx = api.shared.store.read().await?;
         let progress_by_region =
             confirmations::load_round_progress(&mut tx, organisation, confirmation_id).await?;
-        if progress_by_region.values().all(|has_responded| *has_responded) || start.elapsed() >= timeout {
+        if progress_by_region.values().all(|has_responded| *has_responded)
+            || start.elapsed() >= timeout
+        {
             break (tx, progress_by_region);
         }
         drop(tx);
@@ -90,7 +93,10 @@ pub(super) async fn check(
     // A region may check several times to confirm a failure. Results are sorted newest first, so
     // keep each region's first entry.
     let mut latest_by_region = BTreeMap::new();
-    for result in recent_results.into_iter().filter(|result| result.position.confirmation_id == confirmation_id) {
+    for result in recent_results
+        .into_iter()
+        .filter(|result| result.position.confirmation_id == confirmation_id)
+    {
         latest_by_region.entry(result.region.clone()).or_insert(result);
     }
 
@@ -113,7 +119,8 @@ pub(super) async fn check(
 
     let outcomes: Vec<_> =
         latest_by_region.values().map(|result| history::decode_outcome(result.outcome)).collect();
-    let region_count = u32::try_from(latest_by_region.len() + missing_regions.len()).unwrap_or(u32::MAX);
+    let region_count =
+        u32::try_from(latest_by_region.len() + missing_regions.len()).unwrap_or(u32::MAX);
     let verdict = predict_verdict(monitor.spec.policy.quorum, region_count, &outcomes).into();
     let trace_url = monitor.spec.trace_url.as_deref();
     let items =

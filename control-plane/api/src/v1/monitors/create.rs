@@ -54,7 +54,8 @@ pub(super) async fn create(
 
     let monitor = insert(&mut operation.tx, &api, caller, draft).await?;
     let warnings =
-        capabilities::collect_warnings(&mut operation.tx, caller.organisation, &monitor.spec).await?;
+        capabilities::collect_warnings(&mut operation.tx, caller.organisation, &monitor.spec)
+            .await?;
     let view = types::Monitor { warnings, ..FromStored::from_stored(monitor) };
     let response = operation.finish(&api, &view).await?;
     wake_background_tasks(&api);

@@ -120,7 +120,8 @@ pub(super) async fn migrate_state(
 
     let group_wait = api.shared.settings().correlator.group_wait();
     let now = tx.now().await?;
-    let Some(LockedJob { spec, mut ping_state, .. }) = lock_job(tx, monitor_key, group_wait, now).await?
+    let Some(LockedJob { spec, mut ping_state, .. }) =
+        lock_job(tx, monitor_key, group_wait, now).await?
     else {
         return Ok(());
     };

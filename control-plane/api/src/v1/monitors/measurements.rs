@@ -75,8 +75,8 @@ pub(super) async fn measurements(
             max_checks,
         )
         .await?;
-        truncated_at =
-            truncated_at.max(checks.get(max_checks - 1).map(|oldest_check| oldest_check.row.due.to_millis()));
+        truncated_at = truncated_at
+            .max(checks.get(max_checks - 1).map(|oldest_check| oldest_check.row.due.to_millis()));
         let mut chart = MeasurementChart::new(from, step, points);
         checks.iter().filter(|check| !check.is_undated()).for_each(|check| chart.add(&check.row));
         let to_view =

@@ -113,7 +113,10 @@ fn monitor_etag(monitor: &types::Monitor) -> HeaderValue {
 
 /// Replaces `__redacted__` placeholders with the secrets from `stored_spec`, then validates all
 /// fields.
-fn validate_draft(draft: Draft<MonitorSpec>, stored_spec: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
+fn validate_draft(
+    draft: Draft<MonitorSpec>,
+    stored_spec: Option<&MonitorSpec>,
+) -> Draft<MonitorSpec> {
     let Draft { value: spec, problems } = draft;
     let (value, problems) = match restore(spec.clone(), stored_spec) {
         Ok(restored_spec) => (restored_spec, problems),

@@ -75,7 +75,8 @@ fn normalize_keys(patch: &mut Map<String, Value>, current_spec: &Value) {
     let http = patch.get_mut("http").and_then(Value::as_object_mut);
     let headers = http.and_then(|http| http.get_mut("headers")).and_then(Value::as_object_mut);
     let Some(headers) = headers else { return };
-    let existing_names = current_spec["http"]["headers"].as_object().into_iter().flat_map(Map::keys);
+    let existing_names =
+        current_spec["http"]["headers"].as_object().into_iter().flat_map(Map::keys);
     for name in existing_names {
         let patch_key = headers.keys().find(|key| key.eq_ignore_ascii_case(name) && *key != name);
         if let Some(patch_key) = patch_key.cloned()

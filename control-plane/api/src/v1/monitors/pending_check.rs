@@ -64,26 +64,32 @@ impl PendingCheck {
     /// last line matches the output of [`Self::wait_for_all`].
     pub(super) fn into_ndjson_stream(self) -> Body {
         let initial_progress = CheckProgress { result_count: 0, is_finished: false };
-        Body::from_stream(stream::unfold((self, initial_progress), |(check, previous_progress)| async move {
-            if previous_progress.is_finished {
-                return None;
-            }
-            let line =
-                check.wait_for_more_results(previous_progress.result_count).await.and_then(|(view, progress)| {
-                    let line = serde_json::to_string(&view).map_err(Problem::internal)?;
-                    Ok((line + "\n", progress))
-                });
-            match line {
-                Ok((line, progress)) => Some((Ok(line), (check, progress))),
-                Err(_) => {
-                    let final_progress = CheckProgress { is_finished: true, ..previous_progress };
-                    Some((
-                        Err(std::io::Error::other("the answers cannot be read")),
-                        (check, final_progress),
-                    ))
+        Body::from_stream(stream::unfold(
+            (self, initial_progress),
+            |(check, previous_progress)| async move {
+                if previous_progress.is_finished {
+                    return None;
                 }
-            }
-        }))
+                let line = check
+                    .wait_for_more_results(previous_progress.result_count)
+                    .await
+                    .and_then(|(view, progress)| {
+                        let line = serde_json::to_string(&view).map_err(Problem::internal)?;
+                        Ok((line + "\n", progress))
+                    });
+                match line {
+                    Ok((line, progress)) => Some((Ok(line), (check, progress))),
+                    Err(_) => {
+                        let final_progress =
+                            CheckProgress { is_finished: true, ..previous_progress };
+                        Some((
+                            Err(std::io::Error::other("the answers cannot be read")),
+                            (check, final_progress),
+                        ))
+                    }
+                }
+            },
+        ))
     }
 
     /// Waits until more than `known_count` results have arrived, or until the check finishes.
@@ -140,7 +146,9 @@ pub(super) fn build_check_response(
                     trace_url,
                 ));
             }
-            Some(None) => missing_regions.push(missing_region(region, "its agent's answer cannot be read")),
+            Some(None) => {
+                missing_regions.push(missing_region(region, "its agent's answer cannot be read"))
+            }
             None if is_finished => {
                 missing_regions.push(missing_region(region, "its agent did not answer in time"));
             }

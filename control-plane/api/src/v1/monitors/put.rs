@@ -56,7 +56,8 @@ pub(super) async fn update_monitor(
     api: &Api,
     caller: Caller,
     id: MonitorId,
-    preconditions: &IfMatch, body_revision: ClientRevision,
+    preconditions: &IfMatch,
+    body_revision: ClientRevision,
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
 ) -> Result<Response, Problem> {
     let organisation = caller.organisation;

@@ -39,12 +39,14 @@ pub(super) async fn validate(
     }
 
     let dependencies = || valid_names(&spec.depends_on, limits::MAX_DEPENDENCIES);
-    let is_new = |name: &&String| stored_spec.is_none_or(|old_spec| !old_spec.depends_on.contains(name));
+    let is_new =
+        |name: &&String| stored_spec.is_none_or(|old_spec| !old_spec.depends_on.contains(name));
     let added_dependencies = dependencies().map(|(_, name)| name).filter(is_new).cloned().collect();
     references::lock_referenced_monitors(tx, organisation, added_dependencies).await?;
     for (index, name) in dependencies() {
         // A monitor that is being renamed can't depend on its old name, which will no longer exist.
-        let is_old_name = stored_spec.is_some_and(|old_spec| old_spec.name == *name && spec.name != *name);
+        let is_old_name =
+            stored_spec.is_some_and(|old_spec| old_spec.name == *name && spec.name != *name);
         if is_old_name || monitors::find_by_name(tx, organisation, name).await?.is_none() {
             problems.push(unknown_dependency_error(index));
         }

@@ -47,14 +47,21 @@ impl PendingRename {
         let mut dependents = Vec::new();
         for id in &ids {
             let locked_monitor = monitors::lock(tx, organisation, *id).await?;
-            dependents.extend(locked_monitor.filter(|dependent| dependent.spec.depends_on.contains(&old_name)));
+            dependents.extend(
+                locked_monitor.filter(|dependent| dependent.spec.depends_on.contains(&old_name)),
+            );
         }
 
         // Lock the monitor states, so that incident evaluation never sees a mix of old and new
         // names.
         ids.push(monitor.id);
         states::lock(tx, organisation, ids).await?;
-        Ok(Some(Self { monitor_id: monitor.id, old_name, new_name: new_name.to_owned(), dependents }))
+        Ok(Some(Self {
+            monitor_id: monitor.id,
+            old_name,
+            new_name: new_name.to_owned(),
+            dependents,
+        }))
     }
 
     /// Updates all references to the monitor. `ctx.now` must be the timestamp of the monitor's new
@@ -70,7 +77,8 @@ impl PendingRename {
             self.update_dependent(ctx, keys, dependent).await?;
         }
         let candidates =
-            references::find_candidates(ctx.tx, organisation, Some(&self.old_name), ctx.now).await?;
+            references::find_candidates(ctx.tx, organisation, Some(&self.old_name), ctx.now)
+                .await?;
         for row in &candidates.suppressions {
             self.update_suppression(ctx, row).await?;
         }
@@ -103,8 +111,10 @@ impl PendingRename {
         let revision = dependent.revision + 1;
         monitors::replace(ctx.tx, keys, organisation, id, revision, &spec, ctx.now).await?;
 
-        let changes =
-            Diff::between(&Field::DependsOn(&old_dependencies), &Field::DependsOn(&spec.depends_on));
+        let changes = Diff::between(
+            &Field::DependsOn(&old_dependencies),
+            &Field::DependsOn(&spec.depends_on),
+        );
         let entry =
             AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
         Ok(audit::record(ctx.tx, &ctx.caller, entry).await?)

@@ -21,7 +21,8 @@ pub(in crate::v1) async fn rename_in_monitors(
     keys: &Keys,
     referrers: &[(MonitorId, String)],
     (audit_field, names_mut): NameListField,
-    old_name: &str, to: &str,
+    old_name: &str,
+    to: &str,
 ) -> Result<(), Problem> {
     let organisation = ctx.caller.organisation;
     let ids: Vec<MonitorId> = referrers.iter().map(|(id, _)| *id).collect();

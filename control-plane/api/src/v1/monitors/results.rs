@@ -98,7 +98,8 @@ pub(super) async fn results(
     }
     named::resolve_region(&mut tx, organisation, filter.region).await?;
 
-    let matches = results::search(&mut tx, organisation, id, filter, before_position, limit).await?;
+    let matches =
+        results::search(&mut tx, organisation, id, filter, before_position, limit).await?;
     let trace_url = load_trace_url(&mut tx, organisation, id).await?;
     Ok(Paged::with_next_key(matches.results, matches.next_cursor.map(encode_cursor))
         .map(|result| result_view(result, trace_url.as_deref())))
@@ -106,13 +107,19 @@ pub(super) async fn results(
 
 fn encode_cursor(position: Position) -> String {
     let Position { due_at, region_id, confirmation_id, confirmation_index } = position;
-    format!("{due_at}.{}.{}.{confirmation_index}", region_id.as_uuid().simple(), confirmation_id.as_uuid().simple())
+    format!(
+        "{due_at}.{}.{}.{confirmation_index}",
+        region_id.as_uuid().simple(),
+        confirmation_id.as_uuid().simple()
+    )
 }
 
 fn decode_cursor(cursor: &str) -> Result<Position, Problem> {
     let parts: Vec<&str> = cursor.split('.').collect();
     let parse = || {
-        let [due_us, region_id, confirmation_id, confirmation_index] = parts.as_slice() else { return None };
+        let [due_us, region_id, confirmation_id, confirmation_index] = parts.as_slice() else {
+            return None;
+        };
         Some(Position {
             due_at: TimestampMicros::from_micros(due_us.parse().ok()?),
             region_id: region_id.parse().ok()?,
@@ -143,7 +150,11 @@ pub(in crate::v1) fn result_view(
 ) -> types::CheckResult {
     let seed = result.details.as_deref().and_then(TraceSeed::from_details);
     let trace = seed.map(|seed| {
-        seed.context_for_check(result.slot, result.position.confirmation_id.as_uuid(), result.confirmation_index)
+        seed.context_for_check(
+            result.slot,
+            result.position.confirmation_id.as_uuid(),
+            result.confirmation_index,
+        )
     });
     let trace_id = trace.map(|trace| trace.trace_id_hex());
     let failure =
@@ -155,7 +166,8 @@ pub(in crate::v1) fn result_view(
         slot: result.slot,
         // Only expose the ID for confirmation checks, because results without a reliable timestamp
         // store the agent's boot ID in this column.
-        burst_id: (result.confirmation_index > 0).then_some(result.position.confirmation_id.as_uuid()),
+        burst_id: (result.confirmation_index > 0)
+            .then_some(result.position.confirmation_id.as_uuid()),
         burst_index: result.confirmation_index,
         due_at: ApiTimestamp::from(result.due_at.to_millis()),
         started_at: ApiTimestamp::from(result.started_at.to_millis()),

@@ -38,7 +38,8 @@ pub(super) async fn resolve_with_overrides(
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
-    stored_monitor: Option<(MonitorId, &MonitorSpec)>, overrides: &NamedSecrets,
+    stored_monitor: Option<(MonitorId, &MonitorSpec)>,
+    overrides: &NamedSecrets,
 ) -> Result<ResolvedSpec, Problem> {
     let previous_references = stored_monitor.map(|(id, spec)| (id, monitor_references(spec)));
     let (overridden_references, stored_references) =
@@ -65,14 +66,17 @@ pub(super) async fn resolve_with_overrides(
     }
 
     let resolved_spec = substitute_monitor_secrets(spec, &secrets).map_err(Problem::invalid)?;
-    let permission_error = admin_required_error(spec, stored_monitor.map(|(_, spec)| spec), &secrets);
+    let permission_error =
+        admin_required_error(spec, stored_monitor.map(|(_, spec)| spec), &secrets);
     if let Some(problem) = permission_error
         && caller.role < Role::Admin
     {
         return Err(Problem::forbidden_field(problem));
     }
     match spec_validation::validate_tls_key(&resolved_spec) {
-        problems if problems.is_empty() => Ok(ResolvedSpec { spec: resolved_spec, secret_ids: ids }),
+        problems if problems.is_empty() => {
+            Ok(ResolvedSpec { spec: resolved_spec, secret_ids: ids })
+        }
         problems => Err(Problem::invalid(problems)),
     }
 }

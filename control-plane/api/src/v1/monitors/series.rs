@@ -181,8 +181,9 @@ impl SeriesQuery {
 
 impl From<ChartPoint> for PointView {
     fn from(point: ChartPoint) -> Self {
-        let duration =
-            |micros: Option<Micros>| micros.map(|micros| Duration::from_micros(micros.as_micros().unsigned_abs()));
+        let duration = |micros: Option<Micros>| {
+            micros.map(|micros| Duration::from_micros(micros.as_micros().unsigned_abs()))
+        };
         let to_millis = |micros| duration(micros).map(|duration| duration.as_secs_f64() * 1e3);
         let [resolve, connect, tls, processing, transfer] = point.phases.map(duration);
         Self {

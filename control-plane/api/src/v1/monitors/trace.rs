@@ -4,7 +4,7 @@ use super::trial::{MINUTE, to_time_delta};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::Id;
-use crate::limits::{MAX_TRACEROUTES_PER_MINUTE, TRACE_REQUEST_TIMEOUT, TEST_RUN_POLL_INTERVAL};
+use crate::limits::{MAX_TRACEROUTES_PER_MINUTE, TEST_RUN_POLL_INTERVAL, TRACE_REQUEST_TIMEOUT};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -77,8 +77,14 @@ async fn request_traceroutes(
     };
     for source in &sources {
         let trace = Trace::new(clock::new_id(), source, now);
-        traces::insert(&mut tx, organisation, &trace, Some(request_id), now + TRACE_REQUEST_TIMEOUT)
-            .await?;
+        traces::insert(
+            &mut tx,
+            organisation,
+            &trace,
+            Some(request_id),
+            now + TRACE_REQUEST_TIMEOUT,
+        )
+        .await?;
     }
     tx.commit().await?;
     Ok((request_id, now))

@@ -57,13 +57,16 @@ pub(super) async fn check(
         Some(id) => monitors::get(&mut tx, organisation, id).await?,
         None => None,
     };
-    let stored_spec = stored_monitor.and_then(|monitor| monitor.decrypt_spec(keys, organisation).ok());
+    let stored_spec =
+        stored_monitor.and_then(|monitor| monitor.decrypt_spec(keys, organisation).ok());
 
     let submitted_spec = draft.value.clone();
     let draft = validate_draft(draft, stored_spec.as_ref());
     let spec = references::validate(&mut tx, organisation, draft, None).await?;
     let spec =
-        secrets::resolve(&mut tx, &api, caller, &spec, source_monitor_id.zip(stored_spec.as_ref())).await?.spec;
+        secrets::resolve(&mut tx, &api, caller, &spec, source_monitor_id.zip(stored_spec.as_ref()))
+            .await?
+            .spec;
     // The specifications differ only if stored or named secrets were substituted. In that case,
     // only admins may see response bodies.
     let include_bodies = spec == submitted_spec || caller.role >= Role::Admin;
@@ -119,9 +122,8 @@ pub(super) async fn check(
         preview,
     };
     if is_streaming {
-        return Ok(
-            ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], pending_check.into_ndjson_stream()).into_response()
-        );
+        return Ok(([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], pending_check.into_ndjson_stream())
+            .into_response());
     }
     Ok(Json(pending_check.wait_for_all().await?).into_response())
 }

@@ -70,7 +70,8 @@ async fn collect_metrics(
         let Some(last_monitor) = page.last() else { break };
         cursor.clone_from(&last_monitor.spec.name);
         let ids: Vec<MonitorId> = page.iter().map(|monitor| monitor.id).collect();
-        let mut recent_checks_by_monitor = states::load_recent_checks(&mut tx, organisation, &ids).await?;
+        let mut recent_checks_by_monitor =
+            states::load_recent_checks(&mut tx, organisation, &ids).await?;
         let results = results::load_current(&mut tx, organisation, ids).await?;
 
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
@@ -85,7 +86,9 @@ async fn collect_metrics(
             let elapsed_intervals = u32::try_from(elapsed_intervals).unwrap_or(u32::MAX);
             let policy = &monitor.spec.policy;
             samples.extend(regions.filter_map(|((_, region_id), result)| {
-                let compute_ratio = |_| recent_checks.success_ratio(*region_id, policy.fail_after, elapsed_intervals);
+                let compute_ratio = |_| {
+                    recent_checks.success_ratio(*region_id, policy.fail_after, elapsed_intervals)
+                };
                 let success_ratio = policy.failure_rate.0.map(compute_ratio);
                 result_to_metrics(monitor, result, success_ratio, now)
             }));

@@ -56,20 +56,23 @@ pub(super) async fn patch(
                 "is the name of another region, perhaps a retired one",
             ));
         }
-        let referrers = monitors::referencing_region(&mut tx, organisation, &old_region.name).await?;
+        let referrers =
+            monitors::referencing_region(&mut tx, organisation, &old_region.name).await?;
         let mut ctx = Context { tx: &mut tx, caller, now };
         rename_in_monitors(
             &mut ctx,
             &api.shared.keys,
             &referrers,
             REGIONS_FIELD,
-            &old_region.name, &new_region.name,
+            &old_region.name,
+            &new_region.name,
         )
         .await?;
         crate::v1::status_pages::propagate_region_rename(
             &mut tx,
             caller,
-            &old_region.name, &new_region.name,
+            &old_region.name,
+            &new_region.name,
         )
         .await?;
         regions::rename(&mut tx, organisation, &old_region, &new_region.name, now).await?;

@@ -55,7 +55,9 @@ pub(super) async fn test(
         &incident,
     ) {
         Recipients::Channels(names) => (RouteRecipients::Channels, names, None),
-        Recipients::Nobody { reason: explanation } => (RouteRecipients::Nobody, Vec::new(), Some(explanation)),
+        Recipients::Nobody { reason: explanation } => {
+            (RouteRecipients::Nobody, Vec::new(), Some(explanation))
+        }
         Recipients::Defaults => {
             let defaults = channels::list_defaults(&mut tx, organisation).await?;
             let names: Vec<String> = defaults.into_iter().map(|channel| channel.name).collect();
@@ -68,8 +70,10 @@ pub(super) async fn test(
         .await?
         .into_iter()
         .filter(|channel| channel.disabled_reason.is_some());
-    let disabled_names: Vec<String> =
-        disabled_channels.map(|channel| channel.name).filter(|name| channels.contains(name)).collect();
+    let disabled_names: Vec<String> = disabled_channels
+        .map(|channel| channel.name)
+        .filter(|name| channels.contains(name))
+        .collect();
     if !disabled_names.is_empty() {
         channels.retain(|name| !disabled_names.contains(name));
         reason = Some(format!(
@@ -126,7 +130,8 @@ async fn build_test_incident(
     if !matches!(verdict, Verdict::Down | Verdict::Degraded) {
         errors.push(FieldProblem::new("verdict", "must be down or degraded"));
     }
-    let label_errors = draft.value.labels.iter().flat_map(|label_errors| check_labels(label_errors, "labels"));
+    let label_errors =
+        draft.value.labels.iter().flat_map(|label_errors| check_labels(label_errors, "labels"));
     errors.extend(label_errors);
     let request = draft.into_result(errors).map_err(Problem::invalid)?;
 
@@ -139,7 +144,11 @@ async fn build_test_incident(
     Ok((IncidentAttributes { subject, name, labels, severity, verdict, scope }, monitor_channels))
 }
 
-fn evaluate_route(route: Route, incident: &IncidentAttributes, now: Timestamp) -> types::RouteOutcome {
+fn evaluate_route(
+    route: Route,
+    incident: &IncidentAttributes,
+    now: Timestamp,
+) -> types::RouteOutcome {
     let mut reasons: Vec<String> =
         route.matcher.mismatches(incident).iter().map(ToString::to_string).collect();
     if route.active_since(now).is_none() {

@@ -25,7 +25,8 @@ impl Secrets {
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        existing_id: Option<SecretId>, values: &SourceValues,
+        existing_id: Option<SecretId>,
+        values: &SourceValues,
     ) -> Result<UpsertOutcome, Problem> {
         let organisation = caller.organisation;
         let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;

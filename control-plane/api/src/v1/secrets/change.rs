@@ -62,7 +62,8 @@ async fn update_secret<T: DeserializeOwned + Into<SecretChange>>(
     let old_row = lock_secret(&mut tx, organisation, id).await?;
     preconditions.require(old_row.revision)?;
     body_revision.require(old_row.revision)?;
-    let (secret, changes) = update_locked_secret(&mut tx, api, caller, old_row, (change, &values)).await?;
+    let (secret, changes) =
+        update_locked_secret(&mut tx, api, caller, old_row, (change, &values)).await?;
     propagate_changes(&mut tx, api, (organisation, id), &changes).await?;
     tx.commit().await?;
 

@@ -62,7 +62,8 @@ pub(super) async fn insert(
         updated_at: now,
     };
 
-    let row = apply_change(api, organisation, empty_row, draft.map(SecretChange::from), values, now)?;
+    let row =
+        apply_change(api, organisation, empty_row, draft.map(SecretChange::from), values, now)?;
     if SECRETS.count(tx, organisation, Vec::new()).await? >= limits::MAX_SECRETS {
         let detail = format!("an organisation may have at most {} secrets", limits::MAX_SECRETS);
         return Err(Problem::conflict(detail));

@@ -45,9 +45,11 @@ pub(in crate::v1) async fn resolve_ephemeral_secrets(
         let fetch_result = source
             .and_then(|source| external_values.get(&source.parse().ok()?).cloned())
             .transpose();
-        let external_value =
-            fetch_result.map_err(|error| field_error("source", format!("cannot be read: {error}")))?;
-        let Some(value) = value.filter(|value| value != MARKER).or(external_value) else { continue };
+        let external_value = fetch_result
+            .map_err(|error| field_error("source", format!("cannot be read: {error}")))?;
+        let Some(value) = value.filter(|value| value != MARKER).or(external_value) else {
+            continue;
+        };
         let value =
             normalise_value(&value).map_err(|error| field_error("value", error.to_string()))?;
         let first_message = |problems: Vec<FieldProblem>| {

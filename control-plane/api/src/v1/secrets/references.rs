@@ -41,8 +41,10 @@ pub(in crate::v1) async fn load_referenced_secrets(
     };
 
     let mut seen_names = BTreeSet::new();
-    for (field, name) in
-        references.iter().filter(|(_, name)| seen_names.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1)
+    for (field, name) in references
+        .iter()
+        .filter(|(_, name)| seen_names.insert(name))
+        .take(MAX_SECRETS_PER_RESOURCE + 1)
     {
         let mut add_error =
             |message: &str| resolved_secrets.problems.push(FieldProblem::new(field, message));

@@ -133,12 +133,15 @@ pub(super) fn apply_change(
     organisation: OrganisationId,
     mut row: StoredSecret,
     draft: Draft<SecretChange>,
-    values: &SourceValues, now: Timestamp,
+    values: &SourceValues,
+    now: Timestamp,
 ) -> Result<StoredSecret, Problem> {
     let change = &draft.value;
     let mut problems = Vec::new();
     row.name = change.name.as_deref().map_or(row.name, |name| name.trim().to_owned());
-    problems.extend((!is_valid_name(&row.name)).then(|| FieldProblem::new("name", INVALID_NAME_MESSAGE)));
+    problems.extend(
+        (!is_valid_name(&row.name)).then(|| FieldProblem::new("name", INVALID_NAME_MESSAGE)),
+    );
     match change.hosts.as_deref().map(normalise_hosts) {
         Some(Ok(hosts)) => row.hosts = hosts,
         Some(Err(errors)) => problems.extend(errors),

@@ -62,9 +62,13 @@ impl ManagedResource for StatusPages {
         if caller.role < Role::Editor && stored_password.is_some() {
             desired_page["password"] = MARKER.into();
         }
-        let change =
-            parse_page_change(api, &JsonBody(desired_page.to_string().into()), row.id, stored_password)
-                .await?;
+        let change = parse_page_change(
+            api,
+            &JsonBody(desired_page.to_string().into()),
+            row.id,
+            stored_password,
+        )
+        .await?;
         let parsers = (|| Err(Problem::not_found("status page")), |_| Ok(change.1));
         resource::upsert::<types::StatusPage>(tx, caller, name, Some(row), parsers).await
     }

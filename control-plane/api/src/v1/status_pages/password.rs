@@ -16,8 +16,11 @@ pub(super) async fn hash_if_set(
     stored_password: Option<&PagePassword>,
     problems: &mut Vec<FieldProblem>,
 ) -> Result<Option<PagePassword>, Problem> {
-    let change =
-        PasswordChange::from_request(plaintext.as_deref(), remove_password == Some(true), stored_password.is_some());
+    let change = PasswordChange::from_request(
+        plaintext.as_deref(),
+        remove_password == Some(true),
+        stored_password.is_some(),
+    );
     let is_set = change == Ok(PasswordChange::Set);
     problems.extend(change.err());
     let Some(plaintext) = plaintext.filter(|_| is_set) else { return Ok(None) };
@@ -27,7 +30,10 @@ pub(super) async fn hash_if_set(
     }
 
     if let Some(stored_password) = stored_password
-        && api.passwords.verify(plaintext.clone(), Some(stored_password.hash.clone()), false).await?
+        && api
+            .passwords
+            .verify(plaintext.clone(), Some(stored_password.hash.clone()), false)
+            .await?
     {
         return Ok(Some(stored_password.clone()));
     }

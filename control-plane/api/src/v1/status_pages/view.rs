@@ -82,7 +82,8 @@ impl CrudResource for types::StatusPage {
             former_names::add_redirect(ctx.tx, ctx.caller.organisation, old_row).await?;
         }
         let component_renames = renamed_components(&old_row.page, &row.page);
-        status_pages::rename_components(ctx.tx, ctx.caller.organisation, row.id, &component_renames).await
+        status_pages::rename_components(ctx.tx, ctx.caller.organisation, row.id, &component_renames)
+            .await
     }
 
     async fn from_rows(
@@ -168,8 +169,10 @@ async fn validate_references(
     }
 
     for (index, entry) in page.response_times.iter().enumerate() {
-        let is_stored =
-            stored_page.response_times.iter().any(|stored_entry| stored_entry.region == entry.region);
+        let is_stored = stored_page
+            .response_times
+            .iter()
+            .any(|stored_entry| stored_entry.region == entry.region);
         if !is_stored && regions::find_by_name(ctx.tx, organisation, &entry.region).await?.is_none()
         {
             let message = "names a region that does not exist";
@@ -183,7 +186,8 @@ async fn validate_references(
 pub(in crate::v1) async fn propagate_region_rename(
     tx: &mut Tx,
     caller: Caller,
-    old_name: &str, to: &str,
+    old_name: &str,
+    to: &str,
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
     let now = tx.now().await?;
@@ -199,8 +203,12 @@ pub(in crate::v1) async fn propagate_region_rename(
         for entry in row.page.response_times.iter_mut().filter(|entry| entry.region == old_name) {
             to.clone_into(&mut entry.region);
         }
-        resource::save_revision::<types::StatusPage>(&mut Context { tx, caller, now }, old_row, row)
-            .await?;
+        resource::save_revision::<types::StatusPage>(
+            &mut Context { tx, caller, now },
+            old_row,
+            row,
+        )
+        .await?;
     }
     Ok(())
 }

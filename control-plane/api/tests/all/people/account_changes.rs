@@ -255,5 +255,8 @@ async fn demoting_owner_revokes_their_invitations_for_owner_role() {
         .await
         .assert_status(204);
     let invitations = &app.get("/api/v1/people", &fixture.owner_token).await.json()["invited"];
-    assert_eq!((invitations.as_array().unwrap().len(), &invitations[0]["role"]), (1, &json!("admin")));
+    assert_eq!(
+        (invitations.as_array().unwrap().len(), &invitations[0]["role"]),
+        (1, &json!("admin"))
+    );
 }

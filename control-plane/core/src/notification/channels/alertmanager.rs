@@ -111,8 +111,10 @@ impl Channel for AlertmanagerConfig {
 
         let mut alerts = vec![with_expiry(alert.clone(), now)];
         // Changing the severity label creates a new alert, so resolve the old alert.
-        if let Some(previous_alert) =
-            outgoing.reference.as_ref().filter(|previous_alert| previous_alert["labels"] != alert["labels"])
+        if let Some(previous_alert) = outgoing
+            .reference
+            .as_ref()
+            .filter(|previous_alert| previous_alert["labels"] != alert["labels"])
         {
             alerts.push(mark_resolved(previous_alert.clone(), now));
         }
@@ -152,9 +154,10 @@ fn build_alert(outgoing: &OutgoingMessage) -> Value {
     let ended_at = alert_resolved_at(outgoing);
     // Reuse the existing labels on resolution even if the severity differs, so that the existing
     // alert is resolved.
-    let existing_alert =
-        previous_alert.filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
-    alert["labels"] = existing_alert.map_or_else(|| alert_labels(notice), |old| old["labels"].clone());
+    let existing_alert = previous_alert
+        .filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
+    alert["labels"] =
+        existing_alert.map_or_else(|| alert_labels(notice), |old| old["labels"].clone());
     alert["startsAt"] = json!(format_timestamp(notice.started_at));
     if let Some(runbook) = &notice.runbook {
         alert["annotations"]["runbook_url"] = json!(runbook);

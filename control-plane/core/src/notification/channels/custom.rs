@@ -129,10 +129,18 @@ impl Channel for CustomConfig {
         }));
 
         let form = FieldFormat::Text;
-        secrets.push(SecretText { field: "config.body".into(), format: form, text: &mut self.body });
+        secrets.push(SecretText {
+            field: "config.body".into(),
+            format: form,
+            text: &mut self.body,
+        });
         let resolved_body = self.resolved_body.iter_mut();
         let field = "config.resolved_body";
-        secrets.extend(resolved_body.map(|text| SecretText { field: field.into(), format: form, text }));
+        secrets.extend(resolved_body.map(|text| SecretText {
+            field: field.into(),
+            format: form,
+            text,
+        }));
         secrets
     }
 

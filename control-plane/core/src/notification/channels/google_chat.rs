@@ -54,7 +54,8 @@ impl Channel for GoogleChatConfig {
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         let mut url = self.url.clone();
         let mut body = build_message(outgoing);
-        if let (Content::Notice(notice, _), Ok(mut parsed_url)) = (&outgoing.content, parse_url(&url))
+        if let (Content::Notice(notice, _), Ok(mut parsed_url)) =
+            (&outgoing.content, parse_url(&url))
             && notice.digest.is_none()
         {
             // Without this option, Google Chat ignores `threadKey` and starts a new thread.

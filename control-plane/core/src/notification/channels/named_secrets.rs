@@ -59,9 +59,12 @@ pub fn resolve_channel_secrets(
     if problems.is_empty() {
         let receiver = resolved_config.destination().unwrap_or_default();
         let secret_names = channel_secret_names(config);
-        let referenced_secrets = secret_names.iter().filter_map(|(field, name)| Some((field, secrets.get(name)?)));
-        problems
-            .extend(referenced_secrets.filter_map(|(field, secret)| secret.check_destination(field, receiver)));
+        let referenced_secrets =
+            secret_names.iter().filter_map(|(field, name)| Some((field, secrets.get(name)?)));
+        problems.extend(
+            referenced_secrets
+                .filter_map(|(field, secret)| secret.check_destination(field, receiver)),
+        );
     }
     if problems.is_empty() { Ok(resolved_config) } else { Err(problems) }
 }

@@ -54,8 +54,11 @@ pub fn restore_channel_secrets(
 ) -> Result<ChannelConfig, FieldProblem> {
     let Some(field) = first_redacted_field(&new_config) else { return Ok(new_config) };
     let reject = |message: &str| Err(FieldProblem::new(field.clone(), message));
-    let missing_secret_message = "must be given in full: `__redacted__` only keeps what this channel has";
-    let Some(stored_config) = stored_config.filter(|stored_config| stored_config.kind() == new_config.kind()) else {
+    let missing_secret_message =
+        "must be given in full: `__redacted__` only keeps what this channel has";
+    let Some(stored_config) =
+        stored_config.filter(|stored_config| stored_config.kind() == new_config.kind())
+    else {
         return reject(missing_secret_message);
     };
 
@@ -157,7 +160,10 @@ mod tests {
         let stored_config = slack("https://hooks.slack.com/services/T0/B0/x");
         let redacted = redact_channel(&stored_config);
         assert_eq!(redacted, slack("https://hooks.slack.com/__redacted__"));
-        assert_eq!(restore_channel_secrets(redacted.clone(), Some(&stored_config)), Ok(stored_config.clone()));
+        assert_eq!(
+            restore_channel_secrets(redacted.clone(), Some(&stored_config)),
+            Ok(stored_config.clone())
+        );
         assert!(
             restore_channel_secrets(redacted, Some(&webhook("https://hooks.slack.com/x"))).is_err()
         );

@@ -276,7 +276,8 @@ mod tests {
         let rejected = |error: &str| AttemptResult::Rejected { error: error.into() };
         let failed = |error: &str| AttemptResult::Failed { error: error.into(), retry_after: None };
         let deleted_webhook_error = "the webhook was deleted in Slack (Slack answered no_service)";
-        let invalid_payload_error = "Slack cannot read the message (Slack answered invalid_payload)";
+        let invalid_payload_error =
+            "Slack cannot read the message (Slack answered invalid_payload)";
 
         for (status, body, expected) in [
             (200, "ok", AttemptResult::Accepted),

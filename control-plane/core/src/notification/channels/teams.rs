@@ -88,7 +88,7 @@ fn build_message(outgoing: &OutgoingMessage) -> Value {
         let line = text_block(text);
         bytes += line.to_string().len();
         if bytes > MAX_TEAMS_CARD_BYTES {
-            body.push(self::text_block("…"));
+            body.push(text_block("…"));
             break;
         }
         body.push(line);

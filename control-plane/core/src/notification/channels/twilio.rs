@@ -97,7 +97,8 @@ impl Channel for TwilioConfig {
             ));
             return problems;
         }
-        let invalid_numbers = self.to.iter().enumerate().filter(|(_, number)| !is_phone_number(number));
+        let invalid_numbers =
+            self.to.iter().enumerate().filter(|(_, number)| !is_phone_number(number));
         problems.extend(invalid_numbers.map(|(index, _)| {
             FieldProblem::new(format!("config.to[{index}]"), INVALID_NUMBER_MESSAGE)
         }));

@@ -180,7 +180,8 @@ fn headline_includes_cause_and_region_count() {
     assert_eq!(headline(&notice(NoticeKind::Resolved)), format!("[RESOLVED] {topic}"));
 
     let end = Some(
-        StoredResolution::from(ResolutionOutcome::Unrecovered(IncidentCloseReason::Disabled)).into(),
+        StoredResolution::from(ResolutionOutcome::Unrecovered(IncidentCloseReason::Disabled))
+            .into(),
     );
     let paused_notice = Notice { end, ..notice(NoticeKind::Resolved) };
     assert_eq!(headline(&paused_notice), format!("[RESOLVED] no longer watched: {topic}"));

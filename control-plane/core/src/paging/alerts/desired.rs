@@ -81,7 +81,8 @@ pub(super) fn update_severities(
             let state = (incident.verdict, incident.scope);
             severity_with_cause(state, incident.cause.as_deref(), &monitor.spec.labels)
         });
-        let notified_severity = sent_alerts.for_incident(incident.id).map(|row| row.level.severity).max();
+        let notified_severity =
+            sent_alerts.for_incident(incident.id).map(|row| row.level.severity).max();
         let needs_acknowledgement = incident.state == IncidentState::Acknowledged
             && severity > notified_severity.unwrap_or(incident.severity)
             && snapshot.mute_state(incident, now) == MuteState::Unmuted;
@@ -124,8 +125,10 @@ impl Reconciler<'_> {
             let is_being_handled = incident.state != IncidentState::Open
                 && sent_alerts.for_incident(incident.id).next().is_some();
             let channels = if snapshot.is_newly_announced(incident) {
-                self.recipients
-                    .channels_for_incident(&snapshot.paging, &self.incident_at_announcement(incident))
+                self.recipients.channels_for_incident(
+                    &snapshot.paging,
+                    &self.incident_at_announcement(incident),
+                )
             } else if mute_state == MuteState::Unmuted && !is_being_handled {
                 self.channels_to_notify(incident, sent_alerts)
             } else {
@@ -142,8 +145,10 @@ impl Reconciler<'_> {
     fn incident_at_announcement(&self, incident: &Incident) -> Incident {
         let mut announced_incident = incident.clone();
         if incident.paged && incident.finding() != Finding::Down {
-            (announced_incident.verdict, announced_incident.scope) = (Verdict::Down, Scope::Regional);
-            announced_incident.severity = self.snapshot.paging.notification_severity(incident, true);
+            (announced_incident.verdict, announced_incident.scope) =
+                (Verdict::Down, Scope::Regional);
+            announced_incident.severity =
+                self.snapshot.paging.notification_severity(incident, true);
         }
         announced_incident
     }

@@ -102,7 +102,12 @@ impl<'a> Reconciler<'a> {
             member_groups.chain(snapshot.groups.values().filter(|_| members.len() > 1));
         let group = candidates.find(|group| group.lead_incident_id == key.lead);
         let group = group.filter(|_| !self.recipients.is_per_incident(key.channel_id));
-        Some(Alert { key, lead_incident: snapshot.paging.incidents.get(&key.lead)?, group, members })
+        Some(Alert {
+            key,
+            lead_incident: snapshot.paging.incidents.get(&key.lead)?,
+            group,
+            members,
+        })
     }
 
     /// Returns `true` if the alert should resolve now. Waits briefly for the rest of the group, so
@@ -165,7 +170,8 @@ impl<'a> Reconciler<'a> {
             .map(|entry| entry.at)
             .filter(|at| (TimeDelta::ZERO..MIN_GROUP_UPDATE_INTERVAL).contains(&(self.now - *at)));
         if let Some(new_member) = alert.members.iter().find(|member| member.is_new()) {
-            match recently_sent_at.filter(|_| step.is_none() && notified_members().any(Member::is_failing))
+            match recently_sent_at
+                .filter(|_| step.is_none() && notified_members().any(Member::is_failing))
             {
                 Some(at) => self.schedule_at(new_member.incident, at + MIN_GROUP_UPDATE_INTERVAL),
                 None => return Some((NoticeKind::Widened, step)),
@@ -230,7 +236,8 @@ impl<'a> Reconciler<'a> {
 /// down.
 fn has_widened(alert: &Alert<'_>) -> bool {
     let notified_members = || alert.members.iter().filter(|member| !member.is_new());
-    let worsened_members = || notified_members().filter_map(|member| Some((member, member.raised_level?)));
+    let worsened_members =
+        || notified_members().filter_map(|member| Some((member, member.raised_level?)));
     let has_relapsed = |member: &Member<'_>| {
         member.raised_level.is_some_and(|level| level.relapses > member.sent.level.relapses)
     };
@@ -238,7 +245,8 @@ fn has_widened(alert: &Alert<'_>) -> bool {
         member.is_failing() && member.incident.finding() == Finding::Down && !has_relapsed(member)
     };
 
-    let became_global = worsened_members().any(|(member, level)| level.has_spread(member.sent.level))
+    let became_global = worsened_members()
+        .any(|(member, level)| level.has_spread(member.sent.level))
         && !notified_members().any(|member| member.sent.level.is_global);
     became_global
         || notified_members()

@@ -34,8 +34,15 @@ impl<'a> Reconciler<'a> {
             for incident in
                 snapshot.paging.incidents.values().filter(|incident| self.needs_attention(incident))
             {
-                if route.matcher.mismatches(&snapshot.paging.routing_attributes(incident)).is_empty() {
-                    incidents_by_alert.entry(snapshot.lead_id(incident)).or_default().push(incident);
+                if route
+                    .matcher
+                    .mismatches(&snapshot.paging.routing_attributes(incident))
+                    .is_empty()
+                {
+                    incidents_by_alert
+                        .entry(snapshot.lead_id(incident))
+                        .or_default()
+                        .push(incident);
                 }
             }
             for matched_incidents in incidents_by_alert.values() {
@@ -48,17 +55,22 @@ impl<'a> Reconciler<'a> {
     fn apply_route_steps(
         &mut self,
         matched_incidents: &[&Incident],
-        route: &Route, since: Timestamp,
+        route: &Route,
+        since: Timestamp,
         sent_alerts: &mut SentAlerts,
         steps: &mut DueSteps,
     ) {
         let snapshot = self.snapshot;
         let recipients = self.recipients;
-        let Some(first_incident) = matched_incidents.iter().min_by_key(|incident| announced_at(incident)) else {
+        let Some(first_incident) =
+            matched_incidents.iter().min_by_key(|incident| announced_at(incident))
+        else {
             return;
         };
-        let incident_ids = [first_incident.id, snapshot.lead_id(first_incident)].map(IncidentId::as_uuid);
-        let ids = first_incident.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
+        let incident_ids =
+            [first_incident.id, snapshot.lead_id(first_incident)].map(IncidentId::as_uuid);
+        let ids =
+            first_incident.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
         let paused_periods = ids.filter_map(|id| snapshot.suppressed_periods.get(&id)).flatten();
         let timer_start = announced_at(first_incident).max(since);
         let paused_periods = merge_ranges(paused_periods.cloned().collect());
@@ -82,7 +94,9 @@ impl<'a> Reconciler<'a> {
             for channel_id in recipients.channels_by_name(&step.channels) {
                 for incident in matched_incidents {
                     self.add_to_alert(sent_alerts, incident, channel_id);
-                    let Some(key) = sent_alerts.alert_key(incident.id, channel_id) else { continue };
+                    let Some(key) = sent_alerts.alert_key(incident.id, channel_id) else {
+                        continue;
+                    };
                     let outbox = snapshot.outbox.get(&key);
                     if outbox.is_none_or(|entry| entry.at < due_at || entry.end_event.is_some()) {
                         steps.insert(key, follow_up.clone());
@@ -145,7 +159,8 @@ impl<'a> Reconciler<'a> {
     fn is_responsible(&self, incident: &Incident, channel_id: ChannelId) -> bool {
         let recipients = self.recipients;
         let paging = &self.snapshot.paging;
-        let routes = matching_routes(recipients.active_routes(), &paging.routing_attributes(incident));
+        let routes =
+            matching_routes(recipients.active_routes(), &paging.routing_attributes(incident));
         let steps = routes.into_iter().flat_map(|route| &route.escalate);
         recipients.channels_for_incident(paging, incident).contains(&channel_id)
             || self.channels_if_global(incident).contains(&channel_id)

@@ -56,8 +56,10 @@ pub fn forecast(
         incident.resolved_at.is_none()
             && [incident.id, snapshot.lead_id(incident)].contains(&incident_id)
     };
-    let open_incidents: Vec<&Incident> = snapshot.paging.incidents.values().filter(is_relevant).collect();
-    let unacknowledged_incidents = open_incidents.iter().filter(|incident| incident.state == IncidentState::Open);
+    let open_incidents: Vec<&Incident> =
+        snapshot.paging.incidents.values().filter(is_relevant).collect();
+    let unacknowledged_incidents =
+        open_incidents.iter().filter(|incident| incident.state == IncidentState::Open);
     let ids: BTreeSet<IncidentId> = unacknowledged_incidents.map(|incident| incident.id).collect();
 
     // Disable reminders when searching for an escalation, because frequent reminders could exhaust
@@ -92,7 +94,8 @@ pub fn forecast(
 fn find_next_follow_up(
     mut snapshot: AlertSnapshot,
     mut recipients: RecipientResolver,
-    ids: &BTreeSet<IncidentId>, is_escalation: bool,
+    ids: &BTreeSet<IncidentId>,
+    is_escalation: bool,
     now: Timestamp,
 ) -> Option<FollowUp> {
     let mut at = now;
@@ -109,12 +112,23 @@ fn find_next_follow_up(
             .filter_map(|message| Some((message.channel_id, message.notice.follow_up.as_ref()?)));
         let follow_ups: Vec<_> =
             follow_ups.filter(|(_, follow_up)| follow_up.step.is_some() == is_escalation).collect();
-        if let Some((_, last_follow_up)) = follow_ups.iter().max_by_key(|(_, follow_up)| follow_up.step) {
+        if let Some((_, last_follow_up)) =
+            follow_ups.iter().max_by_key(|(_, follow_up)| follow_up.step)
+        {
             let channels = follow_ups.iter().map(|(channel_id, _)| *channel_id).collect();
-            return Some(FollowUp { at, channels, route: last_follow_up.route.clone(), step: last_follow_up.step });
+            return Some(FollowUp {
+                at,
+                channels,
+                route: last_follow_up.route.clone(),
+                step: last_follow_up.step,
+            });
         }
 
-        at = changes.next_reconcile_at.into_values().min().filter(|due_at| *due_at <= now + FORECAST_HORIZON)?;
+        at = changes
+            .next_reconcile_at
+            .into_values()
+            .min()
+            .filter(|due_at| *due_at <= now + FORECAST_HORIZON)?;
     }
     None
 }

@@ -119,7 +119,8 @@ pub fn reconcile_alerts(
     now: Timestamp,
 ) -> AlertChanges {
     let mut changes = AlertChanges::default();
-    let mut sent_alerts = old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
+    let mut sent_alerts =
+        old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
     changes.severity_changes = desired::update_severities(&mut snapshot, &sent_alerts, now);
 
     let mut reconciler = Reconciler::new(&snapshot, recipients, public_url, now, changes);
@@ -175,7 +176,8 @@ impl<'a> Reconciler<'a> {
 
     /// Schedules another reconciliation of the incident and its group, no later than `at`.
     fn schedule_at(&mut self, incident: &Incident, at: Timestamp) {
-        let due_at = self.changes.next_reconcile_at.entry(self.snapshot.lead_id(incident)).or_insert(at);
+        let due_at =
+            self.changes.next_reconcile_at.entry(self.snapshot.lead_id(incident)).or_insert(at);
         *due_at = (*due_at).min(at);
     }
 
@@ -227,8 +229,11 @@ impl<'a> Reconciler<'a> {
         }
 
         // If a row was updated more than once, keep only the last update.
-        let rows =
-            self.changes.sent_alerts.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row));
+        let rows = self
+            .changes
+            .sent_alerts
+            .into_iter()
+            .map(|row| ((row.incident_id, row.key.channel_id), row));
         self.changes.sent_alerts = rows.collect::<BTreeMap<_, _>>().into_values().collect();
         self.changes
     }
@@ -245,15 +250,16 @@ impl<'a> Reconciler<'a> {
             channels.iter().filter_map(|id| self.recipients.channels.get(id)).collect();
         channels.sort_by_key(|channel| &channel.name);
         let names = |is_disabled: bool| {
-            let matching_channels = channels.iter().filter(|channel| channel.is_disabled == is_disabled);
+            let matching_channels =
+                channels.iter().filter(|channel| channel.is_disabled == is_disabled);
             matching_channels.map(|channel| channel.name.as_str()).collect::<Vec<_>>()
         };
 
         let enabled_names = names(false);
         let disabled_names = names(true);
         let verb = if disabled_names.len() == 1 { "is" } else { "are" };
-        let disabled_text =
-            (!disabled_names.is_empty()).then(|| format!("{} {verb} disabled", disabled_names.join(", ")));
+        let disabled_text = (!disabled_names.is_empty())
+            .then(|| format!("{} {verb} disabled", disabled_names.join(", ")));
         let (kind, summary) = match (enabled_names.join(", "), disabled_text) {
             (names, None) => ("paged", format!("Queued for {names} ({reason})")),
             (names, Some(disabled_note)) if names.is_empty() => {

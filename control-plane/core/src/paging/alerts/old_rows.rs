@@ -16,8 +16,10 @@ pub(super) fn reconstruct_sent_alerts(
     changes: &mut AlertChanges,
 ) -> SentAlerts {
     let mut sent_alerts = SentAlerts::default();
-    for row in
-        snapshot.sent_alerts.iter().filter(|row| recipients.channels.contains_key(&row.key.channel_id))
+    for row in snapshot
+        .sent_alerts
+        .iter()
+        .filter(|row| recipients.channels.contains_key(&row.key.channel_id))
     {
         let resolution_event = snapshot.outbox.get(&row.key).and_then(|outbox| outbox.end_event);
         let is_ended = row.is_ended
@@ -37,8 +39,8 @@ pub(super) fn reconstruct_sent_alerts(
                 let key = AlertKey { lead, channel_id: *channel_id };
                 Some((key, snapshot.outbox.get(&key).filter(|outbox| outbox.end_event.is_none())?))
             });
-            let is_known =
-                sent_alerts.contains(incident.id, *channel_id) || sent_alerts.has_ended(incident.id, *channel_id);
+            let is_known = sent_alerts.contains(incident.id, *channel_id)
+                || sent_alerts.has_ended(incident.id, *channel_id);
             if !is_known && let Some((key, outbox)) = open_alerts.next() {
                 let mut level = AlertLevel::from_incident(incident);
                 if incident.paged {

@@ -30,8 +30,9 @@ impl<'a> Reconciler<'a> {
             .filter(|member| !member.is_new())
             .map(|member| member.sent.level.severity)
             .max();
-        notice.severity_increased =
-            !is_resolution && notified_severity.is_some_and(|previous_severity| primary.severity > previous_severity);
+        notice.severity_increased = !is_resolution
+            && notified_severity
+                .is_some_and(|previous_severity| primary.severity > previous_severity);
         (notice.incident_id, notice.opening_included) =
             (alert.key.lead, is_resolution && is_first_message);
         if let Some((base_url, _)) = notice.incident_url.rsplit_once('#') {
@@ -68,12 +69,7 @@ impl<'a> Reconciler<'a> {
             };
             NoticeGroup {
                 started_at,
-                ..build_notice_group(
-                    group,
-                    latest_incidents,
-                    &new_ids, &context_ids,
-                    is_resolution,
-                )
+                ..build_notice_group(group, latest_incidents, &new_ids, &context_ids, is_resolution)
             }
         });
         notice
@@ -92,7 +88,10 @@ impl<'a> Reconciler<'a> {
         let announced_incidents = failing_incidents.filter(|incident| {
             alert.group.is_some_and(|group| !is_suppressed_dependant(group, incident))
         });
-        announced_incidents.map(|incident| incident.id).filter(|id| !alerted_ids.contains(id)).collect()
+        announced_incidents
+            .map(|incident| incident.id)
+            .filter(|id| !alerted_ids.contains(id))
+            .collect()
     }
 
     /// Returns a one-sentence summary of the group. A flapping monitor that is currently up is not
@@ -209,7 +208,8 @@ fn title_and_summary(
 fn build_notice_group(
     group: &StoredGroup,
     mut incidents: Vec<&Incident>,
-    new_ids: &BTreeSet<IncidentId>, context_ids: &BTreeSet<IncidentId>,
+    new_ids: &BTreeSet<IncidentId>,
+    context_ids: &BTreeSet<IncidentId>,
     is_resolution: bool,
 ) -> NoticeGroup {
     let (title, summary) = title_and_summary(group, &incidents, is_open);

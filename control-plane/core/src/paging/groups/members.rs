@@ -16,8 +16,10 @@ impl Planner<'_> {
         // Choose the group's primary incident: prefer an incident that was already announced, then
         // the first that is still failing.
         let notified_member = candidates().find(|(_, member)| member.paged);
-        let failing_member = candidates().find(|(position, _)| self.is_unannounced_failure(*position));
-        let Some((lead_position, lead)) = notified_member.or(failing_member).or_else(|| candidates().next())
+        let failing_member =
+            candidates().find(|(position, _)| self.is_unannounced_failure(*position));
+        let Some((lead_position, lead)) =
+            notified_member.or(failing_member).or_else(|| candidates().next())
         else {
             return;
         };
@@ -98,8 +100,7 @@ impl Planner<'_> {
     /// Announces a candidate that has no common cause, listing any suppressed dependants with it.
     pub(super) fn announce_individually(&mut self, position: usize, low_priority: bool) {
         let candidate = &self.input.candidates[position];
-        let NotificationStep::Announce { event_number, resolved, .. } = self.steps[position]
-        else {
+        let NotificationStep::Announce { event_number, resolved, .. } = self.steps[position] else {
             return;
         };
         let kind = if resolved { NoticeKind::Resolved } else { NoticeKind::Opened };

@@ -63,7 +63,8 @@ impl<'a> Planner<'a> {
                         candidate,
                         event,
                         NoticeKind::Widened,
-                        false, low_priority,
+                        false,
+                        low_priority,
                         None,
                     );
                 }
@@ -72,7 +73,8 @@ impl<'a> Planner<'a> {
                         candidate,
                         event_number,
                         NoticeKind::Resolved,
-                        false, low_priority,
+                        false,
+                        low_priority,
                         None,
                     );
                 }
@@ -104,7 +106,8 @@ impl<'a> Planner<'a> {
     /// Discards the incident's pending outage notifications. Low-priority notifications remain
     /// pending.
     fn discard_outage_notifications(&mut self, candidate: &Candidate) {
-        let outage_notifications = candidate.pending.iter().filter(|notification| !notification.is_low_priority);
+        let outage_notifications =
+            candidate.pending.iter().filter(|notification| !notification.is_low_priority);
         self.plan.dismissals.push(DismissedNotifications {
             incident_id: candidate.incident_id,
             events: outage_notifications.map(|notification| notification.event_number).collect(),
@@ -116,9 +119,11 @@ impl<'a> Planner<'a> {
         &mut self,
         candidate: &Candidate,
         until: Timestamp,
-        reason: SuppressionReason, explanation: String,
+        reason: SuppressionReason,
+        explanation: String,
     ) {
-        let due_notifications = candidate.pending.iter().filter(|notification| notification.due_at <= self.now);
+        let due_notifications =
+            candidate.pending.iter().filter(|notification| notification.due_at <= self.now);
         let events = due_notifications.map(|notification| notification.event_number).collect();
         self.plan.suppressions.push(SuppressedNotifications {
             incident_id: candidate.incident_id,
@@ -139,7 +144,8 @@ impl<'a> Planner<'a> {
         candidate: &Candidate,
         event_number: i64,
         kind: NoticeKind,
-        opening_included: bool, low_priority: bool,
+        opening_included: bool,
+        low_priority: bool,
         group: Option<GroupRef>,
     ) {
         let pending_events = candidate.pending.iter().map(|notification| notification.event_number);
@@ -164,8 +170,8 @@ impl<'a> Planner<'a> {
             awaiting_history.filter_map(|(candidate, _)| candidate.group).collect();
         groups_to_keep.extend(&self.extended_groups);
         let groups = self.input.groups.iter();
-        let resolved_groups =
-            groups.filter(|group| group.unresolved_count == 0 && !groups_to_keep.contains(&group.id));
+        let resolved_groups = groups
+            .filter(|group| group.unresolved_count == 0 && !groups_to_keep.contains(&group.id));
         self.plan.closed_groups.extend(resolved_groups.map(|group| group.id));
     }
 }

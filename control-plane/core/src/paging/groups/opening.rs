@@ -31,7 +31,8 @@ impl<'a> Planner<'a> {
             self.suppress(
                 candidate,
                 until,
-                SuppressionReason::Group, WARNING_DELAY_REASON.to_owned(),
+                SuppressionReason::Group,
+                WARNING_DELAY_REASON.to_owned(),
             );
             false
         });

@@ -97,10 +97,12 @@ pub(super) fn visit_reference_sites(
 /// Creates the `ReferenceSite` for a field, where `name` is its path relative to its parent, such
 /// as `body` for `http.body`. Returns `None` if check results could reveal the field's value.
 fn reference_site<'a>(
-    field: String, name: &str,
+    field: String,
+    name: &str,
     format: FieldFormat,
     text: &'a mut String,
-    address: &str, request: &HttpOptions,
+    address: &str,
+    request: &HttpOptions,
 ) -> Option<ReferenceSite<'a>> {
     let header = name.strip_prefix("headers.").or_else(|| name.strip_prefix("metadata."));
     // Exclude headers that agents also forward to redirect targets.

@@ -41,7 +41,8 @@ impl Session<'_> {
             .iter()
             .map(|id| Fingerprint::from_bytes(id).ok().map(|fingerprint| fingerprint.to_string()));
         let ids: Option<Fingerprints> = ids.collect();
-        let Some(trusted_keys) = ids.filter(|_| (2..=2 * MAX_KEYS_PER_KIND).contains(&key_ids.len()))
+        let Some(trusted_keys) =
+            ids.filter(|_| (2..=2 * MAX_KEYS_PER_KIND).contains(&key_ids.len()))
         else {
             let problem = FieldProblem::new("trusted_keys", "must be 2 to 8 fingerprints");
             return Err(CloseReason::Rejected(refusal::malformed(&problem)));

@@ -69,11 +69,18 @@ pub(crate) async fn run_random_scenario(fleet: &mut Fleet, monitor: MonitorId, s
 
 async fn backtest_request(fleet: &Fleet, monitor: MonitorId) -> BacktestParams {
     let mut tx = fleet.shared.store.read().await.unwrap();
-    let current_spec = monitors::get(&mut tx, fleet.organisation, monitor).await.unwrap().unwrap().spec;
+    let current_spec =
+        monitors::get(&mut tx, fleet.organisation, monitor).await.unwrap().unwrap().spec;
     let until = tx.now().await.unwrap();
     let proposed_spec = current_spec.clone();
     let from = until - TimeDelta::from_mins(10);
-    BacktestParams { proposed: proposed_spec, current: current_spec, from, until, group_wait: TimeDelta::ZERO }
+    BacktestParams {
+        proposed: proposed_spec,
+        current: current_spec,
+        from,
+        until,
+        group_wait: TimeDelta::ZERO,
+    }
 }
 
 async fn run_backtest(fleet: &Fleet, monitor: MonitorId, request: BacktestParams) -> Report {
@@ -113,18 +120,27 @@ async fn backtest_of_current_policy_reproduces_stored_incidents() {
                     (outage.opened_at, outage.resolved_at, worst_verdict, outage.cause.clone())
                 })
                 .collect();
-            assert_eq!(replayed_incidents, stored_incidents.iter().map(summarise).collect::<Vec<_>>());
+            assert_eq!(
+                replayed_incidents,
+                stored_incidents.iter().map(summarise).collect::<Vec<_>>()
+            );
 
             // The stored incidents yield the same outages, except that this test sends no
             // notifications.
             for (actual_outage, replayed_outage) in report.actual.iter().zip(&report.current) {
                 assert_eq!(actual_outage.first_failed_at, replayed_outage.first_failed_at);
-                assert_eq!((actual_outage.scope, &actual_outage.regions), (replayed_outage.scope, &replayed_outage.regions));
+                assert_eq!(
+                    (actual_outage.scope, &actual_outage.regions),
+                    (replayed_outage.scope, &replayed_outage.regions)
+                );
                 assert!(actual_outage.notifications.is_empty());
             }
             let notified_count =
                 report.current.iter().filter(|outage| outage.first_notified_at().is_some()).count();
-            assert_eq!(count_differences(&report.compared_to_actual, Difference::New), notified_count);
+            assert_eq!(
+                count_differences(&report.compared_to_actual, Difference::New),
+                notified_count
+            );
             incident_count += stored_incidents.len();
         }
         assert!(incident_count >= 2, "the stories hold only {incident_count} incidents");
@@ -141,7 +157,9 @@ async fn proposed_policy_is_replayed_against_stored_results() {
         for (check_count, outcome) in [(4, Outcome::Ok), (3, Outcome::Fail), (4, Outcome::Ok)] {
             let start_slot = fleet.slot;
             for agent in 0..3 {
-                let rows = (start_slot..start_slot + check_count).map(|slot| row(monitor, slot, outcome)).collect();
+                let rows = (start_slot..start_slot + check_count)
+                    .map(|slot| row(monitor, slot, outcome))
+                    .collect();
                 fleet.report(agent, rows).await;
                 wait_for_clock_tick(&fleet).await;
             }

@@ -19,7 +19,10 @@ async fn resent_batch_is_acknowledged_without_storing_duplicates() {
         let batch = fleet.next_batch(0, rows);
         let envelope = fleet.sign(0, &batch);
         let first_outcome = fleet.send(0, &envelope).await.unwrap();
-        assert_eq!((first_outcome.lane, first_outcome.batch_number, first_outcome.stored_rows), (Lane::Live, 1, 3));
+        assert_eq!(
+            (first_outcome.lane, first_outcome.batch_number, first_outcome.stored_rows),
+            (Lane::Live, 1, 3)
+        );
         assert_eq!(fleet.send(0, &envelope).await.unwrap(), first_outcome);
         let (left, right) = tokio::join!(fleet.send(0, &envelope), fleet.send(0, &envelope));
         assert_eq!((left.unwrap(), right.unwrap()), (first_outcome, first_outcome));
@@ -44,7 +47,8 @@ async fn reused_batch_number_with_different_content_quarantines_agent() {
         let first_batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
         fleet.send(0, &fleet.sign(0, &first_batch)).await.unwrap();
 
-        let conflicting_batch = ResultBatch { rows: vec![row(monitor, slot, Outcome::Fail)], ..first_batch };
+        let conflicting_batch =
+            ResultBatch { rows: vec![row(monitor, slot, Outcome::Fail)], ..first_batch };
         let result = fleet.send(0, &fleet.sign(0, &conflicting_batch)).await;
         assert_eq!(rejection_code(&result), RefusalCode::Quarantined);
         assert!(result.unwrap_err().0.fatal);
@@ -79,7 +83,11 @@ async fn out_of_sequence_batch_is_rejected() {
         let backlog_batch = ResultBatch { lane: Lane::Backlog.into(), ..batch.clone() };
         assert_eq!(fleet.send(0, &fleet.sign(0, &backlog_batch)).await.unwrap().stored_rows, 1);
         let live_outcome = fleet.send(0, &fleet.sign(0, &batch)).await.unwrap();
-        assert_eq!((live_outcome.stored_rows, live_outcome.duplicate_rows), (0, 1), "each lane counts for itself");
+        assert_eq!(
+            (live_outcome.stored_rows, live_outcome.duplicate_rows),
+            (0, 1),
+            "each lane counts for itself"
+        );
     })
     .await;
 }
@@ -97,8 +105,14 @@ async fn forged_or_malformed_batch_stores_nothing() {
         let mut payload = tampered_envelope.payload.to_vec();
         *payload.last_mut().unwrap() ^= 1;
         tampered_envelope.payload = payload.into();
-        assert_eq!(rejection_code(&fleet.send(0, &tampered_envelope).await), RefusalCode::BadSignature);
-        assert_eq!(rejection_code(&fleet.send(1, &valid_envelope).await), RefusalCode::BadSignature);
+        assert_eq!(
+            rejection_code(&fleet.send(0, &tampered_envelope).await),
+            RefusalCode::BadSignature
+        );
+        assert_eq!(
+            rejection_code(&fleet.send(1, &valid_envelope).await),
+            RefusalCode::BadSignature
+        );
 
         let wrong_agent =
             ResultBatch { agent_id: agent_id_bytes(&fleet.agents[1].key), ..batch.clone() };
@@ -125,7 +139,11 @@ async fn forged_or_malformed_batch_stores_nothing() {
         );
 
         assert_eq!(fleet.count(COUNT_CHECKS).await, 0);
-        assert_eq!(fleet.send(0, &valid_envelope).await.unwrap().stored_rows, 1, "the number is still free");
+        assert_eq!(
+            fleet.send(0, &valid_envelope).await.unwrap().stored_rows,
+            1,
+            "the number is still free"
+        );
     })
     .await;
 }
@@ -161,7 +179,8 @@ async fn batch_from_replaced_session_does_not_advance_sequence() {
             rejection_code(&fleet.send(0, &fleet.sign(0, &old_batch)).await),
             RefusalCode::Busy
         );
-        fleet.agents[0].source.session_id = Some(AgentSessionId::from_uuid(fleet.organisation.as_uuid()));
+        fleet.agents[0].source.session_id =
+            Some(AgentSessionId::from_uuid(fleet.organisation.as_uuid()));
         let new_batch =
             ResultBatch { rows: vec![row(monitor, slot + 1, Outcome::Ok)], ..old_batch };
         assert_eq!(fleet.send(0, &fleet.sign(0, &new_batch)).await.unwrap().stored_rows, 1);

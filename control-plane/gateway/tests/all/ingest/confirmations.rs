@@ -180,7 +180,12 @@ async fn transient_failure_stores_state_only_for_failing_region() {
         assert!(fleet.incidents().await.is_empty());
         let completed_confirmation = load_confirmations(&fleet, monitor).await.remove(0);
         assert_eq!(completed_confirmation.outcome.as_deref(), Some("answered"));
-        assert!(completed_confirmation.orders.iter().all(|order| (order.failures, order.successes) == (0, 1)));
+        assert!(
+            completed_confirmation
+                .orders
+                .iter()
+                .all(|order| (order.failures, order.successes) == (0, 1))
+        );
 
         // A scheduled check that ran before the confirmation checks only affects history, even if
         // its result arrives later.
@@ -228,7 +233,11 @@ async fn unrequested_and_duplicate_confirmation_results_are_ignored() {
             1_500,
             Outcome::Fail,
         );
-        assert_eq!(fleet.report(1, vec![repeated_row]).await.0, 1, "history, and no second failure");
+        assert_eq!(
+            fleet.report(1, vec![repeated_row]).await.0,
+            1,
+            "history, and no second failure"
+        );
         assert!(fleet.incidents().await.is_empty());
         fleet.execute("DELETE FROM burst_orders").await;
         assert_eq!(fleet.report(2, vec![valid_row]).await, (0, 0, 1), "it was not ordered that");
@@ -267,7 +276,10 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
         fleet.report(0, rows_for(&monitors[60..], slot + 1, Outcome::Fail)).await;
         assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
         let skipped_counter = &fleet.shared.metrics.confirmations_skipped_total;
-        assert_eq!(skipped_counter.with_label_values(&["host_cap"]).get(), 20 - u64::from(MAX_PER_HOST));
+        assert_eq!(
+            skipped_counter.with_label_values(&["host_cap"]).get(),
+            20 - u64::from(MAX_PER_HOST)
+        );
         assert_eq!(
             skipped_counter.with_label_values(&["origin_cap"]).get(),
             120 - u64::from(MAX_PER_AGENT)
@@ -293,11 +305,18 @@ async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
             .await;
         let second_monitor = fleet.add_monitor("second").await;
         fleet.report(0, vec![row(second_monitor, fleet.slot, Outcome::Fail)]).await;
-        assert_eq!(load_confirmations(&fleet, second_monitor).await[0].orders.len(), 1, "one of them is lost");
+        assert_eq!(
+            load_confirmations(&fleet, second_monitor).await[0].orders.len(),
+            1,
+            "one of them is lost"
+        );
 
         let third_monitor = fleet.add_monitor("third").await;
         fleet.report(0, vec![row(third_monitor, fleet.slot, Outcome::Policy)]).await;
-        assert!(load_confirmations(&fleet, third_monitor).await.is_empty(), "what says nothing is not confirmed");
+        assert!(
+            load_confirmations(&fleet, third_monitor).await.is_empty(),
+            "what says nothing is not confirmed"
+        );
     })
     .await;
 }
@@ -324,7 +343,10 @@ async fn confirmation_stops_when_expired_or_monitor_is_disabled() {
         assert!(load_confirmations(&fleet, other_monitor).await[0].settled_at.is_none());
         fleet.execute("UPDATE bursts SET expires_at = asked_at").await;
         tasks::confirmations::run_once(&fleet.shared).await.unwrap();
-        assert_eq!(load_confirmations(&fleet, other_monitor).await[0].outcome.as_deref(), Some("expired"));
+        assert_eq!(
+            load_confirmations(&fleet, other_monitor).await[0].outcome.as_deref(),
+            Some("expired")
+        );
 
         // Once the last confirmation is old and a check has succeeded, a new failure triggers
         // another confirmation.
@@ -363,7 +385,11 @@ async fn confirmation_completes_when_results_arrive_concurrently() {
 
             submissions.join_all().await;
             let completed_confirmation = load_confirmations(&fleet, monitor).await.remove(0);
-            assert_eq!(completed_confirmation.outcome.as_deref(), Some("answered"), "round {round}");
+            assert_eq!(
+                completed_confirmation.outcome.as_deref(),
+                Some("answered"),
+                "round {round}"
+            );
         }
         stop.cancel();
 

@@ -72,15 +72,24 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
         fleet.slot += 2;
         let escalated_incidents = fleet.incidents().await;
         assert_eq!(escalated_incidents.len(), 1);
-        assert_eq!((escalated_incidents[0].id, escalated_incidents[0].scope), (local_incident.id, Scope::Global));
+        assert_eq!(
+            (escalated_incidents[0].id, escalated_incidents[0].scope),
+            (local_incident.id, Scope::Global)
+        );
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
-        assert_eq!(escalated_incidents[0].summary, "shop is down in 3 of 3 regions: connection refused");
+        assert_eq!(
+            escalated_incidents[0].summary,
+            "shop is down in 3 of 3 regions: connection refused"
+        );
 
         let mut tx = fleet.shared.store.read().await.unwrap();
-        let pending_notifications = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
+        let pending_notifications =
+            intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
         drop(tx);
-        let notification_kinds: Vec<_> =
-            pending_notifications.iter().map(|entry| (entry.intent.kind, entry.intent.quiet)).collect();
+        let notification_kinds: Vec<_> = pending_notifications
+            .iter()
+            .map(|entry| (entry.intent.kind, entry.intent.quiet))
+            .collect();
         let low_priority = (NoticeKind::Opened, true);
         let high_priority = (NoticeKind::Opened, false);
         assert_eq!(
@@ -97,7 +106,10 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
         );
         report_from_all(&mut fleet, monitor, &[Outcome::Ok]).await;
         let resolved_incidents = fleet.incidents().await;
-        assert_eq!((resolved_incidents.len(), resolved_incidents[0].state), (1, IncidentState::Resolved));
+        assert_eq!(
+            (resolved_incidents.len(), resolved_incidents[0].state),
+            (1, IncidentState::Resolved)
+        );
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Up);
         report_from_all(&mut fleet, monitor, &[Outcome::Ok]).await;
         assert_eq!(fleet.count(COUNT_REGION_STATES).await, 0, "steady again, so nothing is stored");
@@ -256,9 +268,15 @@ async fn agent_with_outdated_assignments_cannot_mark_monitor_up() {
             issued_at: Timestamp::from_millis(1),
         };
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        assignments::replace_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &assignment_set)
-            .await
-            .unwrap();
+        assignments::replace_set(
+            &mut tx,
+            &fleet.shared.keys,
+            fleet.organisation,
+            &agent_id,
+            &assignment_set,
+        )
+        .await
+        .unwrap();
 
         // Issuing a new version with identical content doesn't count as a change to the agent's
         // assignments.

@@ -28,10 +28,17 @@ async fn get_json(app: &TestApp, token: &str, path: &str) -> Value {
 }
 
 /// Makes each agent in turn report `outcome` for its next `check_count` checks.
-async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, check_count: i64, outcome: Outcome) {
+async fn report_from_all(
+    fleet: &mut Fleet,
+    monitor: MonitorId,
+    check_count: i64,
+    outcome: Outcome,
+) {
     let start_slot = fleet.slot;
     for agent in 0..fleet.agents.len() {
-        let rows = (start_slot..start_slot + check_count).map(|slot| row(monitor, slot, outcome)).collect();
+        let rows = (start_slot..start_slot + check_count)
+            .map(|slot| row(monitor, slot, outcome))
+            .collect();
         fleet.report(agent, rows).await;
         wait_for_clock_tick(fleet).await;
     }
@@ -91,7 +98,10 @@ async fn explain_endpoint_describes_current_and_past_monitor_state() {
         let path = format!("monitors/{monitor}/explain");
         let healthy_explanation = get_json(&app, &token, &path).await;
         assert_eq!(healthy_explanation["source"], "rebuilt");
-        assert_eq!(healthy_explanation["summary"], "No notification: shop was up in 3 of 3 regions.");
+        assert_eq!(
+            healthy_explanation["summary"],
+            "No notification: shop was up in 3 of 3 regions."
+        );
         assert_eq!(healthy_explanation["checks"].as_array().unwrap().len(), 9);
 
         let slot = fleet.slot;
@@ -159,10 +169,15 @@ async fn replaying_results_reproduces_stored_evaluations() {
                         max_missed_ranges: 1_000,
                         include_messages: true,
                     };
-                    let (_, monitor_history, _) =
-                        history::load_as_of(&mut tx, organisation_id, monitor, event.at, load_options)
-                            .await
-                            .unwrap();
+                    let (_, monitor_history, _) = history::load_as_of(
+                        &mut tx,
+                        organisation_id,
+                        monitor,
+                        event.at,
+                        load_options,
+                    )
+                    .await
+                    .unwrap();
                     let mut replay = Replay::new(&monitor_history, ReplayPolicy::Historical);
                     replay.run_until(event.at);
                     assert_eq!(replay.evaluation().unwrap(), input.evaluation, "{}", event.summary);
@@ -204,7 +219,10 @@ async fn explanations_include_confirmation_checks() {
                 (&skipped_confirmations[0]["region"], &skipped_confirmations[0]["reason"]),
                 (&"region-1".into(), &"active".into())
             );
-            assert_eq!(skipped_confirmations[0]["why"], "the last confirmation checks were still running");
+            assert_eq!(
+                skipped_confirmations[0]["why"],
+                "the last confirmation checks were still running"
+            );
         };
 
         assert_confirmation(&get_json(&app, &token, &format!("monitors/{monitor}/explain")).await);
@@ -214,7 +232,8 @@ async fn explanations_include_confirmation_checks() {
 
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 700000").await;
         fleet.execute("UPDATE bursts_kept_back SET kept_at = kept_at - 700000").await;
-        let later_explanation = get_json(&app, &token, &format!("monitors/{monitor}/explain")).await;
+        let later_explanation =
+            get_json(&app, &token, &format!("monitors/{monitor}/explain")).await;
         assert_eq!(
             (&later_explanation["bursts"], &later_explanation["not_asked"]),
             (&serde_json::json!([]), &serde_json::json!([]))
@@ -273,7 +292,10 @@ async fn long_incident_explanation_omits_middle_events() {
             decisions.iter().map(|decision| decision["number"].as_i64().unwrap()).collect();
         assert_eq!((numbers[0], numbers[1], numbers.last()), (1, 52, Some(&250)));
         let omission_note = explanation["left_out"][0].as_str().unwrap();
-        assert!(omission_note.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"), "{omission_note}");
+        assert!(
+            omission_note.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"),
+            "{omission_note}"
+        );
     })
     .await;
 }

@@ -36,7 +36,10 @@ async fn intermittent_failures_open_one_warning_until_recovery() {
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Degraded);
         let [open_incident] = &fleet.incidents().await[..] else { panic!("one incident") };
         assert!(open_incident.summary.contains(" % of checks fail since "), "{open_incident:?}");
-        assert!(open_incident.summary.ends_with("(connection refused), in 3 of 3 regions"), "{open_incident:?}");
+        assert!(
+            open_incident.summary.ends_with("(connection refused), in 3 of 3 regions"),
+            "{open_incident:?}"
+        );
 
         report(&mut fleet, monitor, 70..100, |_| false).await;
         let [resolved_incident] = &fleet.incidents().await[..] else { panic!("one incident") };

@@ -92,7 +92,9 @@ async fn correlator_keeps_lease_while_paused() {
                 leases::acquire(&mut tx, organisation, "correlator", holder, TimeDelta::ZERO).await;
             let expired_lease = expired_lease.unwrap().unwrap();
             let pause =
-                pause::extend_lease_for_pause(&mut tx, &expired_lease, Duration::from_secs(6)).await.unwrap();
+                pause::extend_lease_for_pause(&mut tx, &expired_lease, Duration::from_secs(6))
+                    .await
+                    .unwrap();
             assert_eq!(pause, Duration::from_secs(seconds));
 
             let sql = "SELECT fence FROM leases WHERE holder = $1 AND held_until > $2";

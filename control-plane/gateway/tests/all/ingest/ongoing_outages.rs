@@ -33,9 +33,15 @@ async fn evaluate_due_monitors(fleet: &Fleet, max_lag: TimeDelta) -> Vec<Monitor
     )
     .await
     .unwrap();
-    evaluate_and_recheck(&mut tx, fleet.organisation, due_monitor_ids.clone(), TimeDelta::ZERO, now)
-        .await
-        .unwrap();
+    evaluate_and_recheck(
+        &mut tx,
+        fleet.organisation,
+        due_monitor_ids.clone(),
+        TimeDelta::ZERO,
+        now,
+    )
+    .await
+    .unwrap();
     tx.commit().await.unwrap();
     due_monitor_ids
 }
@@ -216,7 +222,8 @@ async fn periodic_evaluation_skips_locked_monitors() {
         let mut tx = store.begin().await.unwrap();
         let locked_states =
             states::lock_available(&mut tx, fleet.organisation, monitor_ids.clone()).await.unwrap();
-        let locked_ids: Vec<MonitorId> = locked_states.iter().map(|state| state.monitor_id).collect();
+        let locked_ids: Vec<MonitorId> =
+            locked_states.iter().map(|state| state.monitor_id).collect();
         assert_eq!(locked_ids, monitor_ids[usize::from(open_tx.is_some())..]);
     })
     .await;

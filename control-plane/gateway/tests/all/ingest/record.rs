@@ -25,7 +25,8 @@ use uuid::Uuid;
 /// Checks within `outage` fail.
 pub(super) async fn report(
     fleet: &mut Fleet,
-    agent: usize, monitor: MonitorId,
+    agent: usize,
+    monitor: MonitorId,
     seconds: Range<i64>,
     outage: &Range<i64>,
 ) {
@@ -232,9 +233,17 @@ async fn recovery_reported_late_splits_incident_in_two() {
         report_from_all(&mut fleet, monitor, 60..90, &second_outage).await;
         recalculate_history(&fleet).await;
 
-        let [open_incident, resolved_incident] = &fleet.incidents().await[..] else { panic!("two incidents") };
-        assert_eq!(resolved_incident.recovered_at, Some(resolved_incident.started_at + TimeDelta::from_secs(35)));
-        assert!(resolved_incident.summary.contains(". It failed again at "), "{resolved_incident:?}");
+        let [open_incident, resolved_incident] = &fleet.incidents().await[..] else {
+            panic!("two incidents")
+        };
+        assert_eq!(
+            resolved_incident.recovered_at,
+            Some(resolved_incident.started_at + TimeDelta::from_secs(35))
+        );
+        assert!(
+            resolved_incident.summary.contains(". It failed again at "),
+            "{resolved_incident:?}"
+        );
         assert_eq!(
             (open_incident.started_at, open_incident.resolved_at),
             (resolved_incident.started_at + TimeDelta::from_secs(65), None)
@@ -412,7 +421,14 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
                 (0..15).map(|n| (n % 3, n as i64 / 3 * 19)).collect();
             batches.shuffle(&mut rng);
             for (agent, start_second) in batches {
-                report(&mut fleet, agent, monitor, start_second..start_second + 19, &outages[agent]).await;
+                report(
+                    &mut fleet,
+                    agent,
+                    monitor,
+                    start_second..start_second + 19,
+                    &outages[agent],
+                )
+                .await;
                 if rng.random_bool(0.2) {
                     compact_checks(&fleet).await;
                 }

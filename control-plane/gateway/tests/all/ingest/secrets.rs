@@ -53,7 +53,8 @@ async fn target_cookies_and_tokens_are_redacted() {
             .await;
 
         let mut tx = fleet.shared.store.read().await.unwrap();
-        let stored_rows = tx.fetch_all("SELECT message, sample FROM checks", Vec::new()).await.unwrap();
+        let stored_rows =
+            tx.fetch_all("SELECT message, sample FROM checks", Vec::new()).await.unwrap();
         assert!(stored_rows[0].get::<String>("message").unwrap().ends_with(r#""sid=***; Path=/""#));
         assert_eq!(stored_rows[0].get::<Vec<u8>>("sample").unwrap(), br#"{"access_token":"***"}"#);
     })

@@ -65,7 +65,8 @@ impl FaultyRegionFixture {
         let mut tx = self.fleet.shared.store.begin().await.unwrap();
         for monitor in &self.monitors {
             let organisation = self.fleet.organisation;
-            let stored_monitor = monitors::get(&mut tx, organisation, *monitor).await.unwrap().unwrap();
+            let stored_monitor =
+                monitors::get(&mut tx, organisation, *monitor).await.unwrap().unwrap();
             let mut spec: MonitorSpec = stored_monitor.spec;
             spec.policy.quorum = Quorum::Any;
             let spec_json = serde_json::to_string(&spec).unwrap();
@@ -95,7 +96,9 @@ impl FaultyRegionFixture {
             for monitor in assigned_monitors {
                 let should_fail = is_faulty && failing_monitors.contains(&monitor);
                 let outcome = if should_fail { Outcome::Fail } else { Outcome::Ok };
-                rows.extend((start_slot..start_slot + check_count).map(|slot| row(monitor, slot, outcome)));
+                rows.extend(
+                    (start_slot..start_slot + check_count).map(|slot| row(monitor, slot, outcome)),
+                );
             }
 
             let count = rows.len() as u32;
@@ -178,8 +181,15 @@ async fn replay_ignores_failures_from_unreliable_agents() {
                 max_missed_ranges: 1_000,
                 include_messages: true,
             };
-            let (_, monitor_history, _) =
-                history::load_as_of(&mut tx, organisation_id, *monitor, *snapshot_time, load_options).await.unwrap();
+            let (_, monitor_history, _) = history::load_as_of(
+                &mut tx,
+                organisation_id,
+                *monitor,
+                *snapshot_time,
+                load_options,
+            )
+            .await
+            .unwrap();
             let mut replay = Replay::new(&monitor_history, ReplayPolicy::Historical);
             replay.run_until(*snapshot_time);
             assert_eq!(replay.evaluation().as_ref(), Some(expected));
@@ -214,6 +224,12 @@ impl FaultyRegionFixture {
         let current_spec = stored_monitor.spec;
         let from = now - TimeDelta::from_mins(10);
         let until = now + TimeDelta::from_mins(1);
-        BacktestParams { proposed: proposed_spec, current: current_spec, from, until, group_wait: TimeDelta::from_secs(10) }
+        BacktestParams {
+            proposed: proposed_spec,
+            current: current_spec,
+            from,
+            until,
+            group_wait: TimeDelta::from_secs(10),
+        }
     }
 }

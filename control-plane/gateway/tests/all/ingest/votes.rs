@@ -40,7 +40,10 @@ async fn region_that_never_ran_check_is_excluded_from_quorum() {
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
         report_policy_denials(&mut fleet, monitor, 0..99).await;
-        assert_eq!(quorum_exclusions(&fleet, monitor).await, [None, Some(VoteExclusion::NeverAble)]);
+        assert_eq!(
+            quorum_exclusions(&fleet, monitor).await,
+            [None, Some(VoteExclusion::NeverAble)]
+        );
         assert_eq!(
             fleet.incidents().await[0].summary,
             "shop is down in 1 of 1 regions: connection refused"

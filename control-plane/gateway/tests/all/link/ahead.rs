@@ -157,8 +157,11 @@ async fn unknown_assignment_version_causes_assignments_to_be_reissued() {
         let version_query = "SELECT version AS n FROM assignment_sets";
         assert_eq!(gateway.query_i64(version_query).await, Some(70));
         let mut tx = store.begin().await.unwrap();
-        let renewed_set =
-            assignments::StoredAssignmentSet { version: 200, issued_at: Timestamp::from_millis(200), ..assignment_set };
+        let renewed_set = assignments::StoredAssignmentSet {
+            version: 200,
+            issued_at: Timestamp::from_millis(200),
+            ..assignment_set
+        };
         assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &renewed_set)
             .await
             .unwrap();

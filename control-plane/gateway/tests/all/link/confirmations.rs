@@ -37,7 +37,11 @@ async fn request_confirmation(gateway: &TestGateway, agents: &[&FakeAgent]) -> C
     id
 }
 
-fn verify_confirmation_request(gateway: &TestGateway, agent: &FakeAgent, body: Option<Body>) -> ConfirmationId {
+fn verify_confirmation_request(
+    gateway: &TestGateway,
+    agent: &FakeAgent,
+    body: Option<Body>,
+) -> ConfirmationId {
     let Some(Body::Burst(signed_envelope)) = body else { panic!("an order: {body:?}") };
     let key = &gateway.shared.keys.enrolment_keys().assignment;
     let payload = envelope::open(Purpose::BurstOrder, &signed_envelope, key).unwrap();
@@ -56,7 +60,10 @@ async fn each_agent_receives_its_confirmation_requests_once() {
     let (mut remote_link, _) = remote_agent.start_session().await;
 
     let first_id = request_confirmation(&gateway, &[&local_agent, &remote_agent]).await;
-    assert_eq!(verify_confirmation_request(&gateway, &local_agent, local_link.receive().await), first_id);
+    assert_eq!(
+        verify_confirmation_request(&gateway, &local_agent, local_link.receive().await),
+        first_id
+    );
     assert_eq!(
         verify_confirmation_request(&gateway, &remote_agent, remote_link.receive().await),
         first_id,
@@ -65,7 +72,10 @@ async fn each_agent_receives_its_confirmation_requests_once() {
 
     // The next frame must be the second request, not a repeat of the first.
     let second_id = request_confirmation(&gateway, &[&local_agent]).await;
-    assert_eq!(verify_confirmation_request(&gateway, &local_agent, local_link.receive().await), second_id);
+    assert_eq!(
+        verify_confirmation_request(&gateway, &local_agent, local_link.receive().await),
+        second_id
+    );
 
     let count_sent = "SELECT COUNT(*) AS n FROM burst_orders WHERE sent_at IS NOT NULL";
     eventually("that is noted", async || gateway.query_i64(count_sent).await == Some(3)).await;

@@ -45,7 +45,10 @@ async fn expired_unknown_and_malformed_tokens_have_distinct_codes() {
     let gateway = TestGateway::start().await;
     let agent = FakeAgent::new(gateway.address, gateway.public_key());
     let expired_token = gateway.create_token("eu-west", TimeDelta::from_millis(-1)).await;
-    assert_eq!(rejection_code(&try_enroll(&agent, expired_token).await), Some(RefusalCode::TokenExpired));
+    assert_eq!(
+        rejection_code(&try_enroll(&agent, expired_token).await),
+        Some(RefusalCode::TokenExpired)
+    );
     assert_eq!(
         rejection_code(&try_enroll(&agent, vec![9; 32]).await),
         Some(RefusalCode::TokenUnknown)

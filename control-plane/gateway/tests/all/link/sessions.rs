@@ -123,8 +123,10 @@ async fn agent_is_quarantined_when_two_processes_share_its_key() {
     let gateway = TestGateway::start().await;
     let replica = gateway.start_replica().await;
     let first_process = gateway.enrolled_agent("eu-west").await;
-    let second_process = FakeAgent { address: replica.address, process_id: [3; 16], ..first_process.clone() };
-    for agent in [&first_process, &second_process, &first_process, &second_process, &first_process] {
+    let second_process =
+        FakeAgent { address: replica.address, process_id: [3; 16], ..first_process.clone() };
+    for agent in [&first_process, &second_process, &first_process, &second_process, &first_process]
+    {
         agent.start_session().await;
     }
     for agent in [&second_process, &first_process] {
@@ -165,7 +167,10 @@ async fn gateway_writes_heartbeats_without_connected_agents() {
     gateway.execute("UPDATE presence SET since = 7").await;
     let min_heartbeat_query = "SELECT MIN(heard_at) AS n FROM presence";
     let first_heartbeat = gateway.query_i64(min_heartbeat_query).await;
-    eventually("and go on", async || gateway.query_i64(min_heartbeat_query).await > first_heartbeat).await;
+    eventually("and go on", async || {
+        gateway.query_i64(min_heartbeat_query).await > first_heartbeat
+    })
+    .await;
     let count_original_runs = "SELECT COUNT(*) AS n FROM presence WHERE since = 7";
     assert_eq!(gateway.query_i64(count_original_runs).await, Some(2), "without a pause");
 

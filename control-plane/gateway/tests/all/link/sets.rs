@@ -12,7 +12,8 @@ use prost::Message;
 async fn store_assignments(gateway: &TestGateway, agent_id: &str, version: i64, parts: &[&[u8]]) {
     let assignment_set = AssignmentSet { version: version as u64, ..AssignmentSet::default() };
     let key = &gateway.shared.keys.assignment_key(&gateway.shared.keys.all_fingerprints()).unwrap();
-    let envelope = envelope::seal(Purpose::AssignmentSet, assignment_set.encode_to_vec().into(), key);
+    let envelope =
+        envelope::seal(Purpose::AssignmentSet, assignment_set.encode_to_vec().into(), key);
     let stored_set = StoredAssignmentSet {
         version,
         content_hash: vec![1],

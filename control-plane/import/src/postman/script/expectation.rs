@@ -149,7 +149,9 @@ impl ScriptAnalyzer<'_, '_> {
         while let Some(part) = remaining_segments.split_off_first() {
             let Name(word) = part else { return None };
             let call = match remaining_segments.first() {
-                Some(Call(arguments)) => remaining_segments.split_off_first().map(|_| &arguments[..]),
+                Some(Call(arguments)) => {
+                    remaining_segments.split_off_first().map(|_| &arguments[..])
+                }
                 _ => None,
             };
             let arguments =

@@ -63,7 +63,8 @@ impl World {
             monitors.push(Monitor { id, name, ..Monitor::default() });
         }
 
-        let (failing_channels, enqueued_alerts, delivered_alerts, seen_deliveries) = Default::default();
+        let (failing_channels, enqueued_alerts, delivered_alerts, seen_deliveries) =
+            Default::default();
         Self {
             api,
             monitors,
@@ -115,7 +116,8 @@ impl World {
                     .await
                     .into_iter()
                     .filter(|incident| incident.state == IncidentState::Open);
-                if let Some(incident) = open_incidents.find(|incident| incident.subject_name == monitor.name)
+                if let Some(incident) =
+                    open_incidents.find(|incident| incident.subject_name == monitor.name)
                 {
                     api.acknowledge(incident.id).await;
                 }
@@ -159,7 +161,8 @@ impl World {
 
     fn channels_for(&self, monitor: &Monitor) -> BTreeSet<&'static str> {
         let routed_channel = self.route.filter(|_| !monitor.is_warning).map(|(_, channel)| channel);
-        let explicit_channels: BTreeSet<_> = monitor.notify.into_iter().chain(routed_channel).collect();
+        let explicit_channels: BTreeSet<_> =
+            monitor.notify.into_iter().chain(routed_channel).collect();
         if explicit_channels.is_empty() { ["hook"].into() } else { explicit_channels }
     }
 
@@ -218,7 +221,11 @@ impl World {
                 notice.group.as_ref().map(|group| &group.members)
             ));
             if self.seen_deliveries.insert(id) {
-                assert!(is_accurate(&notice, &down_monitors), "untrue: {notice:#?} after {:#?}", self.log);
+                assert!(
+                    is_accurate(&notice, &down_monitors),
+                    "untrue: {notice:#?} after {:#?}",
+                    self.log
+                );
                 assert!(
                     self.enqueued_alerts.apply(&channel, &notice),
                     "no difference: {notice:#?} after {:#?}",
@@ -274,8 +281,11 @@ impl World {
             let is_suppressed = monitor.has_parent && self.monitors[PARENT].is_down;
             let is_open = states[&monitor.name] == IncidentState::Open;
             let has_alert = |channel: &str| {
-                let mut alerts =
-                    self.delivered_alerts.0.iter().filter(|((recipient, _), _)| recipient == channel);
+                let mut alerts = self
+                    .delivered_alerts
+                    .0
+                    .iter()
+                    .filter(|((recipient, _), _)| recipient == channel);
                 alerts.any(|(_, alert)| {
                     alert.monitor_names.contains(&monitor.name)
                         && (alert.is_critical || monitor.is_warning)

@@ -35,7 +35,8 @@ pub(super) async fn find_healthy_views(
         .unwrap()
         .iter()
         .filter(|incident| incident["end"]["kind"] == "recovered");
-    healthy_views.extend(recovered_incidents.map(|incident| format!("incident: {}", incident["summary"])));
+    healthy_views
+        .extend(recovered_incidents.map(|incident| format!("incident: {}", incident["summary"])));
 
     let resolutions = env
         .regions
@@ -61,12 +62,14 @@ pub(super) async fn find_healthy_views(
 
 async fn uptime_views(
     env: &LatencyFixture,
-    subject: Subject, loss: DataLoss,
+    subject: Subject,
+    loss: DataLoss,
     monitor: MonitorId,
     from: &str,
 ) -> [(&'static str, bool); 5] {
     let page = env.app.get("/status/store.json", "").await.assert_status(200).json();
-    let is_up = |component_index: usize| page["groups"][0]["parts"][component_index]["state"] == "up";
+    let is_up =
+        |component_index: usize| page["groups"][0]["parts"][component_index]["state"] == "up";
     if loss == DataLoss::Pause {
         assert_ne!(page["headline"], "Everything is up", "its own part has no data");
     }

@@ -27,7 +27,8 @@ pub async fn run_once(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<
     {
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let due_identity = identities::claim_due(&mut tx, &issuer, now, now + SSO_RETRY_DELAY).await?;
+        let due_identity =
+            identities::claim_due(&mut tx, &issuer, now, now + SSO_RETRY_DELAY).await?;
         tx.commit().await?;
         let Some(identity) = due_identity else { break };
 
@@ -123,8 +124,11 @@ async fn lock_if_unchanged(
 ) -> Result<Option<(Tx, User, Identity)>, StoreError> {
     let mut tx = shared.store.begin().await?;
     organisations::lock(&mut tx, original_identity.organisation_id).await?;
-    let user = users::get(&mut tx, original_identity.organisation_id, original_identity.user_id).await?;
-    let stored_identity = identities::find_by_subject(&mut tx, &original_identity.issuer, &original_identity.subject).await?;
+    let user =
+        users::get(&mut tx, original_identity.organisation_id, original_identity.user_id).await?;
+    let stored_identity =
+        identities::find_by_subject(&mut tx, &original_identity.issuer, &original_identity.subject)
+            .await?;
     let stored = stored_identity.filter(|stored| {
         stored.sealed_refresh == original_identity.sealed_refresh
             && stored.confirmed_at == original_identity.confirmed_at

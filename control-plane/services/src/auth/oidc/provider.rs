@@ -29,11 +29,11 @@ pub struct AuthFlowState {
     nonce: String,
     verifier: String,
     #[serde(rename = "began_at")]
-started_at: Timestamp,
+    started_at: Timestamp,
     /// The organisation, user and session IDs when linking an account, or `None` for a normal
     /// sign-in.
     #[serde(rename = "linking")]
-pub account_to_link: Option<(OrganisationId, UserId, SessionId)>,
+    pub account_to_link: Option<(OrganisationId, UserId, SessionId)>,
 }
 
 type Client = CoreClient<

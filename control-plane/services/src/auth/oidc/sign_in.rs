@@ -53,7 +53,8 @@ pub async fn sign_in(
         }
         let account = accounts::get(tx, (request.organisation, identity.user_id)).await?;
         let Some(account) = account else { return Ok(Err(DenialReason::OtherOrganisation)) };
-        let current_membership = Membership { role: account.user.role, source: identity.role_source };
+        let current_membership =
+            Membership { role: account.user.role, source: identity.role_source };
         sync_email(tx, request, &account).await?;
         return complete_sign_in(
             tx,
@@ -102,11 +103,13 @@ async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> 
         invitations.iter().find(|link| link.email == email && request.is_email_verified());
     let invited_membership =
         invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
-    let membership = match request.settings.policy().evaluate(&request.assertion.claims, invited_membership)
-    {
-        AccessDecision::Allow(membership) => membership,
-        AccessDecision::Revoke(reason) | AccessDecision::Deny(reason) => return Ok(Err(reason)),
-    };
+    let membership =
+        match request.settings.policy().evaluate(&request.assertion.claims, invited_membership) {
+            AccessDecision::Allow(membership) => membership,
+            AccessDecision::Revoke(reason) | AccessDecision::Deny(reason) => {
+                return Ok(Err(reason));
+            }
+        };
     if accounts::count(tx, organisation).await? >= MAX_USERS {
         return Ok(Err(DenialReason::TooManyUsers));
     }

@@ -118,7 +118,8 @@ fn rate_limiter_memory_is_bounded() {
     }
     let state = throttle.lock();
     let ThrottleState { known_network_delays, delays, networks, accounts, .. } = &*state;
-    for size in [known_network_delays.len(), delays.len(), networks.client_count(), accounts.client_count()]
+    for size in
+        [known_network_delays.len(), delays.len(), networks.client_count(), accounts.client_count()]
     {
         assert!(size <= limits::MAX_THROTTLE_ENTRIES);
     }

@@ -76,7 +76,8 @@ async fn run_step<T>(
 /// Sends a message that has a single recipient.
 pub(super) async fn send(
     connector: &Connector,
-    server: &SmtpServer, login: Option<Login>,
+    server: &SmtpServer,
+    login: Option<Login>,
     message: &Message,
     progress: &SendProgress,
 ) -> AttemptResult {

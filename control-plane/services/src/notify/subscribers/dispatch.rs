@@ -33,12 +33,14 @@ enum DispatchError {
 
 /// Delivers updates to subscribers until `stop` is cancelled.
 pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let dispatchers =
-        Queue::ALL.into_iter().zip(&shared.wake_signals.subscriber_queues).map(|(queue, wakeup)| {
+    let dispatchers = Queue::ALL.into_iter().zip(&shared.wake_signals.subscriber_queues).map(
+        |(queue, wakeup)| {
             let attempts = JoinSet::new();
             let running_attempts = Vec::new();
-            Dispatcher { shared: &shared, queue, senders: None, attempts, running_attempts }.run(wakeup)
-        });
+            Dispatcher { shared: &shared, queue, senders: None, attempts, running_attempts }
+                .run(wakeup)
+        },
+    );
     stop.run_until_cancelled(futures_util::future::join_all(dispatchers)).await;
 }
 

@@ -35,7 +35,8 @@ impl SubscriberMessage {
     pub(super) fn for_update(
         shared: &Shared,
         page: &StatusPage,
-        post: &Post, post_json: Value,
+        post: &Post,
+        post_json: Value,
         queued_update: &QueuedUpdate,
     ) -> Self {
         let page = &shared.settings().server.effective_page(page);

@@ -79,7 +79,9 @@ async fn deliver(
 ) {
     let result = tokio::time::timeout(SUBSCRIBER_SEND_TIMEOUT, message.send(&senders)).await;
     let timed_out = |_| AttemptResult::Unknown { error: "no answer in time".to_owned() };
-    if let Err(error) = record_result(&shared, &queued_update, result.unwrap_or_else(timed_out)).await {
+    if let Err(error) =
+        record_result(&shared, &queued_update, result.unwrap_or_else(timed_out)).await
+    {
         warn!(error = error_chain(&error), "a subscriber may be notified twice");
     }
 }
@@ -97,7 +99,13 @@ async fn compose_message(
     let post_and_page = post.zip(page).filter(|(_, page)| page.page.published);
     let Some((post, page)) = post_and_page else { return Ok(None) };
     let post_json = post_for_programs(&post.post, tx.now().await?);
-    Ok(Some(SubscriberMessage::for_update(shared, &page.page, &post.post, post_json, queued_update)))
+    Ok(Some(SubscriberMessage::for_update(
+        shared,
+        &page.page,
+        &post.post,
+        post_json,
+        queued_update,
+    )))
 }
 
 async fn record_result(
@@ -113,8 +121,12 @@ async fn record_result(
     let is_failing = result != AttemptResult::Accepted;
     let queue_changed = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
 
-    match plan_after_attempt(queued_update.attempts, false, result, now, &mut clock::rng()).next_step {
-        NextStep::Delivered => status_subscribers::finish_attempt(&mut tx, queued_update, None).await?,
+    match plan_after_attempt(queued_update.attempts, false, result, now, &mut clock::rng())
+        .next_step
+    {
+        NextStep::Delivered => {
+            status_subscribers::finish_attempt(&mut tx, queued_update, None).await?
+        }
         NextStep::RetryAt(retry_at) => {
             status_subscribers::finish_attempt(&mut tx, queued_update, Some(retry_at)).await?
         }
@@ -138,7 +150,7 @@ async fn record_result(
 #[derive(Debug, thiserror::Error)]
 pub enum SubscribeError {
     #[error(transparent)]
-    Setup(#[from] super::NotifyError),
+    Setup(#[from] NotifyError),
     #[error("{}", error_chain(.0))]
     Store(StoreError),
     #[error("too many mails were sent; try again later")]

@@ -85,7 +85,8 @@ pub(super) fn render_labels(report: &Report) -> Markup {
 pub(super) fn render_regions(report: &Report) -> Markup {
     let headings =
         ["Checked from", "Good checks", "Checks", "Failed", "p50", "p95", "p99", "Compared"];
-    let max_p99_ms = report.regions.iter().filter_map(|row| row.checks.p99_ms).fold(0.001, f64::max);
+    let max_p99_ms =
+        report.regions.iter().filter_map(|row| row.checks.p99_ms).fold(0.001, f64::max);
     render_table("Regions", &headings, &report.regions, |row| {
         let counts = &row.checks.counts;
         html! {

@@ -36,7 +36,8 @@ async fn hung_channel_does_not_delay_other_channels() {
     }
 
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    wait_for(async || (hung_receiver.received().len() == MAX_CONCURRENT_ATTEMPTS).then_some(())).await;
+    wait_for(async || (hung_receiver.received().len() == MAX_CONCURRENT_ATTEMPTS).then_some(()))
+        .await;
     for _ in 0..20 {
         let id = fixture.enqueue_one(healthy_channel, &opened_notice(clock::new_id())).await;
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
@@ -68,7 +69,8 @@ async fn delivery_is_resent_with_same_id_after_crash() {
     assert_eq!(fixture.delivery(id).await.attempts, 1, "not before the lease ends");
 
     fixture.expire_leases().await;
-    let resent_delivery = fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let resent_delivery =
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert_eq!(resent_delivery.attempts, 2);
     let received = receiver.received();
     let ids: Vec<&str> = received.iter().map(|request| request.header("webhook-id")).collect();
@@ -266,7 +268,8 @@ async fn corrupt_delivery_does_not_block_other_channels() {
     let receiver = MockReceiver::start([]).await;
     let (broken_channel, _) = fixture.add_webhook(&receiver.url()).await;
     let (healthy_channel, _) = fixture.add_webhook(&receiver.url()).await;
-    let corrupt_delivery = fixture.enqueue_one(broken_channel, &opened_notice(clock::new_id())).await;
+    let corrupt_delivery =
+        fixture.enqueue_one(broken_channel, &opened_notice(clock::new_id())).await;
     let mut tx = fixture.shared.store.begin().await.unwrap();
     const CORRUPT_DELIVERY: &str =
         "UPDATE deliveries SET kind = 'shouted', notice = '{}' WHERE id = $1";
@@ -274,7 +277,8 @@ async fn corrupt_delivery_does_not_block_other_channels() {
     tx.commit().await.unwrap();
 
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    let valid_delivery = fixture.enqueue_one(healthy_channel, &opened_notice(clock::new_id())).await;
+    let valid_delivery =
+        fixture.enqueue_one(healthy_channel, &opened_notice(clock::new_id())).await;
     fixture.wait_until(valid_delivery, |delivery| delivery.state == DeliveryState::Delivered).await;
 }
 

@@ -196,7 +196,10 @@ fn assert_follow_up_messages(
     match provider.kind {
         ChannelKind::Slack => {
             assert_eq!(message["thread_ts"], Value::Null);
-            assert_eq!((&last_message["channel"], &last_message["thread_ts"]), (&json!("C1"), &json!("17.1")));
+            assert_eq!(
+                (&last_message["channel"], &last_message["thread_ts"]),
+                (&json!("C1"), &json!("17.1"))
+            );
             assert_eq!(edits[1].json()["ts"], "17.1");
         }
         ChannelKind::Discord => {
@@ -240,8 +243,10 @@ async fn each_provider_receives_its_own_payload_format() {
             // deleted, must also close the PagerDuty alert.
             if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
                 notice.end = Some(
-                    StoredResolution::from(ResolutionOutcome::Unrecovered(IncidentCloseReason::Deleted))
-                        .into(),
+                    StoredResolution::from(ResolutionOutcome::Unrecovered(
+                        IncidentCloseReason::Deleted,
+                    ))
+                    .into(),
                 );
             }
             let id = fixture.enqueue_one(channel, &notice).await;
@@ -278,7 +283,10 @@ async fn each_provider_receives_its_own_payload_format() {
                 assert_eq!(message["alias"], format!("{incident}-{channel}"));
             }
             _ => {
-                assert!(string_at(&last_message, provider.headline_pointer).contains("RESOLVED"), "{last_message}")
+                assert!(
+                    string_at(&last_message, provider.headline_pointer).contains("RESOLVED"),
+                    "{last_message}"
+                )
             }
         }
         assert_follow_up_messages(&provider, incident, &received, &edits);

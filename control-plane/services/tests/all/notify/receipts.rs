@@ -54,13 +54,17 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
         let channel = create_channel(&fixture, *kind, config.clone(), &receiver).await;
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
 
-        let finished_delivery = fixture.wait_until(id, |delivery| delivery.settled_at.is_some()).await;
+        let finished_delivery =
+            fixture.wait_until(id, |delivery| delivery.settled_at.is_some()).await;
         assert_eq!(
             finished_delivery.state,
             if expected_error.is_some() { DeliveryState::Dead } else { DeliveryState::Delivered }
         );
         assert!(
-            finished_delivery.last_error.unwrap_or_default().contains(expected_error.unwrap_or_default()),
+            finished_delivery
+                .last_error
+                .unwrap_or_default()
+                .contains(expected_error.unwrap_or_default()),
             "{expected_error:?}"
         );
         assert_eq!(receiver.received().len(), responses.len());
@@ -112,7 +116,10 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
     let healthy_receiver = MockReceiver::start([]).await;
 
     let id = fixture
-        .enqueue_one(fixture.add_webhook(&failing_receiver.url()).await.0, &opened_notice(clock::new_id()))
+        .enqueue_one(
+            fixture.add_webhook(&failing_receiver.url()).await.0,
+            &opened_notice(clock::new_id()),
+        )
         .await;
     fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert_eq!(
@@ -124,7 +131,10 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
     );
 
     let id = fixture
-        .enqueue_one(fixture.add_webhook(&healthy_receiver.url()).await.0, &opened_notice(clock::new_id()))
+        .enqueue_one(
+            fixture.add_webhook(&healthy_receiver.url()).await.0,
+            &opened_notice(clock::new_id()),
+        )
         .await;
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert!(!is_delivery_failing(TimeDelta::from_secs(121)).await);

@@ -88,7 +88,8 @@ async fn all_channels_receive_events_once_and_in_order() {
     }
 
     let ids: Vec<IncidentId> = (0..incident_count).map(|_| clock::new_id()).collect();
-    let numbers_by_id = ids.iter().enumerate().map(|(number, id)| (id.to_string(), number)).collect();
+    let numbers_by_id =
+        ids.iter().enumerate().map(|(number, id)| (id.to_string(), number)).collect();
     let start = clock::monotonic();
     for (batch_index, batch) in ids.chunks(500).enumerate() {
         // Wait for each event to be delivered, so that an incident's alert and its recovery

@@ -22,7 +22,10 @@ async fn failed_delivery_retries_with_same_id_until_accepted() {
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     let first_attempt = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert_eq!(first_attempt.last_error.as_deref(), Some("answered 500 Internal Server Error"));
-    assert!(first_attempt.next_at >= first_attempt.created_at + TimeDelta::from_secs(5), "by the schedule");
+    assert!(
+        first_attempt.next_at >= first_attempt.created_at + TimeDelta::from_secs(5),
+        "by the schedule"
+    );
     assert!(fixture.channel(channel).await.failing_since.is_some());
     assert!(!first_attempt.outcome_unknown, "it was answered");
 
@@ -135,7 +138,8 @@ async fn egress_rules_block_forbidden_destinations() {
     ] {
         let (channel, _) = fixture.add_webhook(url).await;
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-        let failed_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+        let failed_delivery =
+            fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
         let error = failed_delivery.last_error.unwrap();
         assert!(error.contains(expected_error), "{url}: {error}");
         assert!(!failed_delivery.outcome_unknown, "{url}: nothing was sent");
@@ -179,5 +183,7 @@ async fn hung_receiver_times_out_with_unknown_outcome() {
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     let timed_out_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert_eq!(timed_out_delivery.last_error.as_deref(), Some("no answer within 0.2 s"));
-    assert!(timed_out_delivery.outcome_unknown && timed_out_delivery.state == DeliveryState::Pending);
+    assert!(
+        timed_out_delivery.outcome_unknown && timed_out_delivery.state == DeliveryState::Pending
+    );
 }

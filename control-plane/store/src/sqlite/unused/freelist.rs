@@ -24,7 +24,9 @@ pub(super) async fn scan(
 
     let mut result = ScanResult::default();
     for (trunk, next_cursor) in trunks.iter().rev().zip(1..).skip(cursor as usize) {
-        let Some((mut page, parsed_trunk)) = read_trunk(tx, &layout, *trunk).await? else { continue };
+        let Some((mut page, parsed_trunk)) = read_trunk(tx, &layout, *trunk).await? else {
+            continue;
+        };
         result.pages_read += 1 + parsed_trunk.leaf_pages.len() as u64;
         let is_dirty = zero_ranges(&mut page, from_ref(&parsed_trunk.unused_range))
             || !pages::find_non_zero_pages(tx, &layout, &parsed_trunk.leaf_pages).await?.is_empty();

@@ -53,7 +53,8 @@ pub(super) async fn find_non_zero_pages(
     const SQL: &str = "SELECT p.pgno AS number
         FROM json_each($1) j CROSS JOIN sqlite_dbpage p ON p.pgno = j.value
         WHERE p.data <> zeroblob($2)";
-    let rows = tx.fetch_all(SQL, params![to_json_array(page_numbers), layout.page_size as i64]).await?;
+    let rows =
+        tx.fetch_all(SQL, params![to_json_array(page_numbers), layout.page_size as i64]).await?;
     rows.iter().map(|row| Ok(to_page_number(row.get("number")?))).collect()
 }
 

@@ -56,7 +56,8 @@ pub(super) async fn create(testbed: &Testbed) -> Result<()> {
         .client
         .post::<Value>(&format!("incidents/{acknowledged_id}/acknowledge"), &json!({}))
         .await?;
-    let escalating_id = create_failing_monitor(testbed, ESCALATING_MONITOR, HELP_DESK_CHANNEL).await?;
+    let escalating_id =
+        create_failing_monitor(testbed, ESCALATING_MONITOR, HELP_DESK_CHANNEL).await?;
     wait_for_deliveries(testbed, &escalating_id, FIRST_STEP_CHANNEL, &["opened"]).await?;
     wait_for_deliveries(testbed, &escalating_id, LAST_STEP_CHANNEL, &[]).await
 }
@@ -92,8 +93,12 @@ async fn check_group_resolves(testbed: &Testbed) -> Result<()> {
     for (name, _) in GROUPED_MONITORS {
         pause_monitor(testbed, name).await?;
     }
-    wait_for_deliveries(testbed, &lead_incident_id, WAREHOUSE_CHANNEL, &["opened", "resolved"]).await?;
-    ensure!(wait_for_group(testbed, "resolved").await? == lead_incident_id, "another group has ended");
+    wait_for_deliveries(testbed, &lead_incident_id, WAREHOUSE_CHANNEL, &["opened", "resolved"])
+        .await?;
+    ensure!(
+        wait_for_group(testbed, "resolved").await? == lead_incident_id,
+        "another group has ended"
+    );
     Ok(())
 }
 

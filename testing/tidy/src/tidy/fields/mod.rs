@@ -80,7 +80,9 @@ fn find_undocumented(
     let missing_fields = required
         .into_iter()
         .filter(|field| !documented.contains(*field) && !COMMON_FIELDS.contains(field));
-    missing_fields.map(|field| Finding::for_path(page, format!("lacks `{field}` of {owner}"))).collect()
+    missing_fields
+        .map(|field| Finding::for_path(page, format!("lacks `{field}` of {owner}")))
+        .collect()
 }
 
 /// Recursively collects the field names in `schema`. `visited` holds the references already

@@ -48,7 +48,8 @@ pub(in crate::v1) async fn callback(
     Params(params): Params<CallbackParams>,
 ) -> Result<Response, Problem> {
     let flow_state = decrypt_sign_in_state(&api, &headers);
-    let is_linking = flow_state.as_ref().is_some_and(|flow_state| flow_state.account_to_link.is_some());
+    let is_linking =
+        flow_state.as_ref().is_some_and(|flow_state| flow_state.account_to_link.is_some());
     let redirect_path = if is_linking { "/ui/settings" } else { "/ui/" };
 
     match complete_sign_in(&api, network, &headers, flow_state, params).await? {
@@ -75,16 +76,21 @@ async fn complete_sign_in(
         let error_code = params.error.as_deref();
         let known_error =
             ERROR_DESCRIPTIONS.iter().find(|(known_code, _)| Some(*known_code) == error_code);
-        let description = known_error.map_or("it gave no known reason", |(_, description)| description);
+        let description =
+            known_error.map_or("it gave no known reason", |(_, description)| description);
         return Ok(Err(format!("the sign-in provider refused: {description}")));
     };
-    let Some(flow_state) = flow_state.filter(|flow_state| flow_state.accepts_callback(&state)) else {
+    let Some(flow_state) = flow_state.filter(|flow_state| flow_state.accepts_callback(&state))
+    else {
         return Ok(Err("this sign-in took too long or began in another browser".to_owned()));
     };
 
     let code_exchange = async {
         let provider = Provider::discover(&api.shared).await?;
-        Ok::<_, oidc::OidcError>((provider.finish_flow(&flow_state, code).await?, provider.settings))
+        Ok::<_, oidc::OidcError>((
+            provider.finish_flow(&flow_state, code).await?,
+            provider.settings,
+        ))
     };
     let (claims, settings) = match code_exchange.await {
         Ok(result) => result,

@@ -75,6 +75,8 @@ pub(in crate::v1) async fn start_sign_in(
 /// Decrypts the sign-in state from a callback request's cookie.
 fn decrypt_sign_in_state(api: &Api, headers: &HeaderMap) -> Option<AuthFlowState> {
     let encrypted_state = URL_SAFE_NO_PAD.decode(cookie::read_oidc_state(headers)?).ok()?;
-    serde_json::from_slice(&api.shared.keys.decrypt(STATE_ENCRYPTION_CONTEXT, &encrypted_state).ok()?)
-        .ok()
+    serde_json::from_slice(
+        &api.shared.keys.decrypt(STATE_ENCRYPTION_CONTEXT, &encrypted_state).ok()?,
+    )
+    .ok()
 }

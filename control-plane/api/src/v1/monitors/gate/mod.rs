@@ -9,7 +9,7 @@ mod progress;
 mod selection;
 
 use super::pending_check::{NDJSON_CONTENT_TYPE, accepts_ndjson};
-use super::trial::{MINUTE, to_time_delta, select_agents};
+use super::trial::{MINUTE, select_agents, to_time_delta};
 use super::{secrets, validate_draft};
 use crate::caller::Editor;
 use crate::input::JsonBody;
@@ -62,7 +62,8 @@ pub(super) async fn test(
     let now = tx.now().await?;
     let total = selected_monitors.len();
     let recent_count =
-        trials::count_recent_automated_runs(&mut tx, organisation, now - to_time_delta(MINUTE)).await?;
+        trials::count_recent_automated_runs(&mut tx, organisation, now - to_time_delta(MINUTE))
+            .await?;
     if recent_count + i64::try_from(total).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE)
         > MAX_TESTED_MONITORS_PER_MINUTE
     {
@@ -89,7 +90,10 @@ pub(super) async fn test(
             requested_by: caller.user,
             requested_at: now,
             expires_at: now + to_time_delta(TEST_QUEUE_TIMEOUT),
-            automated_test: Some((test_id, to_time_delta(spec.max_check_duration() + TEST_RUN_GRACE_PERIOD))),
+            automated_test: Some((
+                test_id,
+                to_time_delta(spec.max_check_duration() + TEST_RUN_GRACE_PERIOD),
+            )),
             wants_preview: false,
             spec_json: &serde_json::to_string(&spec).map_err(Problem::internal)?,
         };
@@ -105,8 +109,14 @@ pub(super) async fn test(
     tx.commit().await?;
     api.shared.wake_signals.test_runs.notify_one();
 
-    let progress =
-        TestProgress { api: api.clone(), organisation, test_id, total, finished_monitors, pending_monitors };
+    let progress = TestProgress {
+        api: api.clone(),
+        organisation,
+        test_id,
+        total,
+        finished_monitors,
+        pending_monitors,
+    };
     Ok(if accepts_ndjson(&headers) {
         ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response()
     } else {
@@ -121,7 +131,8 @@ async fn prepare_for_test(
     api: &Api,
     caller: Caller,
     SelectedMonitor { name, draft, stored_monitor: stored }: SelectedMonitor,
-    base_url: Option<&UrlPrefix>, inline_secrets: &NamedSecrets,
+    base_url: Option<&UrlPrefix>,
+    inline_secrets: &NamedSecrets,
 ) -> Result<(TestedMonitor, Option<MonitorSpec>), Problem> {
     let mut item = TestedMonitor {
         name,
@@ -148,10 +159,12 @@ async fn prepare_for_test(
     }
 
     let stored_monitor = stored.as_ref().map(|(id, spec)| (*id, spec));
-    let resolve_result = match validate_draft(draft, stored_monitor.map(|(_, spec)| spec)).into_result(Vec::new())
+    let resolve_result = match validate_draft(draft, stored_monitor.map(|(_, spec)| spec))
+        .into_result(Vec::new())
     {
         Ok(spec) => {
-            secrets::resolve_with_overrides(tx, api, caller, &spec, stored_monitor, inline_secrets).await
+            secrets::resolve_with_overrides(tx, api, caller, &spec, stored_monitor, inline_secrets)
+                .await
         }
         Err(problems) => Err(Problem::invalid(problems)),
     };

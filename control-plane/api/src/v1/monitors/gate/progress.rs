@@ -63,9 +63,12 @@ impl TestProgress {
             let now = tx.now().await?;
             let pending_ids =
                 trials::list_pending(&mut tx, self.organisation, self.test_id, now).await?;
-            let finished_monitors: Vec<_> =
-                self.pending_monitors.extract_if(.., |monitor| !pending_ids.contains(&monitor.id)).collect();
-            for PendingMonitor { id, item, quorum, trace_url, missing_regions } in finished_monitors {
+            let finished_monitors: Vec<_> = self
+                .pending_monitors
+                .extract_if(.., |monitor| !pending_ids.contains(&monitor.id))
+                .collect();
+            for PendingMonitor { id, item, quorum, trace_url, missing_regions } in finished_monitors
+            {
                 let responses = trials::list_results(&mut tx, self.organisation, id).await?;
                 let check = Some(build_check_response(
                     quorum,

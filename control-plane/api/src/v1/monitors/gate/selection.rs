@@ -60,7 +60,8 @@ pub(super) async fn select_monitors(
         let filter = Filter { labels: labels.collect(), ..Filter::default() };
         let limit = i64::try_from(MAX_TESTED_MONITORS + 1).unwrap_or(i64::MAX);
         let page = monitor_search::list_page(tx, organisation, &filter, "", limit).await?;
-        monitors_by_name.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
+        monitors_by_name
+            .extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
     }
 
     let decrypt_spec = |monitor: &Monitor| {
