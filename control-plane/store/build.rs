@@ -3,7 +3,7 @@
 #[path = "../embed.rs"]
 mod embed;
 
-use embed::{embed, list};
+use embed::{embed, list_files};
 use std::path::PathBuf;
 use std::{env, io};
 
@@ -14,7 +14,7 @@ fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed={MIGRATIONS_DIR}");
     for dialect in ["sqlite", "postgres"] {
         let dir = manifest_dir.join(MIGRATIONS_DIR).join(dialect);
-        let mut files = list(&dir)?;
+        let mut files = list_files(&dir)?;
         files.retain(|file| file.extension().is_some_and(|extension| extension == "sql"));
         embed(dialect, "include_str", &dir, &files)?;
     }
