@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 type Layers = &'static [&'static [&'static str]];
 
 const SERVICES_LAYERS: Layers = &[
-    &["limits", "look"],
+    &["limits", "theme"],
     &["alerts", "backtest", "metrics", "objectives", "spans", "status"],
     &["evaluation", "reports", "shared"],
     &["notify"],

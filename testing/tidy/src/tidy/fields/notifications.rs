@@ -59,8 +59,12 @@ fn collect_struct_fields<'a>(source: &'a str, name: &str, fields: &mut BTreeSet<
     let lines =
         source.lines().skip_while(|line| !headers.iter().any(|header| line.contains(header)));
     let mut is_flattened = false;
+    let mut serde_name = None;
     for line in lines.skip(1).take_while(|line| *line != "}").map(str::trim) {
         is_flattened |= line == "#[serde(flatten)]";
+        if let Some((_, rest)) = line.split_once("rename = \"") {
+            serde_name = rest.split('"').next();
+        }
         let Some((field, field_type)) =
             line.split_once(": ").filter(|_| !line.starts_with(['/', '#']))
         else {
@@ -68,7 +72,8 @@ fn collect_struct_fields<'a>(source: &'a str, name: &str, fields: &mut BTreeSet<
         };
         if !std::mem::take(&mut is_flattened) {
             // Strip the `pub` and `r#` prefixes.
-            fields.extend(field.rsplit([' ', '#']).next());
+            let rust_name = field.rsplit([' ', '#']).next();
+            fields.extend(serde_name.take().or(rust_name));
         }
         for word in field_type.split(|ch: char| !ch.is_alphanumeric()) {
             collect_struct_fields(source, word, fields);
@@ -109,5 +114,13 @@ mod tests {
             (WEBHOOKS_PAGE, "`type`"),
         ]);
         assert_eq!(messages(check_webhook_fields(&tree)), ["lacks `by` of WebhookBody"]);
+    }
+
+    #[test]
+    fn renamed_webhook_field_uses_serialised_name() {
+        let body = "struct WebhookBody {\n    #[serde(rename = \"since_ms\")]\n    \
+                    since: Timestamp,\n    state: String,\n}\n";
+        let tree = Tree::from_files(&[(BODY_SOURCES[0], body), (WEBHOOKS_PAGE, "`since_ms`")]);
+        assert_eq!(messages(check_webhook_fields(&tree)), ["lacks `state` of WebhookBody"]);
     }
 }
