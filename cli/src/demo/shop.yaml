@@ -1,4 +1,4 @@
-# The demo applies this file, as `hyperverge apply` does. `past.rs` adds a monitor for each service.
+# The demo applies this file, as `hyperverge apply` does. `history.rs` adds a monitor for each service.
 
 kind: Secret
 name: SHOP_TOKEN
