@@ -43,7 +43,7 @@ pub enum StartupError {
     Key(#[from] KeyFileError),
     #[error("{origin}: {rule}")]
     HostEnvironment { origin: String, rule: String },
-    #[error("{}", .0.iter().map(|one| error_chain(one)).collect::<Vec<_>>().join("\n"))]
+    #[error("{}", .0.iter().map(|error| error_chain(error)).collect::<Vec<_>>().join("\n"))]
     Multiple(Vec<Self>),
 }
 

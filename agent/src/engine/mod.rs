@@ -111,7 +111,7 @@ enum Wakeup<P: Prober> {
 
 impl<P: Prober> std::fmt::Debug for Engine<P> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Engine").field("around", &self.context).finish_non_exhaustive()
+        f.debug_struct("Engine").field("context", &self.context).finish_non_exhaustive()
     }
 }
 

@@ -13,11 +13,11 @@ use std::time::{Duration, Instant};
 use tokio::time::Sleep;
 
 /// Runs a check with a deadline and a fresh observation, for example
-/// `timed!(self.timeout, |deadline, observation| self.check(&mut deadline, &mut
+/// `with_deadline!(self.timeout, |deadline, observation| self.check(&mut deadline, &mut
 /// observation).await)`.
 ///
 /// This is a macro because a closure would have to name the lifetime of everything that it borrows.
-macro_rules! timed {
+macro_rules! with_deadline {
     ($timeout:expr, |$deadline:ident, $observation:ident| $check:expr) => {{
         let (timeout, started) = ($timeout, $crate::clock::monotonic());
         let end = started + timeout.0;
@@ -39,7 +39,7 @@ macro_rules! timed {
         }
     }};
 }
-pub(in crate::probe) use timed;
+pub(in crate::probe) use with_deadline;
 
 /// The current phase of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

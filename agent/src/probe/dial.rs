@@ -26,7 +26,7 @@ pub async fn dial(
     observation: &mut Observation,
 ) -> Result<TimedTcpStream, Failure> {
     let addresses =
-        route.resolve_endpoint(context, (destination, port), deadline, observation).await?;
+        route.resolve_endpoint(context, destination, port, deadline, observation).await?;
     let start = clock::monotonic();
     match connect(route.policy(context), &addresses, port, deadline).await {
         Ok(connection) => {

@@ -1,6 +1,6 @@
 //! `network.each_address`: checks all of a target's IP addresses concurrently.
 
-use super::deadline::timed;
+use super::deadline::with_deadline;
 use super::dial::{add_duration, elapsed_since};
 use super::failure::Failure;
 use super::route::Route;
@@ -28,7 +28,7 @@ pub(super) async fn run(
 ) -> Observation {
     let start = clock::monotonic();
     let mut addresses = Vec::new();
-    let lookup = timed!(spec.timeout(), |deadline, observation| {
+    let lookup = with_deadline!(spec.timeout(), |deadline, observation| {
         async {
             let (route, destination) = (Route::new(&spec.network), destination(context, spec)?);
             let resolved =

@@ -2,7 +2,7 @@
 //!
 //! Calls `grpc.health.v1.Health/Check`, which is an HTTP/2 request with a short binary body.
 
-use super::deadline::timed;
+use super::deadline::with_deadline;
 use super::failure::Failure;
 use super::http::{CapturedResponse, HttpProbe, Session};
 use super::{CheckId, Probe, ProbeContext, ProbeOutput};
@@ -69,7 +69,7 @@ impl Probe for GrpcProbe {
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         let mut session = Session::with_response_capture();
-        let mut output = timed!(self.timeout, |deadline, observation| {
+        let mut output = with_deadline!(self.timeout, |deadline, observation| {
             let request =
                 self.http.send(context, check, None, &mut session, &mut deadline, &mut observation);
             let (result, response) = (request.await, session.take_response());

@@ -109,7 +109,7 @@ pub struct TimingProvider(TokioRuntimeProvider);
 
 impl fmt::Debug for TimingProvider {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Provider").finish_non_exhaustive()
+        f.debug_struct("TimingProvider").finish_non_exhaustive()
     }
 }
 

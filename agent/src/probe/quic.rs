@@ -88,8 +88,9 @@ pub async fn connect(
     deadline: &mut Deadline<'_>,
     observation: &mut Observation,
 ) -> Result<quinn::Connection, Failure> {
-    let endpoint = (target.destination, target.port);
-    let addresses = route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+    let addresses = route
+        .resolve_endpoint(context, target.destination, target.port, deadline, observation)
+        .await?;
 
     let start = clock::monotonic();
     let candidates = interleave_families(&addresses).take(limits::MAX_CONNECT_ADDRESSES);

@@ -68,7 +68,7 @@ struct FamilyResolvers {
 
 impl std::fmt::Debug for SystemResolver {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SystemResolver").field("last", &self.health).finish_non_exhaustive()
+        f.debug_struct("SystemResolver").field("health", &self.health).finish_non_exhaustive()
     }
 }
 

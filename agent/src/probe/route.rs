@@ -58,7 +58,8 @@ impl Route {
     pub async fn resolve_endpoint<'a>(
         &'a self,
         context: &ProbeContext,
-        (destination, port): (&'a Destination, u16),
+        destination: &'a Destination,
+        port: u16,
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<Cow<'a, [IpAddr]>, Failure> {

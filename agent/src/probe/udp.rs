@@ -2,7 +2,7 @@
 //! retransmitting.
 
 use super::datagram::{DatagramSocket, classify_datagram_error};
-use super::deadline::{Deadline, Phase, timed};
+use super::deadline::{Deadline, Phase, with_deadline};
 use super::dial::{add_duration, elapsed_since};
 use super::endpoint::Target;
 use super::failure::Failure;
@@ -57,7 +57,7 @@ impl Probe for UdpProbe {
     }
 
     async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
-        timed!(self.timeout, |deadline, observation| match self
+        with_deadline!(self.timeout, |deadline, observation| match self
             .query(context, &mut deadline, &mut observation)
             .await
         {
@@ -78,9 +78,16 @@ impl UdpProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let endpoint = (&self.target.destination, self.target.port);
-        let addresses =
-            self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+        let addresses = self
+            .route
+            .resolve_endpoint(
+                context,
+                &self.target.destination,
+                self.target.port,
+                deadline,
+                observation,
+            )
+            .await?;
         let candidates = interleave_families(&addresses).take(limits::MAX_CONNECT_ADDRESSES);
         let candidates = candidates.map(|address| SocketAddr::new(address, self.target.port));
 

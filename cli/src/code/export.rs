@@ -29,8 +29,8 @@ const MAX_FILE_STEM_BYTES: usize = 200;
 #[derive(Debug, clap::Args)]
 pub struct Options {
     /// Write one file per resource to this directory, instead of printing to standard output.
-    #[arg(long, value_name = "FOLDER")]
-    into: Option<PathBuf>,
+    #[arg(long = "into", value_name = "FOLDER")]
+    output_dir: Option<PathBuf>,
 }
 
 pub(crate) async fn run(options: Options) -> Result<()> {
@@ -39,7 +39,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         let mut items = fetch_resources(&client, kind).await?;
         items.retain(|item| kind != Kind::MaintenanceWindow || item["state"] != "expired");
         items.sort_by(|a, b| a["name"].as_str().cmp(&b["name"].as_str()));
-        match &options.into {
+        match &options.output_dir {
             Some(dir) => write_files(&dir.join(kind.api_path()), kind, items)?,
             // Print the YAML verbatim. It has no control characters to escape, and trailing spaces
             // may be part of a string.

@@ -96,7 +96,7 @@ impl<'de> DeserializeSeed<'de> for NodeVisitor {
     }
 }
 
-macro_rules! scalars {
+macro_rules! visit_scalars {
     ($($method:ident: $type:ty),+) => {
         $(fn $method<E>(self, value: $type) -> Result<Node, E> {
             Ok(Node::Other(value.into()))
@@ -111,7 +111,7 @@ impl<'de> Visitor<'de> for NodeVisitor {
         f.write_str("a value that JSON can hold")
     }
 
-    scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
+    visit_scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
 
     fn visit_unit<E>(self) -> Result<Node, E> {
         Ok(Node::Other(Value::Null))

@@ -17,7 +17,7 @@ pub enum AuditLogCommand {
         #[command(flatten)]
         filter: Filter,
         #[command(flatten)]
-        newest: LimitArgs,
+        limit: LimitArgs,
         #[command(flatten)]
         output: Output,
     },
@@ -76,8 +76,8 @@ impl AuditLogCommand {
     pub(crate) async fn run(self) -> Result<()> {
         let client = client()?;
         match self {
-            Self::List { filter, newest, output } => output.print(
-                &newest.fetch(&client, &filter.into_request_path("audit-log", None)).await?,
+            Self::List { filter, limit, output } => output.print(
+                &limit.fetch(&client, &filter.into_request_path("audit-log", None)).await?,
                 print_table,
             ),
             Self::Export { filter, format } => {

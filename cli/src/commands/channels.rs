@@ -46,7 +46,7 @@ pub enum ChannelsCommand {
     /// Show a channel, without its secrets.
     Show {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
@@ -65,7 +65,7 @@ pub enum ChannelsCommand {
     /// Edit a channel.
     Edit {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         /// Field to change, such as remind_every=1h. `remind_every=` restores the default.
         #[arg(long, value_name = "FIELD=VALUE", required = true)]
         set: Vec<String>,
@@ -80,14 +80,14 @@ pub enum ChannelsCommand {
     /// accept it.
     Test {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
     /// Generate and print a new signing secret for a webhook.
     NewSecret {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         /// How long the old secret remains valid, such as 24h.
         #[arg(long, value_name = "TIME")]
         keep_old: Option<String>,
@@ -109,8 +109,8 @@ impl ChannelsCommand {
     pub(crate) async fn run(self) -> Result<ExitCode> {
         match self {
             Self::List(output) => list::<Channel>(output).await,
-            Self::Show { named, output } => {
-                let channel = client()?.get(&channel_path(&named).await?).await?;
+            Self::Show { selector, output } => {
+                let channel = client()?.get(&channel_path(&selector).await?).await?;
                 output.print(&channel, |channel| print::text(&to_yaml(channel)))
             }
             Self::Create { name, kind, set, output } => {
@@ -120,17 +120,17 @@ impl ChannelsCommand {
                 )?;
                 output.print(&client()?.create_channel(&body).await?, print_saved)
             }
-            Self::Edit { named, set, output } => {
+            Self::Edit { selector, set, output } => {
                 let client = client()?;
-                let path = channel_path(&named).await?;
+                let path = channel_path(&selector).await?;
                 let body = build_patch(&client.get(&path).await?, &set)?;
                 output.print(&client.patch(&path, &body).await?, print_saved)
             }
             Self::Enable(selector) => set_enabled(&selector, true).await,
             Self::Disable(selector) => set_enabled(&selector, false).await,
-            Self::Test { named, output } => return send_test_message(&named, output).await,
-            Self::NewSecret { named, keep_old } => {
-                let path = format!("{}/rotate-secret", channel_path(&named).await?);
+            Self::Test { selector, output } => return send_test_message(&selector, output).await,
+            Self::NewSecret { selector, keep_old } => {
+                let path = format!("{}/rotate-secret", channel_path(&selector).await?);
                 let path = with_query(&path, [("keep_old", keep_old)]);
                 print::line(&client()?.post::<NewSecret>(&path, &json!({})).await?.secret);
                 Ok(())
@@ -142,7 +142,7 @@ impl ChannelsCommand {
 }
 
 async fn channel_path(channel: &ResourceArg) -> Result<String> {
-    Ok(format!("channels/{}", resolve_id::<Channel>(&client()?, &channel.named).await?))
+    Ok(format!("channels/{}", resolve_id::<Channel>(&client()?, &channel.name_or_id).await?))
 }
 
 /// Builds the PATCH body. The API replaces `config` and `templates` entirely, so their unchanged
@@ -166,7 +166,11 @@ fn print_saved(SavedChannel { id, name, secret }: &SavedChannel) {
 
 async fn set_enabled(channel: &ResourceArg, enabled: bool) -> Result<()> {
     client()?.patch::<Value>(&channel_path(channel).await?, &json!({ "enabled": enabled })).await?;
-    print::line(&format!("{}: {}", channel.named, if enabled { "enabled" } else { "disabled" }));
+    print::line(&format!(
+        "{}: {}",
+        channel.name_or_id,
+        if enabled { "enabled" } else { "disabled" }
+    ));
     Ok(())
 }
 

@@ -24,7 +24,7 @@ pub enum DeliveriesCommand {
         #[arg(long, value_name = "TIME")]
         since: Option<String>,
         #[command(flatten)]
-        newest: LimitArgs,
+        limit: LimitArgs,
         #[command(flatten)]
         output: Output,
     },
@@ -48,7 +48,7 @@ const COLUMNS: &[&str] =
 
 impl DeliveriesCommand {
     pub(crate) async fn run(self) -> Result<()> {
-        let Self::List { channel, state, since, newest, output } = self;
+        let Self::List { channel, state, since, limit, output } = self;
         let client = client()?;
         let channel = match channel {
             Some(name) => Some(resolve_id::<Channel>(&client, &name).await?),
@@ -56,7 +56,7 @@ impl DeliveriesCommand {
         };
 
         let filters = [("channel", channel), ("state", state), ("since", since)];
-        let response = newest.fetch(&client, &with_query("deliveries", filters)).await?;
+        let response = limit.fetch(&client, &with_query("deliveries", filters)).await?;
         if output.print_if_structured(&response) {
             return Ok(());
         }

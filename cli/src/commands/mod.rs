@@ -56,7 +56,7 @@ use resource::{list, resolve_id, run_action};
 pub struct ResourceArg {
     /// Name, ID or ID prefix.
     #[arg(value_name = "NAME")]
-    named: String,
+    name_or_id: String,
 }
 
 /// Selects the monitors for an SLO, a report or a correction.

@@ -79,14 +79,14 @@ pub enum PeopleCommand {
     /// Change a user's role.
     Role {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         /// The new role: viewer, editor, admin or owner.
         role: String,
     },
     /// Show the access that would be revoked by removing a user.
     Access {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
@@ -98,7 +98,7 @@ pub enum PeopleCommand {
     /// Link a user to their account at the SSO provider.
     Link {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         /// The `sub` claim of the SSO account, which is shown when a sign-in is rejected.
         #[arg(long, allow_hyphen_values = true)]
         subject: String,
@@ -139,29 +139,29 @@ impl PeopleCommand {
                 print::line(&response.invitation);
                 Ok(())
             }
-            Self::Role { named, role } => {
+            Self::Role { selector, role } => {
                 let client = client()?;
-                let id = resolve_id::<Member>(&client, &named.named).await?;
+                let id = resolve_id::<Member>(&client, &selector.name_or_id).await?;
                 let body = PersonChange { role: parse_argument("role", &role)? };
                 client.patch::<IgnoredAny>(&format!("people/{id}"), &body).await?;
-                print::line(&format!("{} has the role {role}", named.named));
+                print::line(&format!("{} has the role {role}", selector.name_or_id));
                 Ok(())
             }
-            Self::Access { named, output } => {
+            Self::Access { selector, output } => {
                 let client = client()?;
-                let id = resolve_id::<Member>(&client, &named.named).await?;
+                let id = resolve_id::<Member>(&client, &selector.name_or_id).await?;
                 super::access::show(&client, &id, output).await
             }
             Self::Remove(selector) => run_action::<Member>(&selector, None, "removed").await,
             Self::ResetSecondFactor(selector) => {
                 delete_subresource(&selector, "second-factor", "has no second factor").await
             }
-            Self::Link { named, subject } => {
+            Self::Link { selector, subject } => {
                 let client = client()?;
-                let id = resolve_id::<Member>(&client, &named.named).await?;
+                let id = resolve_id::<Member>(&client, &selector.name_or_id).await?;
                 let body = ProviderAccount { subject };
                 client.put::<IgnoredAny>(&format!("people/{id}/provider"), &body).await?;
-                print::line(&format!("{} is linked to {}", named.named, body.subject));
+                print::line(&format!("{} is linked to {}", selector.name_or_id, body.subject));
                 Ok(())
             }
             Self::Unlink(selector) => {
@@ -174,9 +174,9 @@ impl PeopleCommand {
 /// Deletes one of a user's subresources, such as their second factor, and prints `message`.
 async fn delete_subresource(user: &ResourceArg, subresource: &str, message: &str) -> Result<()> {
     let client = client()?;
-    let id = resolve_id::<Member>(&client, &user.named).await?;
+    let id = resolve_id::<Member>(&client, &user.name_or_id).await?;
     client.delete(&format!("people/{id}/{subresource}")).await?;
-    print::line(&format!("{} {message}", user.named));
+    print::line(&format!("{} {message}", user.name_or_id));
     Ok(())
 }
 

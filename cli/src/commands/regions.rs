@@ -159,7 +159,7 @@ fn print_token(created_token: &CreatedEnrollmentToken, command_only: bool) -> Re
 
 async fn update_region(selector: &ResourceArg, patch: RegionPatch) -> Result<()> {
     let client = client()?;
-    let path = format!("regions/{}", resolve_id::<Region>(&client, &selector.named).await?);
+    let path = format!("regions/{}", resolve_id::<Region>(&client, &selector.name_or_id).await?);
     let region: Region = client.patch(&path, &patch).await?;
     print::table(Region::COLUMNS, &[region.row()]);
     Ok(())

@@ -102,14 +102,14 @@ pub(super) async fn run_action<R: Resource>(
     success_message: &str,
 ) -> Result<()> {
     let client = client()?;
-    let path = format!("{}/{}", R::PATH, resolve_id::<R>(&client, &selector.named).await?);
+    let path = format!("{}/{}", R::PATH, resolve_id::<R>(&client, &selector.name_or_id).await?);
     match verb {
         Some(verb) => {
             client.post::<IgnoredAny>(&format!("{path}/{verb}"), &json!({})).await?;
         }
         None => client.delete(&path).await?,
     }
-    print::line(&format!("{}: {success_message}", selector.named));
+    print::line(&format!("{}: {success_message}", selector.name_or_id));
     Ok(())
 }
 

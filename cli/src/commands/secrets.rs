@@ -40,7 +40,7 @@ pub enum SecretsCommand {
     /// Show a secret, and the monitors and channels that use it.
     Show {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
@@ -66,7 +66,7 @@ pub enum SecretsCommand {
     #[command(group(clap::ArgGroup::new("change").required(true).multiple(true)))]
     Set {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         /// The complete list of hosts and origins that the secret may be sent to.
         #[arg(
             long = "host",
@@ -102,9 +102,9 @@ impl SecretsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<Secret>(output).await,
-            Self::Show { named, output } => {
+            Self::Show { selector, output } => {
                 let client = client()?;
-                let id = resolve_id::<Secret>(&client, &named.named).await?;
+                let id = resolve_id::<Secret>(&client, &selector.name_or_id).await?;
                 output.print(&client.get(&format!("secrets/{id}")).await?, print_secret)
             }
             Self::Create { name, hosts, source } => {
@@ -121,9 +121,9 @@ impl SecretsCommand {
                 )
                 .await
             }
-            Self::Set { named, hosts, source, no_source } => {
+            Self::Set { selector, hosts, source, no_source } => {
                 let source = (no_source || source.is_some()).then_some(source);
-                update_secret(&named, SecretChange { hosts, source, value: None }).await
+                update_secret(&selector, SecretChange { hosts, source, value: None }).await
             }
             Self::Delete(selector) => run_action::<Secret>(&selector, None, "deleted").await,
         }
@@ -132,7 +132,7 @@ impl SecretsCommand {
 
 async fn update_secret(selector: &ResourceArg, change: SecretChange) -> Result<()> {
     let client = client()?;
-    let id = resolve_id::<Secret>(&client, &selector.named).await?;
+    let id = resolve_id::<Secret>(&client, &selector.name_or_id).await?;
     let Secret { name, uses, .. } = client.patch(&format!("secrets/{id}"), &change).await?;
     print::line(&format!("{name}: changed. Monitors and channels that use it: {uses}"));
     Ok(())

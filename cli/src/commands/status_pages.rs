@@ -82,7 +82,7 @@ pub enum StatusPagesCommand {
     /// Edit a status page. Pass an empty value to clear the logo, the colour or a list.
     Edit {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         #[command(flatten)]
         options: Box<PageOptions>,
     },
@@ -115,7 +115,7 @@ pub enum StatusPagesCommand {
     /// Add an update to a post.
     Update {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         text: String,
         /// New state: looking, found, watching, under_way or over.
         #[arg(long)]
@@ -124,7 +124,7 @@ pub enum StatusPagesCommand {
     /// Cancel scheduled maintenance and notify subscribers.
     Cancel {
         #[command(flatten)]
-        named: ResourceArg,
+        selector: ResourceArg,
         #[arg(default_value = "This work will not take place.")]
         text: String,
     },
@@ -139,12 +139,12 @@ impl StatusPagesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<StatusPage>(output).await,
-            Self::Edit { named, options } => {
+            Self::Edit { selector, options } => {
                 let change = options.into_patch()?;
                 let client = client()?;
-                let id = resolve_id::<StatusPage>(&client, &named.named).await?;
+                let id = resolve_id::<StatusPage>(&client, &selector.name_or_id).await?;
                 client.patch::<IgnoredAny>(&format!("{}/{id}", StatusPage::PATH), &change).await?;
-                print::line(&format!("{}: changed", named.named));
+                print::line(&format!("{}: changed", selector.name_or_id));
                 Ok(())
             }
             Self::Posts(output) => list::<StatusPost>(output).await,
@@ -171,14 +171,15 @@ impl StatusPagesCommand {
                 print::line(&created_post.id.to_string());
                 Ok(())
             }
-            Self::Update { named, text, state } => {
+            Self::Update { selector, text, state } => {
                 let state = parse_argument("state", &state)?;
-                add_update(&named, NewStatusUpdate { at: None, state, cancelled: false, text })
+                add_update(&selector, NewStatusUpdate { at: None, state, cancelled: false, text })
                     .await
             }
-            Self::Cancel { named, text } => {
+            Self::Cancel { selector, text } => {
                 let state = PostState::Resolved;
-                add_update(&named, NewStatusUpdate { at: None, state, cancelled: true, text }).await
+                add_update(&selector, NewStatusUpdate { at: None, state, cancelled: true, text })
+                    .await
             }
             Self::Export(options) => export(options).await,
             Self::Delete(selector) => run_action::<StatusPage>(&selector, None, "deleted").await,
@@ -188,9 +189,9 @@ impl StatusPagesCommand {
 
 async fn add_update(post: &ResourceArg, body: NewStatusUpdate) -> Result<()> {
     let client = client()?;
-    let id = resolve_id::<StatusPost>(&client, &post.named).await?;
+    let id = resolve_id::<StatusPost>(&client, &post.name_or_id).await?;
     client.post::<IgnoredAny>(&format!("{}/{id}/updates", StatusPost::PATH), &body).await?;
     let message = if body.cancelled { "cancelled" } else { "update added" };
-    print::line(&format!("{}: {message}", post.named));
+    print::line(&format!("{}: {message}", post.name_or_id));
     Ok(())
 }

@@ -10,7 +10,7 @@ pub enum Command {
     UptimeKuma {
         file: PathBuf,
         #[command(flatten)]
-        into: DestinationArgs,
+        destination: DestinationArgs,
     },
     /// Convert a Gatus configuration.
     Gatus {
@@ -18,13 +18,13 @@ pub enum Command {
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
         #[command(flatten)]
-        into: DestinationArgs,
+        destination: DestinationArgs,
     },
     /// Convert an openstatus CLI configuration file.
     Openstatus {
         file: PathBuf,
         #[command(flatten)]
-        into: DestinationArgs,
+        destination: DestinationArgs,
     },
     /// Convert blackbox_exporter modules and the Prometheus configuration that uses them.
     Blackbox {
@@ -34,7 +34,7 @@ pub enum Command {
         /// Additional files or directories, such as the Prometheus configuration.
         more: Vec<PathBuf>,
         #[command(flatten)]
-        into: DestinationArgs,
+        destination: DestinationArgs,
     },
     /// Generate a monitor for each GET operation in a Swagger 2.0, OpenAPI 3.0 or OpenAPI 3.1
     /// document.
@@ -44,7 +44,7 @@ pub enum Command {
         #[command(flatten)]
         options: openapi::Options,
         #[command(flatten)]
-        into: IncrementalArgs,
+        destination: IncrementalArgs,
     },
     /// Generate monitors and flows from the requests in a Postman collection. Scripts are never
     /// executed.
@@ -54,21 +54,21 @@ pub enum Command {
         #[command(flatten)]
         options: postman::Options,
         #[command(flatten)]
-        into: IncrementalArgs,
+        destination: IncrementalArgs,
     },
     /// Generate a monitor for each URL in a plain list or CSV file.
     Urls {
         /// The file to read, or `-` for standard input.
         file: PathBuf,
         #[command(flatten)]
-        into: DestinationArgs,
+        destination: DestinationArgs,
     },
     /// Generate a monitor from a curl command, such as one copied from a browser.
     Curl {
         #[command(flatten)]
         options: curl::Options,
         #[command(flatten)]
-        into: DestinationArgs,
+        destination: DestinationArgs,
     },
 }
 
@@ -76,19 +76,19 @@ pub enum Command {
 #[derive(Debug, clap::Args)]
 pub struct DestinationArgs {
     /// Write one file per monitor to this directory, instead of printing to standard output.
-    #[arg(long, value_name = "FOLDER")]
-    pub(super) into: Option<PathBuf>,
+    #[arg(long = "into", value_name = "FOLDER")]
+    pub(super) output_dir: Option<PathBuf>,
     /// Run each new monitor once, and pause those that fail. Requires a control plane.
     #[arg(long = "try")]
-    pub(super) tries: bool,
+    pub(super) test_run: bool,
 }
 
 /// Output options for an import that can be rerun to pick up changes.
 #[derive(Debug, clap::Args)]
 pub struct IncrementalArgs {
     #[command(flatten)]
-    pub(super) into: DestinationArgs,
+    pub(super) destination: DestinationArgs,
     /// Accept a server or token URL that wasn't in the previous import into this directory.
-    #[arg(long, value_name = "URL", requires = "into")]
+    #[arg(long, value_name = "URL", requires = "output_dir")]
     pub(super) confirm: Vec<String>,
 }

@@ -31,37 +31,37 @@ pub use command::Command;
 
 pub(crate) async fn run(command: Command) -> Result<()> {
     let (imported, destination) = match command {
-        Command::UptimeKuma { file, into } => (disk::uptime_kuma(&file).await?, into),
-        Command::Gatus { paths, into } => (disk::import_gatus(&paths)?, into),
-        Command::Openstatus { file, into } => (disk::import_openstatus(&file)?, into),
-        Command::Blackbox { path, more, into } => {
-            (disk::import_blackbox(&[vec![path], more].concat())?, into)
+        Command::UptimeKuma { file, destination } => (disk::uptime_kuma(&file).await?, destination),
+        Command::Gatus { paths, destination } => (disk::import_gatus(&paths)?, destination),
+        Command::Openstatus { file, destination } => (disk::import_openstatus(&file)?, destination),
+        Command::Blackbox { path, more, destination } => {
+            (disk::import_blackbox(&[vec![path], more].concat())?, destination)
         }
-        Command::Curl { options, into } => (curl::import(&options)?, into),
-        Command::Urls { file, into } => (
+        Command::Curl { options, destination } => (curl::import(&options)?, destination),
+        Command::Urls { file, destination } => (
             urls::convert(&decode_text(&source::read_bytes(&file)?), &file.to_string_lossy())?,
-            into,
+            destination,
         ),
-        Command::Openapi { file, options, mut into } => {
+        Command::Openapi { file, options, mut destination } => {
             let (root, location) = source::load_document(&file).await?;
-            into.confirm.extend(options.base_url.clone());
+            destination.confirm.extend(options.base_url.clone());
             let identity =
                 ApiIdentity::new("openapi", openapi::title(&root), &file, options.prefix.clone());
-            return import_incrementally(identity, &options, into, |merged_options| {
+            return import_incrementally(identity, &options, destination, |merged_options| {
                 openapi::convert(&root, location.as_ref(), merged_options)
             })
             .await;
         }
-        Command::Postman { file, options, mut into } => {
+        Command::Postman { file, options, mut destination } => {
             let root = disk::read_document(&file)?;
-            into.confirm.extend(options.values.iter().map(|(_, value)| value.clone()));
+            destination.confirm.extend(options.values.iter().map(|(_, value)| value.clone()));
             let identity = ApiIdentity::new(
                 "postman",
                 postman::title(&root),
                 &file.to_string_lossy(),
                 options.prefix.clone(),
             );
-            return import_incrementally(identity, &options, into, |merged_options| {
+            return import_incrementally(identity, &options, destination, |merged_options| {
                 let environments =
                     merged_options.environments.iter().map(|file| disk::read_document(file));
                 postman::convert(&root, &environments.collect::<Result<Vec<_>>>()?, merged_options)
@@ -74,9 +74,9 @@ pub(crate) async fn run(command: Command) -> Result<()> {
 
 async fn import_once(imported: &ImportOutput, destination: &DestinationArgs) -> Result<()> {
     output::print_report(imported)?;
-    let mut files = output::build_files(imported, destination.into.as_deref());
+    let mut files = output::build_files(imported, destination.output_dir.as_deref());
     trial::run(&mut files, destination).await?;
-    output::write(imported, &files, destination.into.as_deref())
+    output::write(imported, &files, destination.output_dir.as_deref())
 }
 
 /// Converts using the options saved by the previous import into the directory, and updates that
@@ -84,10 +84,12 @@ async fn import_once(imported: &ImportOutput, destination: &DestinationArgs) -> 
 async fn import_incrementally<T: Serialize + DeserializeOwned>(
     identity: ApiIdentity,
     cli_options: &T,
-    IncrementalArgs { into, confirm }: IncrementalArgs,
+    IncrementalArgs { destination, confirm }: IncrementalArgs,
     convert: impl FnOnce(&T) -> Result<ImportOutput>,
 ) -> Result<()> {
-    let Some(dir) = &into.into else { return import_once(&convert(cli_options)?, &into).await };
+    let Some(dir) = &destination.output_dir else {
+        return import_once(&convert(cli_options)?, &destination).await;
+    };
 
     let identity = identity.relative_to(dir);
     let mut state = ImportState::load(dir, &identity)?;
@@ -96,7 +98,7 @@ async fn import_incrementally<T: Serialize + DeserializeOwned>(
     state.update_identity(identity, &imported, &confirm)?;
 
     let mut files = update::plan_files(dir, &mut state, &imported);
-    trial::run(&mut files, &into).await?;
+    trial::run(&mut files, &destination).await?;
     state.record_test_results(&files);
     output::write(&imported, &files, Some(dir))?;
     state.write()

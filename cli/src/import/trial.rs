@@ -13,9 +13,9 @@ use std::collections::BTreeSet;
 
 pub(super) async fn run(
     files: &mut [OutputFile],
-    DestinationArgs { into, tries }: &DestinationArgs,
+    DestinationArgs { output_dir, test_run }: &DestinationArgs,
 ) -> Result<()> {
-    if !tries {
+    if !test_run {
         return Ok(());
     }
 
@@ -46,7 +46,7 @@ pub(super) async fn run(
     });
     let failures = gate::find_failing_monitors(
         &client,
-        read::resolve_in_dir(into.as_deref(), resources.collect())?,
+        read::resolve_in_dir(output_dir.as_deref(), resources.collect())?,
     )
     .await?;
 

@@ -23,14 +23,14 @@ const NETWORK_PATTERN: &str = "^(((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])\
     (/(3[0-2]|[12]?[0-9]))?|([0-9a-f]{1,4}:){1,6}:(/(12[0-8]|1[01][0-9]|[1-9]?[0-9]))?)$";
 
 macro_rules! inputs {
-    ($(#[doc = $text:literal] $name:ident = $schema:expr;)+) => {$(
-        #[doc = $text]
+    ($(#[doc = $doc:literal] $name:ident = $schema:expr;)+) => {$(
+        #[doc = $doc]
         #[derive(Debug)]
         pub enum $name {}
 
         impl PartialSchema for $name {
             fn schema() -> RefOr<Schema> {
-                $schema.description(Some($text.trim())).into()
+                $schema.description(Some($doc.trim())).into()
             }
         }
 

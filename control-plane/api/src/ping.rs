@@ -24,7 +24,7 @@ pub(super) fn router() -> Router<Api> {
 }
 
 async fn ping_success(api: State<Api>, Path(key): Path<String>, body: Body) -> PingResult {
-    handle_ping(api, &key, (PingKind::Success, None), body).await
+    handle_ping(api, &key, PingKind::Success, None, body).await
 }
 
 async fn ping_with_status(
@@ -32,7 +32,7 @@ async fn ping_with_status(
     Path((key, suffix)): Path<(String, String)>,
     body: Body,
 ) -> PingResult {
-    let report = match (suffix.to_ascii_lowercase().as_str(), suffix.parse::<i64>()) {
+    let (kind, exit_code) = match (suffix.to_ascii_lowercase().as_str(), suffix.parse::<i64>()) {
         ("start", _) => (PingKind::Start, None),
         ("fail", _) => (PingKind::Failure, None),
         ("log", _) => (PingKind::Log, None),
@@ -44,7 +44,7 @@ async fn ping_with_status(
             )));
         }
     };
-    handle_ping(api, &key, report, body).await
+    handle_ping(api, &key, kind, exit_code, body).await
 }
 
 type PingResult = Result<&'static str, Problem>;
@@ -53,7 +53,8 @@ type PingResult = Result<&'static str, Problem>;
 async fn handle_ping(
     State(api): State<Api>,
     key: &str,
-    (kind, exit_code): (PingKind, Option<i64>),
+    kind: PingKind,
+    exit_code: Option<i64>,
     body: Body,
 ) -> PingResult {
     let log = read_log_tail(body).await;

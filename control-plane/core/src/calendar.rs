@@ -2,7 +2,7 @@
 
 use crate::notification::repeat::find_time_zone;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::date;
 use jiff::ToSpan;
 use jiff::civil::{Date, DateTime, Time};
@@ -17,7 +17,7 @@ pub enum CalendarUnit {
     #[default]
     Month,
 }
-words!(
+string_enum!(
     /// The length of a calendar period. Weeks start on Monday.
     CalendarUnit,
     "unit",

@@ -1,7 +1,7 @@
 //! Incident severity levels, which are assigned by [`crate::incident::severity()`] and matched by
 //! routes.
 
-use crate::words::words;
+use crate::words::string_enum;
 
 /// The severity of an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -10,7 +10,7 @@ pub enum Severity {
     Warning,
     Critical,
 }
-words!(
+string_enum!(
     /// The severity of an incident.
     Severity,
     "severity",

@@ -1,7 +1,7 @@
 //! The kinds of resource or condition that an incident can be about. Notification routes and
 //! suppressions can match on the kind.
 
-use crate::words::words;
+use crate::words::string_enum;
 
 /// The kind of resource or condition that an incident concerns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -18,7 +18,7 @@ pub enum SubjectKind {
     /// An SLO is burning its error budget too quickly.
     Objective,
 }
-words!(
+string_enum!(
     /// The kind of resource or condition that an incident concerns.
     SubjectKind,
     "kind of subject",

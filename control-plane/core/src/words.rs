@@ -12,22 +12,22 @@ pub struct UnknownWord {
 ///
 /// A doc comment before the type becomes the schema's description. Write `Type as Name` to give the
 /// schema a different name.
-macro_rules! words {
-    ($(#[doc = $text:literal])? $type:ident, $($rest:tt)+) => {
-        $crate::words::words!($(#[doc = $text])? $type as $type, $($rest)+);
+macro_rules! string_enum {
+    ($(#[doc = $doc:literal])? $type:ident, $($rest:tt)+) => {
+        $crate::words::string_enum!($(#[doc = $doc])? $type as $type, $($rest)+);
     };
     (
-        $(#[doc = $text:literal])? $type:ident as $schema:ident,
-        $what:literal,
-        $($variant:ident = $word:literal),+ $(,)?
+        $(#[doc = $doc:literal])? $type:ident as $schema:ident,
+        $description:literal,
+        $($variant:ident = $string:literal),+ $(,)?
     ) => {
         #[cfg(feature = "openapi")]
         impl utoipa::PartialSchema for $type {
             fn schema() -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
                 utoipa::openapi::ObjectBuilder::new()
                     .schema_type(utoipa::openapi::Type::String)
-                    .enum_values(Some([$($word),+]))
-                    $(.description(Some($text.trim())))?
+                    .enum_values(Some([$($string),+]))
+                    $(.description(Some($doc.trim())))?
                     .into()
             }
         }
@@ -40,7 +40,7 @@ macro_rules! words {
         impl $type {
             /// Returns the string form used in the database and in JSON.
             pub fn as_str(self) -> &'static str {
-                match self { $(Self::$variant => $word),+ }
+                match self { $(Self::$variant => $string),+ }
             }
         }
         impl std::fmt::Display for $type {
@@ -50,10 +50,10 @@ macro_rules! words {
         }
         impl std::str::FromStr for $type {
             type Err = $crate::words::UnknownWord;
-            fn from_str(word: &str) -> Result<Self, Self::Err> {
-                match word {
-                    $($word => Ok(Self::$variant),)+
-                    _ => Err($crate::words::UnknownWord { word: word.to_owned(), what: $what }),
+            fn from_str(value: &str) -> Result<Self, Self::Err> {
+                match value {
+                    $($string => Ok(Self::$variant),)+
+                    _ => Err($crate::words::UnknownWord { word: value.to_owned(), what: $description }),
                 }
             }
         }
@@ -64,13 +64,13 @@ macro_rules! words {
         }
         impl<'de> serde::Deserialize<'de> for $type {
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                let word = <String as serde::Deserialize>::deserialize(deserializer)?;
-                word.trim().to_ascii_lowercase().parse().map_err(|_: $crate::words::UnknownWord| {
-                    let words = [$($word),+].join(", ");
-                    serde::de::Error::custom(format!("must be one of {words}"))
+                let value = <String as serde::Deserialize>::deserialize(deserializer)?;
+                value.trim().to_ascii_lowercase().parse().map_err(|_: $crate::words::UnknownWord| {
+                    let allowed = [$($string),+].join(", ");
+                    serde::de::Error::custom(format!("must be one of {allowed}"))
                 })
             }
         }
     };
 }
-pub(crate) use words;
+pub(crate) use string_enum;

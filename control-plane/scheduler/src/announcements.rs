@@ -92,9 +92,15 @@ async fn apply_change(
             };
             announcements::insert(tx, key, &occurrence, row.post.id).await?;
             if let Some(updated_at) = occurrence.reschedule(&mut row.post, now) {
-                let post_key = (key.page_id, row.post.id);
-                status_subscribers::enqueue_update(tx, organisation, post_key, updated_at, now)
-                    .await?;
+                status_subscribers::enqueue_update(
+                    tx,
+                    organisation,
+                    key.page_id,
+                    row.post.id,
+                    updated_at,
+                    now,
+                )
+                .await?;
             }
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
@@ -103,8 +109,15 @@ async fn apply_change(
             let id = announcements::remove(tx, key, &time).await?;
             let Some(mut row) = lock_post(tx, key, id).await? else { return Ok(()) };
             let Some(update) = withdrawal_update(&row.post, now) else { return Ok(()) };
-            let post_key = (key.page_id, row.post.id);
-            status_subscribers::enqueue_update(tx, organisation, post_key, update.at, now).await?;
+            status_subscribers::enqueue_update(
+                tx,
+                organisation,
+                key.page_id,
+                row.post.id,
+                update.at,
+                now,
+            )
+            .await?;
             row.post.updates.push(update);
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
@@ -141,7 +154,7 @@ async fn announce(
         updated_at: now,
     };
     STATUS_POSTS.insert(tx, organisation_id, &row).await?;
-    status_subscribers::enqueue_update(tx, organisation_id, (page_id, id), now, now).await
+    status_subscribers::enqueue_update(tx, organisation_id, page_id, id, now, now).await
 }
 
 /// Locks and returns an announcement's post, or `None` if it has been deleted.

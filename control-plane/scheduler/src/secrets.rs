@@ -116,7 +116,7 @@ async fn store_refresh_result(
     SECRETS.update(&mut tx, organisation, &row).await?;
 
     if has_changed {
-        match propagate_to_owners(&mut tx, &shared.keys, (organisation, row.id), true).await {
+        match propagate_to_owners(&mut tx, &shared.keys, organisation, row.id, true).await {
             Err(PropagateError::Store(error)) => return Err(error),
             Err(error) => return Ok(Some(format!("its new value {error}"))),
             Ok(()) => {}
@@ -163,9 +163,15 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
         let kind = SubjectKind::Secret;
         let id = <&str>::from(manager).to_owned();
         let subject = Subject { kind, name: id.clone(), id };
-        let times = (shared.settings().secrets.refresh_interval(), now);
         let condition = |open_incident: Option<&_>| {
-            condition(manager, refreshed_at, &stale_secrets, open_incident, times)
+            condition(
+                manager,
+                refreshed_at,
+                &stale_secrets,
+                open_incident,
+                shared.settings().secrets.refresh_interval(),
+                now,
+            )
         };
         incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now)
             .await?;

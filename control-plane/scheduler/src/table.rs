@@ -18,17 +18,17 @@ use std::time::Duration;
 /// Defines a constant for each task, and `ALL`, which lists them. Each entry specifies only the
 /// fields that differ from the defaults in [`task`].
 macro_rules! tasks {
-    ($($(#[$doc:meta])* $constant:ident = $name:literal every $period:expr, $work:expr
-        $(, $column:ident: $value:expr)*;)+) => {
-        $($(#[$doc])* pub const $constant: Task = Task { $($column: $value,)* ..task($name, $period, $work) };)+
+    ($($(#[$doc:meta])* $constant:ident = $name:literal every $period:expr, $body:expr
+        $(, $field:ident: $value:expr)*;)+) => {
+        $($(#[$doc])* pub const $constant: Task = Task { $($field: $value,)* ..task($name, $period, $body) };)+
         const ALL: &[Task] = &[$($constant),+];
     };
 }
 
 /// Wraps an async call as a task that keeps no state between runs.
-macro_rules! rounds {
-    (|$process:ident| $round:expr) => {
-        TaskBody::Rounds(|$process| Box::pin(async move { Ok($round.await?.into()) }))
+macro_rules! stateless {
+    (|$context:ident| $call:expr) => {
+        TaskBody::Rounds(|$context| Box::pin(async move { Ok($call.await?.into()) }))
     };
 }
 
@@ -43,31 +43,31 @@ tasks! {
     KEYS = "keys" every KEY_POLL_INTERVAL, worker!(keys::KeyRotationWorker),
         role: None, on_stop: OnStop::Abandon;
 
-    PRESENCE = "presence" every seconds(2), rounds!(|process| presence::run_once(&process.shared, process.shared.instance_id)),
+    PRESENCE = "presence" every seconds(2), stateless!(|context| presence::run_once(&context.shared, context.shared.instance_id)),
         role: Some(Role::Api);
-    JOB_REPORTS = "job_reports" every seconds(5), rounds!(|process| job_reports::run_once(&process.shared)),
-        role: Some(Role::Api), signal: Some(|wake| &wake.heartbeat_pings),
-        is_enabled: |process| process.shared.store.dialect() == Dialect::Sqlite;
+    JOB_REPORTS = "job_reports" every seconds(5), stateless!(|context| job_reports::run_once(&context.shared)),
+        role: Some(Role::Api), signal: Some(|signals| &signals.heartbeat_pings),
+        is_enabled: |context| context.shared.store.dialect() == Dialect::Sqlite;
     /// Pre-renders public status pages, so that they remain available during a database outage.
     STATUS_PAGES = "status_pages" every STATUS_PAGE_CACHE_TTL,
-        rounds!(|process| process.shared.status_pages.refresh(&process.shared.store, &process.shared.settings().server)),
+        stateless!(|context| context.shared.status_pages.refresh(&context.shared.store, &context.shared.settings().server)),
         role: Some(Role::Api);
     /// Revalidates each user with the SSO provider once a day.
-    PROVIDER = "provider" every seconds(60), rounds!(|process| oidc::daily::run_once(&process.shared, &process.stop)),
+    PROVIDER = "provider" every seconds(60), stateless!(|context| oidc::daily::run_once(&context.shared, &context.stop)),
         role: Some(Role::Api);
 
-    REPORT_MAILS = "report_mails" every seconds(15), rounds!(|process| report_mails::run_once(&process.shared)),
-        role: Some(Role::Notifier), signal: Some(|wake| &wake.report_emails), on_stop: OnStop::Abandon;
+    REPORT_MAILS = "report_mails" every seconds(15), stateless!(|context| report_mails::run_once(&context.shared)),
+        role: Some(Role::Notifier), signal: Some(|signals| &signals.report_emails), on_stop: OnStop::Abandon;
 
-    CENSUS = "census" every seconds(15), rounds!(|process| census::run_once(&process.shared));
+    CENSUS = "census" every seconds(15), stateless!(|context| census::run_once(&context.shared));
     PLANNER = "planner" every seconds(5), TaskBody::Worker(planner::worker),
-        signal: Some(|wake| &wake.planner), lease: TimeDelta::from_secs(30);
-    CONFIRMATIONS = "bursts" every CONFIRMATION_POLL_INTERVAL, rounds!(|process| confirmations::run_once(&process.shared)),
-        signal: Some(|wake| &wake.confirmations);
-    TRIALS = "trials" every CONFIRMATION_POLL_INTERVAL, rounds!(|process| trials::run_once(&process.shared)),
-        signal: Some(|wake| &wake.test_runs);
+        signal: Some(|signals| &signals.planner), lease: TimeDelta::from_secs(30);
+    CONFIRMATIONS = "bursts" every CONFIRMATION_POLL_INTERVAL, stateless!(|context| confirmations::run_once(&context.shared)),
+        signal: Some(|signals| &signals.confirmations);
+    TRIALS = "trials" every CONFIRMATION_POLL_INTERVAL, stateless!(|context| trials::run_once(&context.shared)),
+        signal: Some(|signals| &signals.test_runs);
     TRACES = "traces" every TRACE_POLL_INTERVAL, worker!(traces::Tracer),
-        signal: Some(|wake| &wake.traceroutes);
+        signal: Some(|signals| &signals.traceroutes);
     LIVENESS = "liveness" every seconds(1), worker!(liveness::Cursor),
         lease: TimeDelta::from_secs(15);
     /// Decides which notifications to send. Polls frequently, because notifications become due
@@ -76,37 +76,37 @@ tasks! {
     /// A run that outlasts the lease keeps it by holding its row lock. The pause after a slow run
     /// is implemented in [`correlator::pause`], which also extends the lease.
     CORRELATOR = "correlator" every Duration::from_millis(500), TaskBody::Worker(correlator::worker),
-        signal: Some(|wake| &wake.correlator), lease: TimeDelta::from_secs(3);
-    FOLLOW_UPS = "follow_ups" every seconds(1), rounds!(|process| correlator::follow_ups::run_once(&process.shared)),
+        signal: Some(|signals| &signals.correlator), lease: TimeDelta::from_secs(3);
+    FOLLOW_UPS = "follow_ups" every seconds(1), stateless!(|context| correlator::follow_ups::run_once(&context.shared)),
         lease: TimeDelta::from_secs(30), pause: Pause::AfterRound(Cooldown { factor: 4, max: seconds(15) });
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
-    LATENCY = "latency" every seconds(4), rounds!(|process| latency::run_once(&process.shared)),
+    LATENCY = "latency" every seconds(4), stateless!(|context| latency::run_once(&context.shared)),
         lease: TimeDelta::from_secs(30), pause: BACKLOG_THROTTLE;
     /// Updates SLOs, using at most 5% of a CPU core. The maximum pause is shorter than the shortest
     /// burn rate window.
-    OBJECTIVES = "objectives" every seconds(10), rounds!(|process| objectives::run_once(&process.shared)),
-        signal: Some(|wake| &wake.objectives), lease: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
+    OBJECTIVES = "objectives" every seconds(10), stateless!(|context| objectives::run_once(&context.shared)),
+        signal: Some(|signals| &signals.objectives), lease: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
         pause: Pause::AfterRound(Cooldown { factor: 19, max: seconds(120) });
-    RECORD = "record" every seconds(1), rounds!(|process| record::recalculate_batch(&process.shared, process.shared.instance_id)),
+    RECORD = "record" every seconds(1), stateless!(|context| record::recalculate_batch(&context.shared, context.shared.instance_id)),
         lease: TimeDelta::from_secs(15), pause: BACKLOG_THROTTLE;
-    CAPACITY = "capacity" every seconds(600), rounds!(|process| capacity::run_once(&process.shared, process.shared.instance_id)),
+    CAPACITY = "capacity" every seconds(600), stateless!(|context| capacity::run_once(&context.shared, context.shared.instance_id)),
         lease: TimeDelta::from_secs(60);
-    CHANNELS = "channels" every seconds(30), rounds!(|process| channels::run_once(&process.shared, process.shared.instance_id)),
+    CHANNELS = "channels" every seconds(30), stateless!(|context| channels::run_once(&context.shared, context.shared.instance_id)),
         lease: TimeDelta::from_secs(60);
-    ANNOUNCEMENTS = "announcements" every seconds(15), rounds!(|process| announcements::run_once(&process.shared));
+    ANNOUNCEMENTS = "announcements" every seconds(15), stateless!(|context| announcements::run_once(&context.shared));
     /// Checks whether a secret refresh is due. `[secrets] refresh` determines the actual interval
     /// and the lease duration.
     SECRETS = "secrets" every seconds(1), worker!(secrets::SecretRefresher),
         on_stop: OnStop::Abandon;
     COMPACTION = "compaction" every seconds(10), worker!(compaction::Compactor),
         lease: TimeDelta::from_secs(15);
-    RETENTION = "retention" every seconds(60), rounds!(|process| retention::run_once(&process.shared, process.shared.instance_id)),
+    RETENTION = "retention" every seconds(60), stateless!(|context| retention::run_once(&context.shared, context.shared.instance_id)),
         lease: TimeDelta::from_mins(2);
     /// Keeps PostgreSQL's query planner statistics up to date as tables change size.
-    STATISTICS = "statistics" every seconds(3), rounds!(|process| statistics::refresh(&process.shared.store)),
-        is_enabled: |process| process.shared.store.dialect() == Dialect::Postgres;
+    STATISTICS = "statistics" every seconds(3), stateless!(|context| statistics::refresh(&context.shared.store)),
+        is_enabled: |context| context.shared.store.dialect() == Dialect::Postgres;
     UPKEEP = "upkeep" every seconds(60), worker!(upkeep::Scrubber),
-        is_enabled: |process| process.can_scrub_database;
+        is_enabled: |context| context.can_scrub_database;
 }
 
 /// Throttles a task that is working through a backlog. The maximum pause must be shorter than the

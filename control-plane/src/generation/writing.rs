@@ -16,9 +16,15 @@ pub(super) async fn write(store: &Store, packed_monitor: PackedMonitor) -> Resul
         series::list_for_monitor(&mut tx, organisation_id, monitor_id, None).await?;
     ensure!(existing_series.is_empty(), "it got real results meanwhile; stop the agents first");
 
-    let ids = (organisation_id, monitor_id);
     for revision in &monitor.revisions {
-        generated::backdate_revision(&mut tx, ids, revision.number, revision.created_at).await?;
+        generated::backdate_revision(
+            &mut tx,
+            organisation_id,
+            monitor_id,
+            revision.number,
+            revision.created_at,
+        )
+        .await?;
     }
 
     for ((region_id, generator), checks) in monitor.series.iter().zip(packed_monitor.series) {

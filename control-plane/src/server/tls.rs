@@ -46,7 +46,7 @@ pub struct Certificate {
 
 impl std::fmt::Debug for Certificate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Certificate").field("path", &self.cert_path).finish_non_exhaustive()
+        f.debug_struct("Certificate").field("cert_path", &self.cert_path).finish_non_exhaustive()
     }
 }
 

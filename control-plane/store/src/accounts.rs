@@ -32,7 +32,7 @@ impl Account {
 }
 
 macro_rules! select {
-    ($which:literal) => {
+    ($condition:literal) => {
         concat!(
             "SELECT u.organisation_id, u.id, u.email, u.role, u.generation, u.created_at,
                 u.factor_step, u.suspended_at, u.link_until, NULLIF(u.password_hash, '') AS password_hash,
@@ -40,7 +40,7 @@ macro_rules! select {
                 (SELECT MAX(s.created_at) FROM sessions s
                     WHERE s.organisation_id = u.organisation_id AND s.user_id = u.id) AS seen_at
             FROM users u WHERE ",
-            $which
+            $condition
         )
     };
 }

@@ -39,14 +39,14 @@ impl ApiToken {
 }
 
 macro_rules! select {
-    ($which:literal) => {
+    ($condition:literal) => {
         concat!(
             "SELECT t.organisation_id, t.id, t.name, t.role, t.prefix, t.created_by, t.created_at,
                 t.expires_at, t.used_at, t.person_id, u.role AS person_role
             FROM api_tokens t LEFT JOIN users u ON u.organisation_id = t.organisation_id
                 AND u.id = t.person_id AND u.suspended_at IS NULL
             WHERE t.revoked_at IS NULL AND ",
-            $which
+            $condition
         )
     };
 }

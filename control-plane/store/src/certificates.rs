@@ -34,7 +34,7 @@ pub async fn track_expiring(
         return Ok(());
     }
 
-    let sql = crate::among!(tx, "INSERT INTO expiring_certificates (organisation_id, monitor_id)
+    let sql = crate::in_list_sql!(tx, "INSERT INTO expiring_certificates (organisation_id, monitor_id)
         SELECT organisation_id, id FROM monitors WHERE organisation_id = $1 AND id ", uuids "$2",
         " ORDER BY id ON CONFLICT DO NOTHING");
     tx.execute(sql, params![organisation_id, Vec::from_iter(ids)]).await.map(drop)
@@ -58,7 +58,7 @@ pub async fn load_warnings(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, WarningState>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM expiring_certificates
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM expiring_certificates
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let parse_row = |row: &Row| {
         let warnings =
@@ -93,7 +93,7 @@ pub async fn load_observed_certificates(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, CertificatesByRegion>, StoreError> {
-    let sql = crate::among!(tx, "SELECT s.monitor_id, g.name AS region, c.outcome,
+    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, g.name AS region, c.outcome,
             c.certificate_expires_s, c.details
         FROM assignments a
             JOIN regions g ON g.organisation_id = a.organisation_id AND g.id = a.region_id

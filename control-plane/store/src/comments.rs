@@ -37,8 +37,8 @@ pub async fn insert(
     let Some(row) = updated_row else { return Ok(None) };
     let number: i64 = row.get("last_event")?;
 
-    let event = ("comment", text);
-    incidents::insert_user_event(tx, organisation_id, incident_id, author_id, event, now).await?;
+    incidents::insert_user_event(tx, organisation_id, incident_id, author_id, "comment", text, now)
+        .await?;
     let values = params![organisation_id, incident_id, number, author_id, text, now];
     tx.execute(INSERT_COMMENT, values).await?;
     Ok(Some(Comment { number, author_id, text: text.to_owned(), created_at: now }))

@@ -52,7 +52,7 @@ pub async fn load_differences(
     if monitor_ids.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let sql = crate::among!(tx, "SELECT monitor_id, difference FROM comparisons
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id, difference FROM comparisons
         WHERE organisation_id = $1 AND difference IS NOT NULL AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("difference")?))).collect()

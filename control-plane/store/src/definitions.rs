@@ -25,7 +25,7 @@ pub trait Spec: Serialize + DeserializeOwned + Clone + PartialEq + Send + Sync +
     fn monitors_mut(&mut self) -> &mut Vec<String>;
 }
 
-macro_rules! stored_in {
+macro_rules! impl_spec {
     ($spec:ty, $id:ty, $table:literal) => {
         impl Spec for $spec {
             type Id = $id;
@@ -81,8 +81,8 @@ macro_rules! stored_in {
     };
 }
 
-stored_in!(ObjectiveSpec, ObjectiveId, "objectives");
-stored_in!(ScheduleSpec, ReportScheduleId, "report_schedules");
+impl_spec!(ObjectiveSpec, ObjectiveId, "objectives");
+impl_spec!(ScheduleSpec, ReportScheduleId, "report_schedules");
 
 /// A stored specification.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! Loads response times, individually for SLOs and as histograms for reports.
 
 use super::segments::body_column_error;
-use super::{StoreError, Tx, encode_json_rows, fetch_json_rows, gathered};
+use super::{StoreError, Tx, encode_json_rows, fetch_json_rows, json_agg_sql};
 use crate::limits::SUMMARY_BATCH_SIZE;
 use crate::params;
 use hyperverge_control_core::latency::Timing;
@@ -34,7 +34,7 @@ pub async fn load_histograms(
     tx: &mut Tx,
     queries: &[(i64, Range<Timestamp>)],
 ) -> Result<Vec<Histogram>, StoreError> {
-    let select_uncompacted = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
+    let select_uncompacted = crate::with_rows_sql!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
         "SELECT l.place FROM listed l WHERE (SELECT MIN(c.due_us) FROM checks c
             WHERE c.series = l.series AND c.due_us >= l.from_us) < l.until_us");
 
@@ -67,7 +67,7 @@ async fn load_compacted_histograms(
 ) -> Result<Vec<Histogram>, StoreError> {
     // Summaries have six-hour resolution, so also load a day's segment if the range starts or ends
     // between two six-hour boundaries.
-    let sql = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
+    let sql = crate::with_rows_sql!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
         "SELECT l.place, s.day, s.body AS summary,
             CASE WHEN (s.day = l.from_us / 86400000000 AND l.from_us % 21600000000 > 0)
                 OR (s.day = l.until_us / 86400000000 AND l.until_us % 21600000000 > 0)
@@ -99,7 +99,7 @@ async fn load_uncompacted_timings(
     series_id: i64,
     range: &Range<Timestamp>,
 ) -> Result<Vec<Timing>, StoreError> {
-    let sql = gathered!(
+    let sql = json_agg_sql!(
         tx,
         "due_us, outcome,
         CASE WHEN COALESCE(resolve_us, connect_us, tls_us, processing_us, transfer_us) IS NULL THEN total_us

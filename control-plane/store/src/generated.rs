@@ -29,7 +29,8 @@ pub async fn backdate_regions(
 /// Backdates a monitor revision to `created_at`. Revisions must be backdated oldest first.
 pub async fn backdate_revision(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (OrganisationId, MonitorId),
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
     revision: i64,
     created_at: Timestamp,
 ) -> Result<(), StoreError> {

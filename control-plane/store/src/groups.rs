@@ -51,7 +51,7 @@ pub async fn primary_incident_monitor_ids(
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT DISTINCT l.subject_id FROM incidents i
+    let sql = crate::in_list_sql!(tx, "SELECT DISTINCT l.subject_id FROM incidents i
         JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
         JOIN incidents l ON l.organisation_id = g.organisation_id AND l.id = g.lead_incident_id
         WHERE i.organisation_id = $1 AND g.state = 'open'
@@ -97,7 +97,7 @@ pub async fn find_by_primary_incidents(
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
 ) -> Result<Vec<StoredGroup>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM incident_groups
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, incident_ids], group_from_row).await
 }
@@ -108,7 +108,7 @@ pub async fn get_many(
     organisation_id: OrganisationId,
     ids: Vec<GroupId>,
 ) -> Result<Vec<StoredGroup>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM incident_groups WHERE organisation_id = $1
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM incident_groups WHERE organisation_id = $1
         AND id ", uuids "$2", " ORDER BY id");
     tx.fetch_all(sql, params![organisation_id, ids]).await?.iter().map(group_from_row).collect()
 }
@@ -147,7 +147,7 @@ pub async fn load_sizes(
     organisation_id: OrganisationId,
     ids: Vec<GroupId>,
 ) -> Result<BTreeMap<GroupId, GroupSize>, StoreError> {
-    let sql = crate::among!(tx, "SELECT group_id, COUNT(*) AS members,
+    let sql = crate::in_list_sql!(tx, "SELECT group_id, COUNT(*) AS members,
             COUNT(CASE WHEN resolved_at IS NULL THEN 1 END) AS failing,
             COUNT(CASE WHEN resolved_at IS NULL AND paged THEN 1 END) AS outages
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", " GROUP BY group_id");
@@ -174,7 +174,7 @@ pub async fn sizes_by_incident(
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, u32>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, group_id FROM incidents
+    let sql = crate::in_list_sql!(tx, "SELECT id, group_id FROM incidents
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let parse_row = |row: &Row| Ok((row.get("id")?, row.get("group_id")?));
     let memberships: Vec<(IncidentId, Option<GroupId>)> =
@@ -261,7 +261,7 @@ pub async fn update(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$2", [group_id uuid, words text, is_paged boolean, newest bigint, longest bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [group_id uuid, words text, is_paged boolean, newest bigint, longest bigint],
         "UPDATE incident_groups SET summary = l.words, paged = paged OR l.is_paged,
             newest_started_at = CASE WHEN newest_started_at > l.newest THEN newest_started_at ELSE l.newest END,
             interval_ms = CASE WHEN interval_ms > l.longest THEN interval_ms ELSE l.longest END
@@ -283,13 +283,13 @@ pub async fn close(
     ids: Vec<GroupId>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let delete_empty = crate::among!(tx, "DELETE FROM incident_groups
+    let delete_empty = crate::in_list_sql!(tx, "DELETE FROM incident_groups
         WHERE organisation_id = $1 AND state = 'open' AND NOT paged
             AND NOT EXISTS (SELECT 1 FROM incidents i
                 WHERE i.organisation_id = incident_groups.organisation_id
                     AND i.group_id = incident_groups.id)
             AND id ", uuids "$2", "");
-    let mark_resolved = crate::among!(tx, "UPDATE incident_groups SET state = 'resolved', resolved_at = $2
+    let mark_resolved = crate::in_list_sql!(tx, "UPDATE incident_groups SET state = 'resolved', resolved_at = $2
         WHERE organisation_id = $1 AND state = 'open' AND id ", uuids "$3", "");
 
     tx.execute(delete_empty, params![organisation_id, ids.clone()]).await?;
@@ -304,11 +304,11 @@ pub async fn add_timeline_notes(
     notes: &[TimelineNote],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let increment_event_number = crate::listed!(tx, "$2", [incident_id uuid],
+    let increment_event_number = crate::with_rows_sql!(tx, "$2", [incident_id uuid],
         "UPDATE incidents SET last_event = incidents.last_event + 1
         FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id",
         hint "incidents.id IN (SELECT incident_id FROM listed)");
-    let insert_events = crate::listed!(tx, "$2",
+    let insert_events = crate::with_rows_sql!(tx, "$2",
         [incident_id uuid, kind text, summary text, evidence text],
         "INSERT INTO incident_events
             (organisation_id, incident_id, number, at, kind, verdict, scope, summary, evidence)
@@ -336,7 +336,7 @@ pub async fn set_members(
     if group_by_incident.is_empty() {
         return Ok(());
     }
-    let sql = crate::listed!(tx, "$2", [member uuid, target uuid],
+    let sql = crate::with_rows_sql!(tx, "$2", [member uuid, target uuid],
         "UPDATE incidents SET group_id = l.target FROM listed l WHERE organisation_id = $1 AND id = l.member",
         hint "id IN (SELECT member FROM listed)");
     let rows = group_by_incident

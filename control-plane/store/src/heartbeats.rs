@@ -105,7 +105,7 @@ pub async fn load_states(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, PingHistory>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM heartbeats
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM heartbeats
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
 
@@ -252,7 +252,7 @@ pub async fn load_log_tails(
         return Ok(BTreeMap::new());
     }
 
-    let sql = crate::among!(tx, "SELECT h.monitor_id, (SELECT r.log FROM heartbeat_reports r
+    let sql = crate::in_list_sql!(tx, "SELECT h.monitor_id, (SELECT r.log FROM heartbeat_reports r
             WHERE r.organisation_id = h.organisation_id AND r.monitor_id = h.monitor_id
                 AND r.log <> '' AND NOT EXISTS (SELECT 1 FROM heartbeat_reports n
                     WHERE n.organisation_id = r.organisation_id AND n.monitor_id = r.monitor_id

@@ -54,7 +54,7 @@ pub async fn insert_all(
         return Ok(0);
     }
 
-    let sql = crate::listed!(tx, "$2",
+    let sql = crate::with_rows_sql!(tx, "$2",
         [incident_id uuid, event_number bigint, kind text, quiet boolean, due_at bigint,
          created_at bigint],
         "INSERT INTO page_intents (organisation_id, incident_id, event_number, kind, quiet,
@@ -176,7 +176,7 @@ pub async fn list_pending_for_incidents(
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<Vec<PendingNotificationRow>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM page_intents
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, ids], pending_notification_from_row).await
 }
@@ -200,7 +200,7 @@ pub async fn incidents_with_pending_notifications(
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id FROM page_intents
+    let sql = crate::in_list_sql!(tx, "SELECT incident_id FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     rows.iter().map(|row| row.get("incident_id")).collect()
@@ -212,7 +212,7 @@ pub async fn opening_decision_times(
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, Timestamp>, StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, MAX(settled_at) AS at FROM page_intents
+    let sql = crate::in_list_sql!(tx, "SELECT incident_id, MAX(settled_at) AS at FROM page_intents
         WHERE organisation_id = $1 AND kind = 'opened' AND +settled_at IS NOT NULL AND incident_id ",
         uuids "$2", " GROUP BY incident_id");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
@@ -226,7 +226,7 @@ pub async fn complete(
     completed_requests: &[ProcessedNotification],
     now: Timestamp,
 ) -> Result<u64, StoreError> {
-    let sql = crate::listed!(tx, "$3", [incident_id uuid, event_number bigint, outcome text],
+    let sql = crate::with_rows_sql!(tx, "$3", [incident_id uuid, event_number bigint, outcome text],
         "UPDATE page_intents SET settled_at = $2, outcome = l.outcome FROM listed l
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
             AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
@@ -247,7 +247,7 @@ pub async fn postpone(
     organisation_id: OrganisationId,
     postponed_requests: &[PostponedNotification],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2",
+    let sql = crate::with_rows_sql!(tx, "$2",
         [incident_id uuid, event_number bigint, due_at bigint, reason text],
         "UPDATE page_intents SET due_at = l.due_at, hold_reason = l.reason FROM listed l
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id

@@ -156,10 +156,10 @@ macro_rules! from_row {
 /// Builds a statement that tests whether a column is in a list, which needs different SQL on each
 /// database.
 ///
-/// For example: `among!(tx, "SELECT … WHERE id ", uuids "$2", " AND …")`. The parameter is a
+/// For example: `in_list_sql!(tx, "SELECT … WHERE id ", uuids "$2", " AND …")`. The parameter is a
 /// `Vec<Uuid>` with `uuids`, or a `Vec<String>` with `texts`.
 #[macro_export]
-macro_rules! among {
+macro_rules! in_list_sql {
     ($tx:expr, $before:literal, uuids $list:literal, $after:literal) => {
         match $tx.dialect() {
             $crate::Dialect::Sqlite => {
@@ -181,27 +181,27 @@ macro_rules! among {
 /// Builds a statement that reads a table named `listed` from a JSON parameter (see
 /// `encode_json_rows`).
 ///
-/// For example: `listed!(tx, "$2", [id uuid, reason text], "UPDATE … FROM listed l WHERE …")`. The
-/// supported column types are `uuid`, `bigint`, `text`, `bytea` and `boolean`.
+/// For example: `with_rows_sql!(tx, "$2", [id uuid, reason text], "UPDATE … FROM listed l WHERE …")`.
+/// The supported column types are `uuid`, `bigint`, `text`, `bytea` and `boolean`.
 ///
 /// SQLite's planner assumes that an organisation has few rows, and would scan them all. To prevent
 /// this, use `CROSS JOIN` to fix the join order, and add `hint "id IN (SELECT id FROM listed)"` to
 /// an `UPDATE`. The hint is omitted on PostgreSQL, which would otherwise rescan the list for every
 /// row.
 #[macro_export]
-macro_rules! listed {
-    ($tx:expr, $list:literal, [$first:ident $kind:ident $(, $name:ident $kinds:ident)*], $rest:literal
+macro_rules! with_rows_sql {
+    ($tx:expr, $list:literal, [$first:ident $sql_type:ident $(, $name:ident $sql_types:ident)*], $rest:literal
         $(, hint $hint:literal)?) => {
         match $tx.dialect() {
             $crate::Dialect::Sqlite => concat!(
-                "WITH listed AS MATERIALIZED (SELECT ", $crate::listed!(@column $first $kind),
-                $(", ", $crate::listed!(@column $name $kinds),)*
+                "WITH listed AS MATERIALIZED (SELECT ", $crate::with_rows_sql!(@column $first $sql_type),
+                $(", ", $crate::with_rows_sql!(@column $name $sql_types),)*
                 " FROM json_each(", $list, ")) ", $rest $(, " AND ", $hint)?
             ),
             $crate::Dialect::Postgres => concat!(
                 "WITH listed AS (SELECT * FROM jsonb_to_recordset(CAST(", $list, " AS jsonb)) AS r(",
-                stringify!($first), " ", stringify!($kind),
-                $(", ", stringify!($name), " ", stringify!($kinds),)* ")) ", $rest
+                stringify!($first), " ", stringify!($sql_type),
+                $(", ", stringify!($name), " ", stringify!($sql_types),)* ")) ", $rest
             ),
         }
     };
@@ -211,23 +211,26 @@ macro_rules! listed {
     (@column $name:ident bytea) => {
         concat!("unhex(value ->> '", stringify!($name), r"', '\x') AS ", stringify!($name))
     };
-    (@column $name:ident $kind:ident) => {
+    (@column $name:ident $sql_type:ident) => {
         concat!("value ->> '", stringify!($name), "' AS ", stringify!($name))
     };
 }
 
+// The storage benchmark uses this name.
+pub use with_rows_sql as listed;
+
 /// Builds a query that aggregates its rows into one JSON value, for use with [`fetch_json_rows`].
 /// On SQLite, this reads thousands of rows in a third of the time.
 ///
-/// For example: `gathered!(tx, "c.slot, c.reason", bytes ["c.details"], uuids ["c.burst_id"], "FROM
-/// …")`. Byte and UUID columns come last and are hex-encoded. To filter by a list of IDs, end with
-/// `"FROM … id ", among "$2"`. The row order is unspecified.
-macro_rules! gathered {
-    ($tx:expr, $columns:literal, bytes $bytes:tt, uuids $uuids:tt, $before:literal, among $list:literal) => {
+/// For example: `json_agg_sql!(tx, "c.slot, c.reason", bytes ["c.details"], uuids ["c.burst_id"],
+/// "FROM …")`. Byte and UUID columns come last and are hex-encoded. To filter by a list of IDs,
+/// end with `"FROM … id ", in_list "$2"`. The row order is unspecified.
+macro_rules! json_agg_sql {
+    ($tx:expr, $columns:literal, bytes $bytes:tt, uuids $uuids:tt, $before:literal, in_list $list:literal) => {
         match $tx.dialect() {
-            $crate::Dialect::Sqlite => $crate::gathered!($tx, $columns, bytes $bytes, uuids $uuids,
+            $crate::Dialect::Sqlite => $crate::json_agg_sql!($tx, $columns, bytes $bytes, uuids $uuids,
                 concat!($before, "IN (SELECT unhex(value) FROM json_each(", $list, "))")),
-            $crate::Dialect::Postgres => $crate::gathered!($tx, $columns, bytes $bytes, uuids $uuids,
+            $crate::Dialect::Postgres => $crate::json_agg_sql!($tx, $columns, bytes $bytes, uuids $uuids,
                 concat!($before, "= ANY(", $list, ")")),
         }
     };
@@ -244,9 +247,9 @@ macro_rules! gathered {
         }
     };
 }
-pub(crate) use gathered;
+pub(crate) use json_agg_sql;
 
-/// Runs a query built by [`gathered!`] and deserialises its rows.
+/// Runs a query built by [`json_agg_sql!`] and deserialises its rows.
 async fn fetch_json_rows<T: serde::de::DeserializeOwned>(
     tx: &mut Tx,
     sql: &'static str,
@@ -386,18 +389,18 @@ impl Store {
     }
 }
 
-/// Encodes JSON objects as the parameter for [`crate::listed!`]. IDs must be encoded with
+/// Encodes JSON objects as the parameter for [`crate::with_rows_sql!`]. IDs must be encoded with
 /// [`encode_json_uuid`].
 fn encode_json_rows(rows: impl Iterator<Item = serde_json::Value>) -> String {
     serde_json::Value::Array(rows.collect()).to_string()
 }
 
-/// Encodes a UUID in a format that [`crate::listed!`] can read on both databases.
+/// Encodes a UUID in a format that [`crate::with_rows_sql!`] can read on both databases.
 fn encode_json_uuid(id: impl Id) -> String {
     id.as_uuid().simple().to_string()
 }
 
-/// Encodes bytes in a format that [`crate::listed!`] can read on both databases.
+/// Encodes bytes in a format that [`crate::with_rows_sql!`] can read on both databases.
 fn encode_json_bytes(bytes: Vec<u8>) -> String {
     format!(r"\x{}", hex::encode(bytes))
 }

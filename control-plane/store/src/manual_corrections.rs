@@ -50,7 +50,7 @@ pub async fn attach(
     correction: &ManualCorrection,
     monitors: &[MonitorId],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$4", [id uuid],
+    let sql = crate::with_rows_sql!(tx, "$4", [id uuid],
         "INSERT INTO corrected_monitors (organisation_id, monitor_id, correction_id, ends_at)
         SELECT $1, l.id, $2, $3 FROM listed l");
     let monitors_json =
@@ -82,7 +82,7 @@ pub(super) async fn list_for_monitors(
     monitors: Vec<MonitorId>,
     range: &Range<Timestamp>,
 ) -> Result<Vec<(MonitorId, ManualCorrection, Labels)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.monitor_id, c.id, c.kind, c.starts_at, c.ends_at, c.reason, c.labels
+    let sql = crate::in_list_sql!(tx, "SELECT m.monitor_id, c.id, c.kind, c.starts_at, c.ends_at, c.reason, c.labels
         FROM corrected_monitors m CROSS JOIN manual_corrections c
         WHERE m.organisation_id = $1 AND c.organisation_id = $1 AND c.id = m.correction_id
             AND c.ends_at > $2 AND c.starts_at < $3 AND m.monitor_id ", uuids "$4",

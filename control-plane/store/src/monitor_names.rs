@@ -14,11 +14,11 @@ use std::ops::Range;
 /// If the row limit is reached, the oldest entries of the most frequently changed monitors are
 /// dropped.
 macro_rules! select {
-    ($spec:literal, $these:literal) => {
+    ($spec:literal, $id_filter:literal) => {
         concat!(
             "WITH oldest AS (
                 SELECT monitor_id, MAX(CASE WHEN created_at <= $2 THEN revision ELSE 1 END) AS revision
-                FROM monitor_revisions WHERE organisation_id = $1 AND monitor_id ", $these,
+                FROM monitor_revisions WHERE organisation_id = $1 AND monitor_id ", $id_filter,
             " GROUP BY monitor_id
             ), named AS (
                 SELECT r.monitor_id, r.revision, r.created_at AS since, ", $spec, " ->> 'name' AS name,

@@ -53,7 +53,7 @@ impl Monitor {
 }
 
 macro_rules! select {
-    ($which:literal) => {
+    ($condition:literal) => {
         concat!(
             "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
                 s.verdict, s.scope, o.source
@@ -62,7 +62,7 @@ macro_rules! select {
             LEFT JOIN sources o ON o.organisation_id = m.organisation_id
                 AND o.kind = 'Monitor' AND o.resource_id = m.id
             WHERE m.organisation_id = $1 AND ",
-            $which
+            $condition
         )
     };
 }
@@ -83,7 +83,7 @@ async fn add_revisions(
     is_deletion: bool,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [id uuid, revision bigint, spec text, filled bytea],
+    let sql = crate::with_rows_sql!(tx, "$2", [id uuid, revision bigint, spec text, filled bytea],
         "INSERT INTO monitor_revisions
             (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
         SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
@@ -120,11 +120,11 @@ pub async fn insert_all(
     monitors: &[(MonitorId, &MonitorSpec)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let insert_monitors = crate::listed!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
+    let insert_monitors = crate::with_rows_sql!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
         "INSERT INTO monitors (organisation_id, id, name, revision, open_spec, sealed_spec,
             enabled, created_at, updated_at)
         SELECT $1, l.id, l.name, 1, l.spec, l.sealed, l.enabled, $3, $3 FROM listed l");
-    let insert_states = crate::listed!(tx, "$2", [id uuid],
+    let insert_states = crate::with_rows_sql!(tx, "$2", [id uuid],
         "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, since)
         SELECT $1, l.id, 1, 'unknown', $3 FROM listed l");
 
@@ -192,9 +192,9 @@ pub async fn lock_all(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
-    let select = crate::among!(tx, "SELECT id, name FROM monitors
+    let select = crate::in_list_sql!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
-    let select_for_update = crate::among!(tx, "SELECT id, name FROM monitors
+    let select_for_update = crate::in_list_sql!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
     let rows =
         tx.fetch_all(tx.for_update(select, select_for_update), params![organisation, ids]).await?;
@@ -222,7 +222,7 @@ pub async fn get_many(
     // Ordering by `name || ''` stops SQLite from scanning the whole name index. Subqueries are used
     // instead of joins because, until its statistics catch up with a large apply, PostgreSQL would
     // scan all states for each monitor.
-    let sql = crate::among!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
+    let sql = crate::in_list_sql!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
             (SELECT verdict FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS verdict,
             (SELECT scope FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS scope,
             (SELECT source FROM sources
@@ -375,19 +375,19 @@ pub async fn delete_all(
 ) -> Result<(), StoreError> {
     let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.id).collect();
     for sql in [
-        crate::among!(tx, "DELETE FROM monitors
+        crate::in_list_sql!(tx, "DELETE FROM monitors
             WHERE organisation_id = $1 AND id ", uuids "$2", ""),
-        crate::among!(tx, "DELETE FROM monitor_states
+        crate::in_list_sql!(tx, "DELETE FROM monitor_states
             WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
-        crate::among!(tx, "DELETE FROM region_states
+        crate::in_list_sql!(tx, "DELETE FROM region_states
             WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
-        crate::among!(tx, "DELETE FROM heartbeats
+        crate::in_list_sql!(tx, "DELETE FROM heartbeats
             WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
-        crate::among!(tx, "DELETE FROM comparisons
+        crate::in_list_sql!(tx, "DELETE FROM comparisons
             WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
-        crate::among!(tx, "DELETE FROM secret_uses
+        crate::in_list_sql!(tx, "DELETE FROM secret_uses
             WHERE organisation_id = $1 AND owner_id ", uuids "$2", ""),
-        crate::among!(tx, "DELETE FROM heartbeat_reports
+        crate::in_list_sql!(tx, "DELETE FROM heartbeat_reports
             WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
     ] {
         tx.execute(sql, params![organisation, ids.clone()]).await?;
@@ -416,7 +416,7 @@ pub async fn latest_specs(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, MonitorSpec>, StoreError> {
-    let sql = crate::among!(tx, "SELECT r.monitor_id, r.open_spec FROM monitor_revisions r
+    let sql = crate::in_list_sql!(tx, "SELECT r.monitor_id, r.open_spec FROM monitor_revisions r
         WHERE r.organisation_id = $1 AND r.revision = (SELECT MAX(n.revision)
                 FROM monitor_revisions n WHERE n.organisation_id = r.organisation_id
                     AND n.monitor_id = r.monitor_id)
@@ -438,7 +438,7 @@ pub async fn ids_by_name(
     organisation: OrganisationId,
     names: Vec<String>,
 ) -> Result<BTreeMap<String, MonitorId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, name FROM monitors
+    let sql = crate::in_list_sql!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND name ", texts "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, names]).await?;
     rows.iter().map(|row| Ok((row.get("name")?, row.get("id")?))).collect()
@@ -450,7 +450,7 @@ pub async fn revisions_by_name(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<Vec<(String, (MonitorId, i64))>, StoreError> {
-    let sql = crate::among!(tx, "SELECT name, id, revision FROM monitors
+    let sql = crate::in_list_sql!(tx, "SELECT name, id, revision FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let parse_row = |row: &Row| Ok((row.get("name")?, (row.get("id")?, row.get("revision")?)));
     tx.fetch_as(sql, params![organisation, ids], parse_row).await
@@ -498,7 +498,7 @@ pub async fn load_enabled(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, FleetMonitor>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, revision, open_spec FROM monitors
+    let sql = crate::in_list_sql!(tx, "SELECT id, revision, open_spec FROM monitors
         WHERE organisation_id = $1 AND enabled AND id ", uuids "$2", "");
     let parse_row = |row: &Row| {
         let id: MonitorId = row.get("id")?;

@@ -15,32 +15,32 @@ pub struct Names {
     normal: fn(&str) -> String,
 }
 
-macro_rules! names {
-    ($table:literal, $column:literal, $normal:expr $(, $filter:literal)?) => {
+macro_rules! name_queries {
+    ($table:literal, $column:literal, $normalise:expr $(, $filter:literal)?) => {
         Names {
             id: concat!("SELECT id FROM ", $table, " WHERE organisation_id = $1 AND ", $column,
                 " = $2 ", $($filter,)? " ORDER BY id DESC LIMIT 1"),
             name: concat!("SELECT ", $column, " AS name FROM ", $table,
                 " WHERE organisation_id = $1 AND id = $2"),
-            normal: $normal,
+            normal: $normalise,
         }
     };
 }
 
-pub const MONITORS: Names = names!("monitors", "name", slugify);
-pub const CHANNELS: Names = names!("channels", "name", slugify);
-pub const ROUTES: Names = names!("routes", "name", slugify);
-pub const OBJECTIVES: Names = names!("objectives", "name", slugify);
-pub const REPORT_SCHEDULES: Names = names!("report_schedules", "name", slugify);
-pub const STATUS_PAGES: Names = names!("status_pages", "name", slugify);
-pub const REGIONS: Names = names!("regions", "name", slugify);
-pub const SECRETS: Names = names!("secrets", "lower_name", trim_and_lowercase);
-pub const USERS: Names = names!("users", "email", trim_and_lowercase);
+pub const MONITORS: Names = name_queries!("monitors", "name", slugify);
+pub const CHANNELS: Names = name_queries!("channels", "name", slugify);
+pub const ROUTES: Names = name_queries!("routes", "name", slugify);
+pub const OBJECTIVES: Names = name_queries!("objectives", "name", slugify);
+pub const REPORT_SCHEDULES: Names = name_queries!("report_schedules", "name", slugify);
+pub const STATUS_PAGES: Names = name_queries!("status_pages", "name", slugify);
+pub const REGIONS: Names = name_queries!("regions", "name", slugify);
+pub const SECRETS: Names = name_queries!("secrets", "lower_name", trim_and_lowercase);
+pub const USERS: Names = name_queries!("users", "email", trim_and_lowercase);
 /// Maintenance window names need not be unique. A name resolves to the window that ends last.
 pub const MAINTENANCE_WINDOWS: Names = Names {
     id: "SELECT id FROM suppressions WHERE organisation_id = $1 AND text = $2
         AND kind = 'maintenance' ORDER BY ends_at DESC, id DESC LIMIT 1",
-    ..names!("suppressions", "text", |name| name.trim().to_owned())
+    ..name_queries!("suppressions", "text", |name| name.trim().to_owned())
 };
 
 fn slugify(name: &str) -> String {

@@ -30,7 +30,7 @@ pub async fn load_states(
     objectives: &[StoredObjective],
     now: Timestamp,
 ) -> Result<BTreeMap<ObjectiveId, ObjectiveState>, StoreError> {
-    let sql = crate::among!(tx, "SELECT o.id, s.state FROM objectives o JOIN objective_states s
+    let sql = crate::in_list_sql!(tx, "SELECT o.id, s.state FROM objectives o JOIN objective_states s
             ON s.organisation_id = o.organisation_id AND s.objective_id = o.id AND s.revision = o.revision
         WHERE o.organisation_id = $1 AND s.calculated_at > $2 AND o.id ", uuids "$3", "");
     let ids = Vec::from_iter(objectives.iter().map(|objective| objective.id));
@@ -69,7 +69,7 @@ pub async fn specs_for_incidents(
         return Ok(BTreeMap::new());
     }
 
-    let sql = crate::among!(tx, "SELECT * FROM objectives WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM objectives WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
     rows.iter()
         .map(|row| {

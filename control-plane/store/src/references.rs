@@ -132,7 +132,8 @@ pub(super) fn like_pattern(name: &str) -> String {
 pub async fn rename_subject(
     tx: &mut Tx,
     organisation: OrganisationId,
-    (kind, id): (SubjectKind, impl Id),
+    kind: SubjectKind,
+    id: impl Id,
     name: &str,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE incidents SET subject_name = $4

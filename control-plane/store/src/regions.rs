@@ -26,13 +26,13 @@ pub struct Region {
 }
 
 macro_rules! select {
-    ($which:literal) => {
+    ($condition:literal) => {
         concat!(
             "SELECT r.*,
                 (SELECT COUNT(*) FROM agents a WHERE a.organisation_id = r.organisation_id
                     AND a.region_id = r.id AND a.state <> 'revoked') AS agents
             FROM regions r WHERE r.organisation_id = $1 AND ",
-            $which
+            $condition
         )
     };
 }

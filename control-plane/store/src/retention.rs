@@ -34,7 +34,7 @@ impl RetentionRule {
 
 /// SQL condition requiring that the incident of row `o`, and all of its groups, resolved before
 /// `$1`.
-macro_rules! of_old_incident {
+macro_rules! expired_incident_condition {
     () => {
         " AND NOT EXISTS (SELECT 1 FROM incidents i
             LEFT JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
@@ -203,14 +203,14 @@ pub const RULES: &[&RetentionRule] = &[
         period: RetentionPeriod::History,
         sql: concat!("DELETE FROM deliveries WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM deliveries o
-                WHERE settled_at < $1 AND state NOT IN ('pending', 'dead')", of_old_incident!(), " LIMIT $2)"),
+                WHERE settled_at < $1 AND state NOT IN ('pending', 'dead')", expired_incident_condition!(), " LIMIT $2)"),
     },
     &RetentionRule {
         name: "page_intents",
         period: RetentionPeriod::History,
         sql: concat!("DELETE FROM page_intents WHERE (organisation_id, incident_id, event_number) IN
             (SELECT organisation_id, incident_id, event_number FROM page_intents o
-                WHERE settled_at < $1", of_old_incident!(), " LIMIT $2)"),
+                WHERE settled_at < $1", expired_incident_condition!(), " LIMIT $2)"),
     },
     // A revision's age is measured from when the next revision replaced it.
     &RetentionRule {

@@ -2,7 +2,7 @@
 //!
 //! Result rows refer to their series and agent by numeric ID.
 
-use super::{StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, gathered};
+use super::{StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, json_agg_sql};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Micros;
@@ -38,7 +38,7 @@ pub async fn list_for_monitors(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Series>, StoreError> {
-    let sql = crate::among!(tx, "SELECT s.id, s.organisation_id, s.monitor_id, s.region_id, r.name AS region
+    let sql = crate::in_list_sql!(tx, "SELECT s.id, s.organisation_id, s.monitor_id, s.region_id, r.name AS region
         FROM series s CROSS JOIN regions r WHERE r.organisation_id = $1 AND r.id = s.region_id
             AND s.organisation_id = $1 AND s.monitor_id ", uuids "$2", " ORDER BY r.name");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
@@ -84,7 +84,8 @@ pub(super) struct SeriesInfo {
 /// Returns each monitor's series in a region, creating any that are missing.
 pub(super) async fn get_or_insert_many(
     tx: &mut Tx,
-    (organisation_id, region_id): (OrganisationId, RegionId),
+    organisation_id: OrganisationId,
+    region_id: RegionId,
     monitor_ids: BTreeSet<MonitorId>,
 ) -> Result<HashMap<MonitorId, SeriesInfo>, StoreError> {
     let mut series = load_existing(tx, organisation_id, region_id, &monitor_ids).await?;
@@ -103,9 +104,9 @@ async fn load_existing(
     region_id: RegionId,
     monitor_ids: &BTreeSet<MonitorId>,
 ) -> Result<HashMap<MonitorId, SeriesInfo>, StoreError> {
-    let sql = gathered!(tx, "id, limit_us, certificate_expires_s", bytes [], uuids ["monitor_id"],
+    let sql = json_agg_sql!(tx, "id, limit_us, certificate_expires_s", bytes [], uuids ["monitor_id"],
         "FROM series s LEFT JOIN bands b ON b.series = s.id
-        WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
+        WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", in_list "$3");
     let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();
     let rows = fetch_json_rows(tx, sql, params![organisation_id, region_id, ids]).await?;
     let to_entry = |(id, latency_limit, certificate_expires_s, monitor_id)| {
@@ -121,7 +122,7 @@ async fn insert_missing(
     monitor_ids: &BTreeSet<MonitorId>,
 ) -> Result<(), StoreError> {
     // Insert in ID order so that concurrent processes cannot deadlock.
-    let sql = crate::listed!(tx, "$2", [id uuid],
+    let sql = crate::with_rows_sql!(tx, "$2", [id uuid],
         "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
         SELECT $1, l.id, $3, $4 FROM listed l WHERE TRUE ORDER BY l.id ON CONFLICT DO NOTHING");
     let now = tx.now().await?;
@@ -129,7 +130,7 @@ async fn insert_missing(
         encode_json_rows(monitor_ids.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
     tx.execute(sql, params![organisation_id, rows, region_id, now]).await?;
 
-    let insert_baselines = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series
+    let insert_baselines = crate::in_list_sql!(tx, "INSERT INTO bands (series) SELECT id FROM series
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
         " ON CONFLICT DO NOTHING");
     let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();

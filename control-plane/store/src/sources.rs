@@ -30,7 +30,8 @@ pub struct Owner {
 pub async fn set_owner(
     tx: &mut Tx,
     organisation: OrganisationId,
-    (kind, ids): (&str, &[impl Id]),
+    kind: &str,
+    ids: &[impl Id],
     owner: &Owner,
     paths: &[String],
 ) -> Result<(), StoreError> {
@@ -38,7 +39,7 @@ pub async fn set_owner(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$3", [id uuid],
+    let sql = crate::with_rows_sql!(tx, "$3", [id uuid],
         "INSERT INTO sources (organisation_id, kind, resource_id, source, repository, paths)
         SELECT $1, $2, l.id, $4, $5, $6 FROM listed l WHERE TRUE
         ON CONFLICT (organisation_id, kind, resource_id) DO UPDATE
@@ -58,11 +59,12 @@ pub async fn set_owner(
 pub async fn find_unchanged<I: Id + Column>(
     tx: &mut Tx,
     organisation: OrganisationId,
-    (kind, ids): (&str, Vec<I>),
+    kind: &str,
+    ids: Vec<I>,
     owner: &Owner,
     paths: &[String],
 ) -> Result<Vec<I>, StoreError> {
-    let sql = crate::among!(tx, "SELECT resource_id FROM sources
+    let sql = crate::in_list_sql!(tx, "SELECT resource_id FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND source = $4 AND paths = $6
             AND ($5 IS NULL OR repository = $5) AND resource_id ", uuids "$3", "");
     let repository = owner.repository.as_deref();
@@ -79,7 +81,7 @@ pub async fn load_source_names<I: Id + Column>(
     kind: &str,
     ids: Vec<I>,
 ) -> Result<BTreeMap<I, String>, StoreError> {
-    let sql = crate::among!(tx, "SELECT resource_id, source FROM sources
+    let sql = crate::in_list_sql!(tx, "SELECT resource_id, source FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
     let rows = tx.fetch_all(sql, params![organisation, kind, Value::ids(ids)]).await?;
     rows.iter().map(|row| Ok((row.get("resource_id")?, row.get("source")?))).collect()
@@ -153,7 +155,7 @@ pub async fn delete(
     kind: &str,
     ids: Vec<impl Id>,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "DELETE FROM sources
+    let sql = crate::in_list_sql!(tx, "DELETE FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
     tx.execute(sql, params![organisation, kind, Value::ids(ids)]).await.map(drop)
 }

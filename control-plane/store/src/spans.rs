@@ -14,7 +14,7 @@ pub async fn set_traceparents(
     organisation_id: OrganisationId,
     events: &[(EventKey, String)],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [incident_id uuid, number bigint, traceparent text],
+    let sql = crate::with_rows_sql!(tx, "$2", [incident_id uuid, number bigint, traceparent text],
         "UPDATE incident_events SET traceparent = l.traceparent FROM listed l
         WHERE incident_events.organisation_id = $1 AND incident_events.incident_id = l.incident_id
             AND incident_events.number = l.number",
@@ -45,7 +45,7 @@ pub async fn load_names(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<Uuid, String>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, name FROM monitors WHERE organisation_id = $1 AND id ",
+    let sql = crate::in_list_sql!(tx, "SELECT id, name FROM monitors WHERE organisation_id = $1 AND id ",
         uuids "$2", " UNION ALL SELECT id, name FROM regions WHERE organisation_id = $1");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()

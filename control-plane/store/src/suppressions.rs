@@ -71,12 +71,12 @@ impl StoredSuppression {
 }
 
 macro_rules! select {
-    ($($which:literal),+) => {
+    ($($condition:literal),+) => {
         concat!(
             "SELECT kind, id, matchers, starts_at, ends_at, first_ends_at, repeats, text, revision,
                 created_by, created_at, name_changes, incident_id
             FROM suppressions WHERE organisation_id = $1 AND ",
-            $($which),+
+            $($condition),+
         )
     };
 }

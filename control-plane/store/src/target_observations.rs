@@ -17,7 +17,7 @@ pub async fn latest_addresses(
     monitor_ids: Vec<MonitorId>,
     since: TimestampMicros,
 ) -> Result<BTreeMap<MonitorId, BTreeSet<String>>, StoreError> {
-    let sql = crate::among!(tx, "SELECT DISTINCT a.monitor_id, (SELECT c.address FROM checks c
+    let sql = crate::in_list_sql!(tx, "SELECT DISTINCT a.monitor_id, (SELECT c.address FROM checks c
             WHERE c.series = (SELECT s.id FROM series s WHERE s.organisation_id = $1
                     AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id)
                 AND c.due_us >= $2 AND c.address IS NOT NULL
@@ -50,7 +50,7 @@ pub async fn latest_details(
     // fields are encoded in order, so such details start with one of these two field keys.
     let trace_seed_key: Vec<u8> = vec![(11 << 3) | 1];
     let failure_key: Vec<u8> = vec![(13 << 3) | 2];
-    let sql = crate::among!(tx, "SELECT m.id, (SELECT c.details FROM series s
+    let sql = crate::in_list_sql!(tx, "SELECT m.id, (SELECT c.details FROM series s
                 JOIN checks c ON c.series = s.id AND c.due_us >= $2 AND LENGTH(c.details) <> 9
                     AND SUBSTR(c.details, 1, 1) NOT IN ($4, $5)
             WHERE s.organisation_id = m.organisation_id AND s.monitor_id = m.id
@@ -77,7 +77,7 @@ pub async fn load_assignment_states(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<AssignmentState>, StoreError> {
-    let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
+    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
             a.anchor_ms, a.interval_ms, a.first_due_ms, g.complete_through, g.discredited_at
         FROM assignments a CROSS JOIN agents g
         WHERE g.organisation_id = a.organisation_id AND g.id = a.agent_id AND g.state = 'enrolled'

@@ -123,13 +123,13 @@ pub async fn record_use(
 }
 
 macro_rules! select {
-    ($which:literal) => {
+    ($condition:literal) => {
         concat!(
             "SELECT t.*, r.name AS region
             FROM enrollment_tokens t JOIN regions r
                 ON r.organisation_id = t.organisation_id AND r.id = t.region_id
             WHERE t.organisation_id = $1 AND ",
-            $which
+            $condition
         )
     };
 }

@@ -2,7 +2,7 @@
 
 use super::history::{MonitorSpan, spans_to_json};
 use super::{
-    Dialect, StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, gathered,
+    Dialect, StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, json_agg_sql,
 };
 use crate::params;
 use hyperverge_control_core::correlation::Verdict;
@@ -30,14 +30,14 @@ pub async fn load_changes(
     monitor_ids.dedup();
 
     macro_rules! select {
-        ($these:literal) => {
-            gathered!(
+        ($monitors_query:literal) => {
+            json_agg_sql!(
                 tx,
                 "v.since, v.verdict",
                 bytes [],
                 uuids ["v.monitor_id"],
                 concat!(
-                    "FROM (SELECT v.* FROM (", $these, ") m CROSS JOIN verdicts v
+                    "FROM (SELECT v.* FROM (", $monitors_query, ") m CROSS JOIN verdicts v
                         WHERE v.organisation_id = $1 AND v.monitor_id = m.monitor_id
                             AND v.since < $3 AND v.since >= COALESCE((SELECT MAX(b.since) FROM verdicts b
                                 WHERE b.organisation_id = $1
@@ -75,7 +75,7 @@ pub async fn monitored_since(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.monitor_id, (SELECT MIN(v.since) FROM verdicts v
+    let sql = crate::in_list_sql!(tx, "SELECT m.monitor_id, (SELECT MIN(v.since) FROM verdicts v
             WHERE v.organisation_id = m.organisation_id AND v.monitor_id = m.monitor_id
                 AND v.verdict <> 'unwatched') AS since
         FROM monitor_states m WHERE m.organisation_id = $1 AND m.monitor_id ", uuids "$2", "");
@@ -95,7 +95,7 @@ pub async fn backfill(
     monitor_id: MonitorId,
     changes: &[VerdictChange],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$3", [since bigint, verdict text],
+    let sql = crate::with_rows_sql!(tx, "$3", [since bigint, verdict text],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, $2, l.since, l.verdict FROM listed l
         WHERE l.since < COALESCE((SELECT MIN(v.since) FROM verdicts v
@@ -112,12 +112,12 @@ pub async fn replace(
     organisation_id: OrganisationId,
     replacements: &[(MonitorSpan, &[VerdictChange])],
 ) -> Result<(), StoreError> {
-    let delete_sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
+    let delete_sql = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "DELETE FROM verdicts WHERE (organisation_id, monitor_id, since) IN (
             SELECT v.organisation_id, v.monitor_id, v.since FROM listed l CROSS JOIN verdicts v
             WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
                 AND v.since BETWEEN l.from_at AND l.until_at)");
-    let insert_sql = crate::listed!(tx, "$2", [id uuid, since bigint, verdict text],
+    let insert_sql = crate::with_rows_sql!(tx, "$2", [id uuid, since bigint, verdict text],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.id, l.since, l.verdict FROM listed l");
 

@@ -99,7 +99,7 @@ pub async fn specs_before(
     ids: &[MonitorId],
     until: Timestamp,
 ) -> Result<BTreeMap<MonitorId, MonitorSpec>, StoreError> {
-    let sql = crate::among!(tx, "SELECT r.monitor_id, r.open_spec FROM (
+    let sql = crate::in_list_sql!(tx, "SELECT r.monitor_id, r.open_spec FROM (
             SELECT monitor_id, MAX(revision) AS revision FROM monitor_revisions
             WHERE organisation_id = $1 AND created_at < $2 AND monitor_id ", uuids "$3",
         " GROUP BY monitor_id) n CROSS JOIN monitor_revisions r
@@ -119,7 +119,7 @@ pub async fn outage_incidents(
 ) -> Result<BTreeMap<MonitorId, Vec<OutageIncident>>, StoreError> {
     // The `+ 0` stops SQLite from scanning all of the organisation's incidents through the start
     // time index.
-    let sql = crate::among!(tx, "SELECT i.id, i.subject_id, i.started_at, i.acknowledged_at, i.cause, i.details,
+    let sql = crate::in_list_sql!(tx, "SELECT i.id, i.subject_id, i.started_at, i.acknowledged_at, i.cause, i.details,
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
             (i.paged OR i.group_id IS NOT NULL) AS is_notified,
             ((i.resolved_at IS NULL AND i.verdict = 'down') OR EXISTS (SELECT 1 FROM page_intents p

@@ -1,7 +1,7 @@
 //! Storage for users and their roles. Each user belongs to exactly one organisation.
 
 use super::{Row, StoreError, Tx};
-use crate::{among, from_row, params};
+use crate::{from_row, in_list_sql, params};
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::Timestamp;
@@ -75,20 +75,20 @@ pub async fn display_names(
     organisation: OrganisationId,
     ids: Vec<UserId>,
 ) -> Result<Vec<(UserId, String)>, StoreError> {
-    let select_users = among!(
+    let select_users = in_list_sql!(
         tx,
         "SELECT id, email AS name FROM users WHERE organisation_id = $1 AND id ",
         uuids "$2",
         " ORDER BY id"
     );
-    let select_tokens = among!(
+    let select_tokens = in_list_sql!(
         tx,
         "SELECT id, 'token ' || name AS name FROM api_tokens WHERE organisation_id = $1 AND id ",
         uuids "$2",
         " ORDER BY id"
     );
     // A channel is the actor when someone follows a link in one of its notifications.
-    let select_channels = among!(
+    let select_channels = in_list_sql!(
         tx,
         "SELECT id, 'channel ' || name AS name FROM channels WHERE organisation_id = $1 AND id ",
         uuids "$2",

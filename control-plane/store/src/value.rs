@@ -21,9 +21,9 @@ pub enum Value {
     Text(Option<String>),
     Bytes(Option<Vec<u8>>),
     Uuid(Option<Uuid>),
-    /// A list of IDs, for use with [`crate::among!`].
+    /// A list of IDs, for use with [`crate::in_list_sql!`].
     Uuids(Vec<Uuid>),
-    /// A list of strings, for use with [`crate::among!`].
+    /// A list of strings, for use with [`crate::in_list_sql!`].
     Texts(Vec<String>),
 }
 
@@ -34,7 +34,7 @@ impl Value {
     }
 }
 
-macro_rules! from {
+macro_rules! impl_from {
     ($($source:ty => $variant:ident, $convert:expr;)*) => {$(
         impl From<$source> for Value {
             fn from(value: $source) -> Self {
@@ -49,7 +49,7 @@ macro_rules! from {
     )*};
 }
 
-from! {
+impl_from! {
     i64 => Int, |v| v;
     i32 => Int, i64::from;
     u32 => Int, i64::from;
@@ -120,7 +120,7 @@ impl_column! {
 /// conflict with the implementations above, because the trait is defined in another crate.
 macro_rules! impl_ids {
     ($($id:ty),* $(,)?) => {$(
-        from! {
+        impl_from! {
             $id => Uuid, Id::as_uuid;
             &$id => Uuid, |id: &$id| id.as_uuid();
         }

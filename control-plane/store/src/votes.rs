@@ -20,14 +20,15 @@ const MAX_HISTORY_ROWS: i64 = 10_000;
 pub async fn record_eligibility(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    (region_id, agent_id): (RegionId, &str),
+    region_id: RegionId,
+    agent_id: &str,
     first_checks: &BTreeMap<(MonitorId, i64), Option<Timestamp>>,
 ) -> Result<(), StoreError> {
     if first_checks.is_empty() {
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, able_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$4", [monitor_id uuid, revision bigint, able_at bigint],
         "UPDATE assignments SET able_at = COALESCE(l.able_at, assignments.able_at),
             has_refused = (assignments.has_refused OR l.able_at IS NULL)
         FROM listed l WHERE assignments.organisation_id = $1
@@ -53,7 +54,7 @@ pub async fn load_eligibility(
         return Ok(BTreeMap::new());
     }
 
-    let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, MIN(a.able_at) AS able_at,
+    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, a.region_id, MIN(a.able_at) AS able_at,
             COUNT(CASE WHEN a.has_refused THEN 1 END) AS refusals,
             MAX(CASE WHEN a.ended_at IS NULL THEN a.assigned_at END) AS assigned_at
         FROM monitors m JOIN assignments a ON a.organisation_id = m.organisation_id
@@ -76,7 +77,7 @@ pub async fn load_eligibility_history(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, Vec<RegionAbility>>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM (SELECT monitor_id, region_id, revision, able_at, has_refused,
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM (SELECT monitor_id, region_id, revision, able_at, has_refused,
             ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
         FROM assignments WHERE organisation_id = $1 AND (able_at IS NOT NULL OR has_refused)
             AND monitor_id ", uuids "$2", ") a WHERE place <= $3 ORDER BY place");

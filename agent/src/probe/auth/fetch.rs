@@ -1,6 +1,6 @@
 //! Fetches OAuth access tokens using the client credentials grant (RFC 6749, section 4.4).
 
-use crate::probe::deadline::timed;
+use crate::probe::deadline::with_deadline;
 use crate::probe::failure::Failure;
 use crate::probe::http::{HttpProbe, Session, derive_request_spec};
 use crate::probe::{CheckId, Probe, ProbeContext};
@@ -128,7 +128,7 @@ impl TokenServer {
 async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>), Failure> {
     let check = CheckId { monitor_name: "", region: "", slot: 0, trace: None };
     let mut session = Session::with_response_capture();
-    let output = timed!(TIMEOUT, |deadline, observation| {
+    let output = with_deadline!(TIMEOUT, |deadline, observation| {
         probe.send(context, &check, None, &mut session, &mut deadline, &mut observation).await
     });
     output

@@ -25,7 +25,7 @@ pub use ssh::SshProbe;
 pub use websocket::WebsocketProbe;
 
 use super::conversation::Conversation;
-use super::deadline::{Deadline, timed};
+use super::deadline::{Deadline, with_deadline};
 use super::failure::Failure;
 use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
@@ -83,7 +83,7 @@ impl<C: Client> Probe for ClientProbe<C> {
     }
 
     async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
-        timed!(self.server.timeout, |deadline, observation| {
+        with_deadline!(self.server.timeout, |deadline, observation| {
             self.server.check(&self.client, context, &mut deadline, &mut observation).await
         })
     }

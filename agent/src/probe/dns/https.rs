@@ -20,7 +20,8 @@ const MEDIA_TYPE: &str = "application/dns-message";
 pub(super) async fn send_query(
     context: &ProbeContext,
     question: &Question,
-    (resource, display_name): (&PostEndpoint, &str),
+    resource: &PostEndpoint,
+    display_name: &str,
     stream: TlsStream<TimedTcpStream>,
     deadline: &mut Deadline<'_>,
     observation: &mut Observation,

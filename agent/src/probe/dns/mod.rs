@@ -152,9 +152,16 @@ impl DnsProbe {
                 self.query_system(question, context, deadline, observation).await
             }
             (Server::Custom(server), DnsTransport::Udp) => {
-                let endpoint = (&server.destination, server.port);
-                let addresses =
-                    self.route.resolve_endpoint(context, endpoint, deadline, observation).await?;
+                let addresses = self
+                    .route
+                    .resolve_endpoint(
+                        context,
+                        &server.destination,
+                        server.port,
+                        deadline,
+                        observation,
+                    )
+                    .await?;
                 let ordered_addresses = interleave_families(&addresses);
                 let servers: Vec<SocketAddr> =
                     ordered_addresses.map(|address| (address, server.port).into()).collect();
@@ -182,8 +189,16 @@ impl DnsProbe {
             (Server::Custom(server), DnsTransport::Https) => {
                 let resource = server.doh_endpoint.as_ref().ok_or_else(missing_transport)?;
                 let stream = self.connect_tls(context, server, deadline, observation).await?;
-                let endpoint = (resource, server.display_name.as_str());
-                https::send_query(context, question, endpoint, stream, deadline, observation).await
+                https::send_query(
+                    context,
+                    question,
+                    resource,
+                    server.display_name.as_str(),
+                    stream,
+                    deadline,
+                    observation,
+                )
+                .await
             }
             (Server::Custom(server), DnsTransport::Quic) => {
                 let tls = self.tls.as_ref().ok_or_else(missing_transport)?;

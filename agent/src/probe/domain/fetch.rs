@@ -1,6 +1,6 @@
 //! HTTP requests for domain checks.
 
-use crate::probe::deadline::{Deadline, timed};
+use crate::probe::deadline::{Deadline, with_deadline};
 use crate::probe::failure::Failure;
 use crate::probe::http::{HttpProbe, Session};
 use crate::probe::{CheckId, Probe, ProbeContext};
@@ -34,7 +34,7 @@ pub(super) async fn get_registry_list(
     let mut request_spec = MonitorSpec::http("registries", url);
     request_spec.http.identify = false;
     let mut list = Vec::new();
-    let output = timed!(Span(timeout), |deadline, observation| {
+    let output = with_deadline!(Span(timeout), |deadline, observation| {
         get_body(context, check, &request_spec, &mut deadline, &mut observation)
             .await
             .map(|body| list = body)

@@ -6,7 +6,7 @@ mod registries;
 
 pub(super) use registries::Registries;
 
-use super::deadline::{Deadline, timed};
+use super::deadline::{Deadline, with_deadline};
 use super::failure::Failure;
 use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
@@ -48,7 +48,7 @@ impl Probe for DomainProbe {
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
-        timed!(self.request_spec.timeout(), |deadline, observation| {
+        with_deadline!(self.request_spec.timeout(), |deadline, observation| {
             let result =
                 self.fetch_registration(context, check, &mut deadline, &mut observation).await;
             observation.sample = Vec::new();

@@ -3,7 +3,7 @@
 
 mod step;
 
-use super::deadline::{Deadline, timed};
+use super::deadline::{Deadline, with_deadline};
 use super::dial::add_duration;
 use super::failure::Failure;
 use super::http::Session;
@@ -34,7 +34,7 @@ impl Probe for FlowProbe {
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         let mut session = Session::with_uuid().configure_preview(context);
-        let output = timed!(self.timeout, |deadline, observation| {
+        let output = with_deadline!(self.timeout, |deadline, observation| {
             self.run_steps(context, check, &mut session, &mut deadline, &mut observation).await
         });
         session.finish(output)

@@ -20,17 +20,25 @@ const EAGER_EVALUATION_BYTES: usize = 8 * 1024 * 1024;
 const STREAM_CONTENT_TYPES: [&str; 4] =
     ["text/event-stream", "application/x-ndjson", "application/jsonl", "application/stream+json"];
 
+/// The decoder that receives a body, and the memory reservation that grows with the decoder.
+pub(super) struct BodySink<'a, 'decoder, 'budget> {
+    pub(super) decoder: &'a mut BodyDecoder<'decoder>,
+    pub(super) reservation: &'a mut Reservation<'budget>,
+}
+
 impl HttpProbe {
     /// Like [`Exchange::read_body`], but times the first byte and stops reading a stream once the
     /// outcome is known. `metadata` is the response without its body.
     pub(super) async fn read_body_incrementally(
         &self,
         exchange: &mut Exchange<'_>,
-        (decoder, reservation): (&mut BodyDecoder<'_>, &mut Reservation<'_>),
-        (context, metadata): (&ProbeContext, ResponseData<'_>),
+        sink: BodySink<'_, '_, '_>,
+        context: &ProbeContext,
+        metadata: ResponseData<'_>,
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
+        let BodySink { decoder, reservation } = sink;
         let mut evaluated_bytes = 0;
         let mut last_evaluated_len = 0;
         loop {

@@ -34,7 +34,7 @@ pub(super) use stream::Stream;
 pub(super) use tunnel::Tunnel;
 
 use super::auth::Credentials;
-use super::deadline::{Deadline, timed};
+use super::deadline::{Deadline, with_deadline};
 use super::failure::Failure;
 use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use ::http::HeaderValue;
@@ -123,7 +123,7 @@ impl Probe for HttpProbe {
         let mut session =
             if raw_request.is_some() { Session::with_uuid() } else { Session::default() }
                 .configure_preview(context);
-        let output = timed!(self.timeout, |deadline, observation| {
+        let output = with_deadline!(self.timeout, |deadline, observation| {
             self.send_with_placeholders(
                 context,
                 check,

@@ -50,18 +50,16 @@ impl HttpProbe {
         let headers =
             if self.evaluator.capture_options().headers { header_pairs(head) } else { Vec::new() };
         let read_result = if self.measures_first_byte {
-            let body = (&mut decoder, &mut reservation);
-            let metadata = (
-                context,
-                ResponseData {
-                    headers: &headers,
-                    values: Some(&session.values),
-                    ..ResponseData::default()
-                },
-            );
+            let sink = events::BodySink { decoder: &mut decoder, reservation: &mut reservation };
+            let metadata = ResponseData {
+                headers: &headers,
+                values: Some(&session.values),
+                ..ResponseData::default()
+            };
             Box::pin(self.read_body_incrementally(
                 &mut exchange,
-                body,
+                sink,
+                context,
                 metadata,
                 deadline,
                 observation,

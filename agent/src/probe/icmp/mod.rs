@@ -18,7 +18,7 @@ mod shared;
 pub(super) mod socket;
 mod timestamps;
 
-use super::deadline::{Deadline, Phase, timed};
+use super::deadline::{Deadline, Phase, with_deadline};
 use super::dial::add_duration;
 use super::failure::Failure;
 use super::limits::{MAX_CONNECT_ADDRESSES, PING_FALLBACK_DELAY};
@@ -71,7 +71,7 @@ impl Probe for IcmpProbe {
     }
 
     async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
-        timed!(self.timeout, |deadline, observation| match self
+        with_deadline!(self.timeout, |deadline, observation| match self
             .ping(context, &mut deadline, &mut observation)
             .await
         {

@@ -2,7 +2,7 @@
 
 use super::Steps;
 use crate::probe::conversation::Conversation;
-use crate::probe::deadline::{Deadline, timed};
+use crate::probe::deadline::{Deadline, with_deadline};
 use crate::probe::dial::dial;
 use crate::probe::endpoint::Target;
 use crate::probe::failure::Failure;
@@ -79,7 +79,7 @@ impl Session {
 
     /// Runs one check, subject to the monitor's timeout.
     pub async fn run(&self, context: &ProbeContext) -> ProbeOutput {
-        timed!(self.timeout, |deadline, observation| self
+        with_deadline!(self.timeout, |deadline, observation| self
             .check(context, &mut deadline, &mut observation)
             .await)
     }

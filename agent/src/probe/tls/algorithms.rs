@@ -51,14 +51,14 @@ struct Ecdsa {
 }
 
 macro_rules! ecdsa {
-    ($name:ident: $curve:ident, $id:ident, $digest:ident, $of:ident) => {
+    ($name:ident: $curve:ident, $id:ident, $digest:ident, $curve_crate:ident) => {
         static $name: Ecdsa = Ecdsa {
             curve: alg_id::$curve,
             id: alg_id::$id,
             digest: |message| $digest::digest(message).to_vec(),
             verify: |key, digest, signature| {
-                let key = $of::ecdsa::VerifyingKey::from_sec1_bytes(key).ok()?;
-                let signature = $of::ecdsa::Signature::from_der(signature).ok()?;
+                let key = $curve_crate::ecdsa::VerifyingKey::from_sec1_bytes(key).ok()?;
+                let signature = $curve_crate::ecdsa::Signature::from_der(signature).ok()?;
                 key.verify_prehash(digest, &signature).ok()
             },
         };

@@ -29,7 +29,7 @@ impl Default for ChainCache {
 
 impl fmt::Debug for ChainCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Recent").finish_non_exhaustive()
+        f.debug_struct("ChainCache").finish_non_exhaustive()
     }
 }
 

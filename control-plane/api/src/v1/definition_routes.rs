@@ -4,13 +4,13 @@
 /// Defines `operations::router()`, given a description and an operation ID for each handler.
 macro_rules! definition_routes {
     (
-        $spec:ident => $view:ident at $all:tt, $one:tt;
-        #[doc = $list_text:tt] $list:ident,
-        #[doc = $create_text:tt] $create:ident,
-        #[doc = $get_text:tt] $get:ident,
-        #[doc = $put_text:tt] $put:ident,
-        #[doc = $patch_text:tt] $patch:ident,
-        #[doc = $delete_text:tt] $delete:ident,
+        $spec:ident => $view:ident at $collection_path:tt, $item_path:tt;
+        #[doc = $list_doc:tt] $list:ident,
+        #[doc = $create_doc:tt] $create:ident,
+        #[doc = $get_doc:tt] $get:ident,
+        #[doc = $put_doc:tt] $put:ident,
+        #[doc = $patch_doc:tt] $patch:ident,
+        #[doc = $delete_doc:tt] $delete:ident,
     ) => {
         mod operations {
             use super::{$spec, $view};
@@ -30,8 +30,8 @@ macro_rules! definition_routes {
                 router.routes(routes!($get, $put, $patch, $delete))
             }
 
-            #[doc = $list_text]
-            #[utoipa::path(get, path = $all, tag = "reports", params(PageQuery),
+            #[doc = $list_doc]
+            #[utoipa::path(get, path = $collection_path, tag = "reports", params(PageQuery),
                 responses((status = 200, body = Page<$view>)))]
             async fn $list(
                 State(api): State<Api>, Viewer(caller): Viewer, Params(query): Params<PageQuery>,
@@ -39,8 +39,8 @@ macro_rules! definition_routes {
                 resource::list(&api, caller, &query, |_| Vec::new()).await
             }
 
-            #[doc = $create_text]
-            #[utoipa::path(post, path = $all, tag = "reports",
+            #[doc = $create_doc]
+            #[utoipa::path(post, path = $collection_path, tag = "reports",
                 params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
                 request_body = $spec, responses((status = 201, body = $view)))]
             async fn $create(
@@ -50,8 +50,8 @@ macro_rules! definition_routes {
                 resource::create::<$view>(&api, caller, request, &body.0, new).await
             }
 
-            #[doc = $get_text]
-            #[utoipa::path(get, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource")),
+            #[doc = $get_doc]
+            #[utoipa::path(get, path = $item_path, tag = "reports", params(("id" = Uuid, Path, description = "The resource")),
                 responses((status = 200, body = $view, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
             async fn $get(
                 State(api): State<Api>, Viewer(caller): Viewer, Id(id): Id<SpecId>,
@@ -59,34 +59,34 @@ macro_rules! definition_routes {
                 resource::get::<$view>(&api, caller, id).await
             }
 
-            #[doc = $put_text]
-            #[utoipa::path(put, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
+            #[doc = $put_doc]
+            #[utoipa::path(put, path = $item_path, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
                     ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
                 request_body = $spec, responses((status = 200, body = $view)))]
             async fn $put(
-                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, if_match: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
-                definitions::update::<_, $view, _>(&api, caller, id, seen, body, SpecChange::Replace).await
+                definitions::update::<_, $view, _>(&api, caller, id, if_match, body, SpecChange::Replace).await
             }
 
-            #[doc = $patch_text]
-            #[utoipa::path(patch, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
+            #[doc = $patch_doc]
+            #[utoipa::path(patch, path = $item_path, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
                     ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
                 request_body = Object, responses((status = 200, body = $view)))]
             async fn $patch(
-                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch, body: JsonBody,
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, if_match: IfMatch, body: JsonBody,
             ) -> Result<Response, Problem> {
-                definitions::update::<_, $view, _>(&api, caller, id, seen, body, SpecChange::Patch).await
+                definitions::update::<_, $view, _>(&api, caller, id, if_match, body, SpecChange::Patch).await
             }
 
-            #[doc = $delete_text]
-            #[utoipa::path(delete, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
+            #[doc = $delete_doc]
+            #[utoipa::path(delete, path = $item_path, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
                     ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
                 responses((status = 204)))]
             async fn $delete(
-                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, seen: IfMatch,
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id<SpecId>, if_match: IfMatch,
             ) -> Result<http::StatusCode, Problem> {
-                definitions::delete::<_, $view>(&api, caller, id, seen).await
+                definitions::delete::<_, $view>(&api, caller, id, if_match).await
             }
         }
     };

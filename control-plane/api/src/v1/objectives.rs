@@ -83,8 +83,14 @@ impl CrudResource for Objective {
         _: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
-        let subject = (SubjectKind::Objective, row.id);
-        references::rename_subject(ctx.tx, ctx.caller.organisation, subject, &row.spec.name).await
+        references::rename_subject(
+            ctx.tx,
+            ctx.caller.organisation,
+            SubjectKind::Objective,
+            row.id,
+            &row.spec.name,
+        )
+        .await
     }
 
     fn after_commit(api: &Api) {

@@ -112,11 +112,11 @@ async fn notify_subscribers(
     if posted_at < ctx.now.saturating_sub(max_age) {
         return Ok(());
     }
-    let post_key = (row.page_id, row.post.id);
     status_subscribers::enqueue_update(
         ctx.tx,
         ctx.caller.organisation,
-        post_key,
+        row.page_id,
+        row.post.id,
         posted_at,
         ctx.now,
     )

@@ -83,6 +83,6 @@ impl StagedWrappingKey {
 
 impl std::fmt::Debug for StagedWrappingKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("NextKey").field("path", &self.path).finish_non_exhaustive()
+        f.debug_struct("StagedWrappingKey").field("path", &self.path).finish_non_exhaustive()
     }
 }

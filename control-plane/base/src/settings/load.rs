@@ -29,7 +29,7 @@ pub struct ConfigLoader {
 impl std::fmt::Debug for ConfigLoader {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         // Omit the environment, because it contains secrets.
-        f.debug_struct("Source").field("file", &self.file).finish_non_exhaustive()
+        f.debug_struct("ConfigLoader").field("file", &self.file).finish_non_exhaustive()
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Outage;
 use crate::correlation::{Scope, Verdict};
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use serde::{Deserialize, Serialize};
 
 /// How the proposed policy changes a notification.
@@ -19,7 +19,7 @@ pub enum Difference {
     /// user acknowledged.
     Missed,
 }
-words!(
+string_enum!(
     /// How the proposed policy changes a notification.
     Difference,
     "difference",

@@ -19,7 +19,7 @@ mod view;
 mod voting;
 
 use crate::time::TimeDelta;
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 pub use marks::{ConfirmationCheckId, ConfirmationDedup};
@@ -44,7 +44,7 @@ pub enum RegionState {
     /// There is no data, or the results are inconclusive.
     Unknown,
 }
-words!(
+string_enum!(
     /// The state of a monitor in one region.
     RegionState as RegionHealth,
     "state",
@@ -64,7 +64,7 @@ pub enum Verdict {
     /// an incident if it persists.
     Unknown,
 }
-words!(
+string_enum!(
     /// The overall state of a monitor across all of its regions.
     Verdict,
     "verdict",
@@ -95,7 +95,7 @@ pub enum Scope {
     /// Every region with data is failing.
     Global,
 }
-words!(
+string_enum!(
     /// How many regions are failing: `local` (fewer than the quorum), `regional` (at least the quorum) or `global` (every region with data).
     Scope,
     "scope",

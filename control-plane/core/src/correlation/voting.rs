@@ -10,7 +10,7 @@
 use super::TOKEN_SERVER_REASON;
 use super::is_inconclusive;
 use crate::time::Timestamp;
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::outcome::Outcome;
 
 /// The reason why a region is excluded from the quorum.
@@ -20,7 +20,7 @@ pub enum VoteExclusion {
     Revoked,
 }
 
-words!(VoteExclusion, "reason for no vote", NeverAble = "never_able", Revoked = "revoked");
+string_enum!(VoteExclusion, "reason for no vote", NeverAble = "never_able", Revoked = "revoked");
 
 impl VoteExclusion {
     /// Returns a human-readable explanation.

@@ -13,7 +13,7 @@ use crate::latency::{ObservedCertificate, Slowdown};
 use crate::notification::Labels;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_utc;
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::failure::FailureDetails;
 use std::collections::BTreeMap;
 
@@ -57,7 +57,7 @@ pub enum DifferenceKind {
     Slow,
     Certificate,
 }
-words!(
+string_enum!(
     DifferenceKind,
     "kind of difference",
     Failing = "failing",

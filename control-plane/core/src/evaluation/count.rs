@@ -26,7 +26,8 @@ pub struct RegionUpdate {
 
 /// Applies a region's `reports`, which may be in any order, to its state `row`.
 pub fn count_reports(
-    (revision, thresholds): (i64, Thresholds),
+    revision: i64,
+    thresholds: Thresholds,
     row: Option<StateRow>,
     previous_check: Option<LatestCheck>,
     mut reports: Vec<&SlotReport>,

@@ -227,10 +227,10 @@ fn apply_region_reports(
         monitor.regions.iter_mut().find(|region| region.region_id == Some(batch.region_id));
     let Some(region) = region.filter(|region| region.assignment.is_some()) else { return };
 
-    let revision_and_thresholds = (monitor.revision, Thresholds::from_spec(&monitor.spec));
     let reports = batch.reports.iter().collect();
     let update = count_reports(
-        revision_and_thresholds,
+        monitor.revision,
+        Thresholds::from_spec(&monitor.spec),
         region.row.clone(),
         batch.previous_check,
         reports,

@@ -48,7 +48,8 @@ impl OngoingOutage {
             && reports.iter().all(is_repeat);
         let apply_reports = || {
             count_reports(
-                (revision, PLACEHOLDER_THRESHOLDS),
+                revision,
+                PLACEHOLDER_THRESHOLDS,
                 row.cloned(),
                 None,
                 reports.iter().collect(),

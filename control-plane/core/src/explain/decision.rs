@@ -4,7 +4,7 @@ use super::planners::{self, PlannerOutput};
 use crate::correlation::{Scope, Verdict};
 use crate::incident::{Change, EventKind, Input};
 use crate::time::Timestamp;
-use crate::words::words;
+use crate::words::string_enum;
 use serde_json::Value;
 
 /// A stored event from an incident's timeline.
@@ -34,7 +34,7 @@ pub enum ReplayOutcome {
     /// decision.
     NotApplicable,
 }
-words!(
+string_enum!(
     /// Whether the current version makes the same decision from the stored evidence.
     ReplayOutcome as ReplayResult,
     "result of a replay",

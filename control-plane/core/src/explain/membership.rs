@@ -1,6 +1,6 @@
 //! Describes how belonging to a group affects an incident's notifications.
 
-use crate::words::words;
+use crate::words::string_enum;
 
 /// The role of an incident in its group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -12,7 +12,7 @@ pub enum Role {
     /// The incident's own notification is suppressed, because it depends on a monitor that is down.
     Listed,
 }
-words!(
+string_enum!(
     /// The role of an incident in its group.
     Role as GroupRole,
     "role in a group",

@@ -152,7 +152,8 @@ impl TrustEvidence {
                 let started_at = stored_decision.started_at;
                 let condition = trusted_condition(
                     &trust_input,
-                    (subject, &id),
+                    subject,
+                    &id,
                     name,
                     started_at,
                     stored_decision.at,

@@ -16,7 +16,7 @@ use crate::correlation::{MonitorRegion, RegionAssignment, RegionState, StateRow}
 use crate::secrets::MARKER;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_utc;
-use crate::words::words;
+use crate::words::string_enum;
 use description::{Description, encode_failed_run};
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -72,7 +72,7 @@ pub enum PingKind {
     /// A log message, which doesn't affect the job's state.
     Log,
 }
-words!(
+string_enum!(
     PingKind as Report,
     "report of a job",
     Start = "start",

@@ -311,10 +311,15 @@ impl<'a> Replay<'a> {
             }
 
             let previous_check = self.latest_checks.get(&(region_id, assignment.revision)).copied();
-            let revision_and_thresholds = (assignment.revision, Thresholds::from_spec(spec));
             let row = self.rows.get(&region_id).cloned();
-            let update =
-                count_reports(revision_and_thresholds, row, previous_check, reports, self.now);
+            let update = count_reports(
+                assignment.revision,
+                Thresholds::from_spec(spec),
+                row,
+                previous_check,
+                reports,
+                self.now,
+            );
             match &update.row {
                 Some(row) => drop(self.rows.insert(region_id, row.clone())),
                 None => drop(self.rows.remove(&region_id)),

@@ -56,7 +56,7 @@ pub(super) fn unrecovered_condition(
     let (summary, reason) =
         sentence::unrecovered_summary(name, open_incident, close_reason, evaluation);
     let outcome = ResolutionOutcome::Unrecovered(close_reason);
-    let mut resolution = build_resolution(open_incident, labels, (summary, reason));
+    let mut resolution = build_resolution(open_incident, labels, summary, reason);
     resolution.regions = Some(evaluation.regions.clone());
     resolution.reasons.push(evaluation.describe_votes());
     Some(Condition::Resolved(outcome, resolution))
@@ -145,7 +145,7 @@ pub(super) fn recovered_condition(
         sentence::recovery_summary(&input.name, duration, text, None)
     };
 
-    let mut resolution = build_resolution(open_incident, &input.labels, (summary, &reason));
+    let mut resolution = build_resolution(open_incident, &input.labels, summary, &reason);
     (resolution.regions, resolution.details) =
         (Some(evaluation.regions.clone()), Some(details.into()));
     let no_data_reasons = regions_without_data
@@ -233,9 +233,10 @@ pub(super) fn resolve(
     text: (String, &str),
     now: Timestamp,
 ) -> Option<Change> {
+    let (summary, reason) = text;
     let resolution = Resolution {
         details: details.map(Box::new),
-        ..build_resolution(open_incident, labels, text)
+        ..build_resolution(open_incident, labels, summary, reason)
     };
     reconcile(Some(open_incident), Condition::Resolved(outcome, resolution), now)
 }
@@ -243,7 +244,8 @@ pub(super) fn resolve(
 fn build_resolution(
     open_incident: &OpenIncident,
     labels: &BTreeMap<String, String>,
-    (summary, reason): (String, &str),
+    summary: String,
+    reason: &str,
 ) -> Resolution {
     let severity =
         severity_with_cause(open_incident.worst_state(), open_incident.cause.as_deref(), labels);

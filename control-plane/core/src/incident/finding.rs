@@ -5,7 +5,7 @@ use crate::correlation::{
 };
 use crate::recovery::FailedRegion;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use std::collections::BTreeMap;
 
 /// How long to wait before notifying users of a failure that only misses the quorum because some
@@ -31,7 +31,7 @@ pub enum Finding {
     /// A quorum of regions is down.
     Down,
 }
-words!(
+string_enum!(
     Finding,
     "finding",
     Local = "local",

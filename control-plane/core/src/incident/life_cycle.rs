@@ -71,16 +71,15 @@ pub fn reconcile(
 ) -> Option<Change> {
     match (open_incident, condition) {
         (None, Condition::Failing(failure)) => {
-            Some(failure_change((EventKind::Opened, false), *failure, now))
+            Some(failure_change(EventKind::Opened, false, *failure, now))
         }
         (Some(open_incident), Condition::Failing(failure)) => {
             let started_at =
                 if failure.overrides_start { failure.started_at } else { open_incident.started_at };
-            let update = (
-                classify_update(open_incident, &failure, now)?,
-                !open_incident.details.exempt_channels.is_subset(&failure.details.exempt_channels),
-            );
-            Some(failure_change(update, Failure { started_at, ..*failure }, now))
+            let kind = classify_update(open_incident, &failure, now)?;
+            let adds_channels =
+                !open_incident.details.exempt_channels.is_subset(&failure.details.exempt_channels);
+            Some(failure_change(kind, adds_channels, Failure { started_at, ..*failure }, now))
         }
         (Some(open_incident), Condition::Settling(_, resolution)) => {
             Some(resolution_change(EventKind::Delayed, open_incident, resolution))
@@ -132,7 +131,8 @@ fn has_changed(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) 
 /// Builds the change for an ongoing failure. `adds_channels` is set if a previously exempt channel
 /// is now affected.
 fn failure_change(
-    (kind, adds_channels): (EventKind, bool),
+    kind: EventKind,
+    adds_channels: bool,
     failure: Failure,
     now: Timestamp,
 ) -> Change {

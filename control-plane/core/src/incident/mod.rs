@@ -54,7 +54,7 @@ mod stored;
 use crate::correlation::Evaluation;
 use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -85,7 +85,7 @@ pub enum IncidentState {
     Acknowledged,
     Resolved,
 }
-words!(
+string_enum!(
     /// The state of an incident.
     IncidentState,
     "state of an incident",
@@ -115,7 +115,7 @@ pub enum EventKind {
     /// The incident's start or end time was corrected from the verdict history.
     Corrected,
 }
-words!(
+string_enum!(
     EventKind,
     "kind of event",
     Opened = "opened",

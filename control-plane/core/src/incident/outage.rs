@@ -7,7 +7,7 @@
 use super::{Finding, Input, OpenIncident};
 use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Time for a finished check's result to travel from the agent and affect the verdict.
@@ -27,7 +27,7 @@ pub enum Track {
     /// An outage that started during a warning. The warning isn't updated until the outage ends.
     Outage,
 }
-words!(
+string_enum!(
     Track,
     "track of an incident",
     Certificate = "certificate",

@@ -31,7 +31,8 @@ pub fn condition(
     refreshed_at: Option<Timestamp>,
     stale_secrets: &[StaleSecret],
     open_incident: Option<&OpenIncident>,
-    (refresh_interval, now): (TimeDelta, Timestamp),
+    refresh_interval: TimeDelta,
+    now: Timestamp,
 ) -> Condition {
     let title = manager.display_name();
     let failed_refreshes =

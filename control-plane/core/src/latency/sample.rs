@@ -2,7 +2,7 @@
 
 use crate::results::NewResult;
 use crate::time::{Micros, Timestamp, TimestampMicros};
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
 
@@ -15,7 +15,7 @@ pub enum Phase {
     Processing,
     Transfer,
 }
-words!(
+string_enum!(
     Phase,
     "phase",
     Resolve = "resolve",

@@ -3,7 +3,7 @@
 use super::{Band, Phase};
 use crate::time::{Micros, Timestamp};
 use crate::time_text::format_latency;
-use crate::words::words;
+use crate::words::string_enum;
 use strum::VariantArray;
 
 /// Why a slowdown ended.
@@ -17,7 +17,7 @@ pub enum SlowdownEndReason {
     /// A different phase became slow instead, starting a new slowdown.
     Replaced,
 }
-words!(
+string_enum!(
     SlowdownEndReason,
     "end of a slowdown",
     Recovered = "recovered",

@@ -4,7 +4,7 @@
 use super::limits::{MAX_MONTH_DAYS, MAX_OCCURRENCE_DURATION};
 use super::month_day::MonthDay;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::problem::FieldProblem;
 use jiff::civil::{Date, DateTime, Weekday};
 use jiff::tz::{TimeZone, TimeZoneDatabase};
@@ -42,7 +42,7 @@ pub enum Day {
     Saturday,
     Sunday,
 }
-words!(
+string_enum!(
     /// A day of the week.
     Day,
     "day of the week",

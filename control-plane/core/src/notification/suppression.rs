@@ -12,7 +12,7 @@ use super::route::{IncidentAttributes, report_duplicates};
 use crate::ids::{IncidentId, SuppressionId};
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -143,7 +143,7 @@ pub enum SuppressionKind {
     Silence,
     Maintenance,
 }
-words!(SuppressionKind, "kind of hold", Silence = "silence", Maintenance = "maintenance");
+string_enum!(SuppressionKind, "kind of hold", Silence = "silence", Maintenance = "maintenance");
 
 /// A suppression that currently applies to an incident.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

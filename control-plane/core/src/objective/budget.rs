@@ -3,7 +3,7 @@
 use super::Target;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{State, TimeSpent, Timeline};
-use crate::words::words;
+use crate::words::string_enum;
 use std::ops::Range;
 
 /// Number of intervals in a burn-down curve.
@@ -16,7 +16,7 @@ pub enum ObjectiveStatus {
     Missed,
     Unknown,
 }
-words!(
+string_enum!(
     /// `met` while downtime is within the error budget. `unknown` if no time has been measured, or if the SLO would be met but currently has no data.
     ObjectiveStatus,
     "status",

@@ -4,7 +4,7 @@ use super::{Candidate, Input, Parent, ParentState};
 use crate::correlation::Verdict;
 use crate::ids::IncidentId;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +33,7 @@ pub enum CauseKind {
     /// sent no notifications for those states.
     Upgrade,
 }
-words!(
+string_enum!(
     CauseKind,
     "kind of cause",
     Parent = "parent",

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::ids::IncidentId;
 use crate::time::Timestamp;
-use crate::words::words;
+use crate::words::string_enum;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Specifies which related incidents to include in the evidence.
@@ -44,7 +44,7 @@ pub enum SuppressionReason {
     /// The incident hasn't yet lasted for the monitor's `notify_after` duration.
     NotifyAfter,
 }
-words!(
+string_enum!(
     SuppressionReason,
     "reason to suppress a notification",
     Silence = "silence",

@@ -4,7 +4,7 @@ use super::{Cause, Group};
 use crate::ids::{GroupId, IncidentId};
 use crate::incident::Incident;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 
 /// A stored group of incidents with a common cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub enum GroupState {
     Open,
     Resolved,
 }
-words!(
+string_enum!(
     /// The state of an incident group. A group is open until its last member is resolved.
     GroupState,
     "state of a group",

@@ -9,7 +9,7 @@
 //! | Any other user | The default role, or no access |
 
 use super::{Claims, DenialReason, EmailVerification, GroupsClaim, Role};
-use crate::words::words;
+use crate::words::string_enum;
 
 /// The `[oidc]` settings that control access.
 #[derive(Debug, Clone, Default)]
@@ -30,7 +30,7 @@ pub enum RoleSource {
     Default,
     Admin,
 }
-words!(RoleSource, "source of a role", Group = "group", Default = "default", Admin = "admin");
+string_enum!(RoleSource, "source of a role", Group = "group", Default = "default", Admin = "admin");
 
 /// A user's role and how it was assigned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

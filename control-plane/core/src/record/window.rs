@@ -4,7 +4,7 @@ use super::HistoryRewrite;
 use crate::correlation::Thresholds;
 use crate::history::Revision;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::ops::Range;
 
@@ -41,7 +41,7 @@ pub enum RecomputeCause {
     LateResults,
 }
 
-words!(
+string_enum!(
     RecomputeCause,
     "cause of a mark",
     Upgrade = "upgrade",

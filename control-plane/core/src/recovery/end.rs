@@ -1,7 +1,7 @@
 //! The ways in which an incident can be resolved.
 
 use super::Proof;
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +20,7 @@ pub enum EndKind {
     NoLongerMonitored,
     Superseded,
 }
-words!(
+string_enum!(
     /// How the incident was resolved. `recovered`: a healthy observation confirmed the recovery. `no_longer_watched`: the subject is no longer monitored. `superseded`: the condition no longer counts as this failure.
     EndKind,
     "kind of end",
@@ -53,7 +53,7 @@ pub enum IncidentCloseReason {
     /// The subject was edited, so the failure no longer applies.
     SubjectChanged,
 }
-words!(
+string_enum!(
     /// The reason that an incident was resolved without a recovery.
     IncidentCloseReason as EndReason,
     "reason of an end",

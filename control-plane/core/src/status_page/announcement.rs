@@ -8,7 +8,7 @@ use crate::ids::StatusPostId;
 use crate::notification::Labels;
 use crate::notification::suppression::Suppression;
 use crate::time::{TimeDelta, Timestamp};
-use crate::words::words;
+use crate::words::string_enum;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -27,7 +27,7 @@ pub enum MaintenanceNotice {
     Unnamed,
     Named,
 }
-words!(
+string_enum!(
     /// How a status page announces the recurring maintenance windows that affect its monitors.
     MaintenanceNotice,
     "way to announce maintenance",

@@ -3,7 +3,7 @@
 use super::{
     Appearance, MaintenanceNotice, PagePassword, PublicRegion, response_times, validate_line,
 };
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -67,7 +67,7 @@ pub enum ComponentStateOverride {
     Up,
     Disrupted,
 }
-words!(
+string_enum!(
     /// The state of a status page component. Use `automatic` to derive it from the component's monitors.
     ComponentStateOverride as PartWord,
     "state of a part",

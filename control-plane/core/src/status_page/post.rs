@@ -3,7 +3,7 @@
 use super::validate_line;
 use crate::ids::StatusPostId;
 use crate::time::Timestamp;
-use crate::words::words;
+use crate::words::string_enum;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +34,7 @@ pub enum PostKind {
     Incident,
     Maintenance,
 }
-words!(
+string_enum!(
     /// Whether a post is about an incident or scheduled maintenance.
     PostKind,
     "kind of post",
@@ -65,7 +65,7 @@ pub enum PostState {
     Monitoring,
     Resolved,
 }
-words!(
+string_enum!(
     /// The state of an incident or of scheduled maintenance.
     PostState,
     "state of a post",

@@ -4,7 +4,7 @@ use super::live_state::component_state;
 use super::{ComponentStateOverride, Post, PostKind, StatusMonitorData, StatusPage};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{ManualCorrection, MonitorHistory, TimeSpent, Timeline};
-use crate::words::words;
+use crate::words::string_enum;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -21,7 +21,7 @@ pub enum ComponentState {
     Maintenance,
     Unknown,
 }
-words!(
+string_enum!(
     ComponentState,
     "state of a part",
     Up = "up",

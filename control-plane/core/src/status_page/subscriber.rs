@@ -4,7 +4,7 @@ use super::{Post, PostKind, StatusPage, Update, markdown};
 use crate::notification::{Fact, Message, check_webhook_url, is_email_address};
 use crate::time::Timestamp;
 use crate::time_text::format_utc;
-use crate::words::words;
+use crate::words::string_enum;
 
 /// Maximum length of a subscriber's webhook URL.
 const MAX_WEBHOOK_URL_LEN: usize = 1_000;
@@ -15,7 +15,7 @@ pub enum SubscriberKind {
     Email,
     Webhook,
 }
-words!(SubscriberKind, "kind of subscriber", Email = "email", Webhook = "webhook");
+string_enum!(SubscriberKind, "kind of subscriber", Email = "email", Webhook = "webhook");
 
 impl SubscriberKind {
     /// Parses a visitor's input as an email address or a webhook URL. Returns `None` if it is

@@ -3,7 +3,7 @@
 use super::{State, Timeline};
 use crate::ids::{CorrectionId, IncidentId};
 use crate::time::Timestamp;
-use crate::words::words;
+use crate::words::string_enum;
 use std::ops::Range;
 
 /// How a manual correction affects uptime.
@@ -12,7 +12,7 @@ pub enum CorrectionKind {
     Exclude,
     Outage,
 }
-words!(
+string_enum!(
     /// How the correction affects uptime. `exclude`: the period counts as neither uptime nor downtime. `outage`: the period counts as downtime.
     CorrectionKind,
     "kind of correction",

@@ -305,6 +305,7 @@ impl TrustChanges {
         incident: &OpenIncident,
         now: Timestamp,
     ) -> Condition {
-        trusted_condition(&self.input, subject, name, incident.started_at, now)
+        let (kind, id) = subject;
+        trusted_condition(&self.input, kind, id, name, incident.started_at, now)
     }
 }

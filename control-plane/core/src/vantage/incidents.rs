@@ -34,7 +34,8 @@ pub fn distrusted_condition(
 /// considered faulty.
 pub fn trusted_condition(
     input: &TrustInput,
-    (kind, id): (SubjectKind, &str),
+    kind: SubjectKind,
+    id: &str,
     name: &str,
     distrusted_at: Timestamp,
     now: Timestamp,

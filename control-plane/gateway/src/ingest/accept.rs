@@ -114,13 +114,19 @@ pub(super) async fn validate_rows(
         );
     }
 
-    let agent = (source.region_id, source.agent_id.as_str());
-    votes::record_eligibility(tx, source.organisation_id, agent, &eligibility_changes.first_checks)
-        .await?;
+    votes::record_eligibility(
+        tx,
+        source.organisation_id,
+        source.region_id,
+        &source.agent_id,
+        &eligibility_changes.first_checks,
+    )
+    .await?;
     assignments::record_rejections(
         tx,
         source.organisation_id,
-        agent,
+        source.region_id,
+        &source.agent_id,
         &eligibility_changes.rejection_changes,
     )
     .await?;

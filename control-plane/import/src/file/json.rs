@@ -18,10 +18,10 @@ impl<'de> Deserialize<'de> for Json {
 
 struct JsonVisitor;
 
-macro_rules! scalars {
-    ($($method:ident: $type:ty $(as $near:ty)?),+) => {
+macro_rules! visit_scalars {
+    ($($method:ident: $type:ty $(as $cast:ty)?),+) => {
         $(fn $method<E>(self, value: $type) -> Result<Value, E> {
-            Ok(Value::from(value $(as $near)?))
+            Ok(Value::from(value $(as $cast)?))
         })+
     };
 }
@@ -33,8 +33,8 @@ impl<'de> Visitor<'de> for JsonVisitor {
         f.write_str("a value that JSON can hold")
     }
 
-    scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
-    scalars!(visit_i128: i128 as f64, visit_u128: u128 as f64);
+    visit_scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
+    visit_scalars!(visit_i128: i128 as f64, visit_u128: u128 as f64);
 
     fn visit_unit<E>(self) -> Result<Value, E> {
         Ok(Value::Null)

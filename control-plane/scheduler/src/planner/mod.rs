@@ -157,15 +157,17 @@ impl Planner {
         } else {
             monitors::count(&mut tx, organisation_id).await?
         };
-        let counts =
-            (changed_monitors.len(), usize::try_from(total_monitors).unwrap_or(usize::MAX));
+        let planned_count = changed_monitors.len();
+        let monitor_count = usize::try_from(total_monitors).unwrap_or(usize::MAX);
         drop(tx);
 
         let planner = OrganisationPlanner { shared, lease, organisation_id, fleet: &fleet };
         let mut total_signed = 0;
         for batch in changed_monitors.chunks(PLANNER_BATCH_SIZE) {
             let ids: Vec<MonitorId> = batch.iter().map(|entry| entry.monitor_id).collect();
-            let Some(signed_count) = planner.plan_batch(&ids, batch, counts).await? else {
+            let Some(signed_count) =
+                planner.plan_batch(&ids, batch, planned_count, monitor_count).await?
+            else {
                 return Ok(total_signed);
             };
             total_signed += signed_count;
@@ -234,7 +236,7 @@ async fn plan_all_monitors(
         drop(tx);
         let Some(last_id) = ids.last() else { return Ok(Some(total_signed)) };
         cursor = *last_id;
-        let Some(signed_count) = planner.plan_batch(&ids, &[], (count, count)).await? else {
+        let Some(signed_count) = planner.plan_batch(&ids, &[], count, count).await? else {
             return Ok(None);
         };
         total_signed += signed_count;

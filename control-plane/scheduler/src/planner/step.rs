@@ -35,7 +35,8 @@ impl OrganisationPlanner<'_> {
         &self,
         ids: &[MonitorId],
         changed_monitors: &[UnplannedMonitor],
-        (planned_count, monitor_count): (usize, usize),
+        planned_count: usize,
+        monitor_count: usize,
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, fleet, .. } = *self;
         let mut tx = shared.store.read().await?;

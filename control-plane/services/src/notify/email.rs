@@ -80,13 +80,15 @@ impl EmailSender {
         self.deliver(message, outgoing.subscription.is_none(), progress).await
     }
 
-    /// Sends a non-urgent multipart email. `headers` holds its ID, recipient and subject.
+    /// Sends a non-urgent multipart email.
     pub(super) async fn send_multipart(
         &self,
-        headers: (DeliveryId, &str, &str),
+        id: DeliveryId,
+        recipient: &str,
+        subject: &str,
         body: MultiPart,
     ) -> AttemptResult {
-        let message = message::base_builder(headers, &self.from)
+        let message = message::base_builder(id, recipient, subject, &self.from)
             .and_then(|builder| Ok(builder.multipart(body)?));
         self.deliver(message, false, &SendProgress::default()).await
     }

@@ -52,9 +52,6 @@ impl ReportEmail {
         }
 
         let senders = Senders::new(&shared.settings(), shared.roots())?;
-        Ok(senders
-            .email()
-            .send_multipart((queued.id, &queued.recipient, &self.subject), body)
-            .await)
+        Ok(senders.email().send_multipart(queued.id, &queued.recipient, &self.subject, body).await)
     }
 }

@@ -28,7 +28,8 @@ pub enum PropagateError {
 pub async fn propagate_to_owners(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, secret): (OrganisationId, SecretId),
+    organisation: OrganisationId,
+    secret: SecretId,
     has_new_value: bool,
 ) -> Result<(), PropagateError> {
     let mut owners = uses::list_owners(tx, organisation, secret, i64::MAX).await?;

@@ -23,15 +23,15 @@ pub struct LockedLane {
     pub session_id: Option<AgentSessionId>,
 }
 
-macro_rules! lanes {
-    ($among:literal, $lock:literal) => {
+macro_rules! lanes_sql {
+    ($id_filter:literal, $lock:literal) => {
         concat!(
             "SELECT a.organisation_id, a.id, a.state, a.session_id, l.lane, l.next_number,
                 (SELECT content_version FROM assignment_sets s
                     WHERE s.organisation_id = a.organisation_id AND s.agent_id = a.id) AS content_version
             FROM agents a CROSS JOIN agent_lanes l
             WHERE l.organisation_id = a.organisation_id AND l.agent_id = a.id AND a.id ",
-            $among, " ORDER BY a.id, l.lane", $lock
+            $id_filter, " ORDER BY a.id, l.lane", $lock
         )
     };
 }
@@ -43,8 +43,8 @@ pub async fn lock_lanes(
     agent_ids: Vec<String>,
 ) -> Result<BTreeMap<(String, i64), LockedLane>, StoreError> {
     let sql = tx.for_update(
-        lanes!("IN (SELECT value FROM json_each($1))", ""),
-        lanes!("= ANY($1)", " FOR NO KEY UPDATE OF l, a"),
+        lanes_sql!("IN (SELECT value FROM json_each($1))", ""),
+        lanes_sql!("= ANY($1)", " FOR NO KEY UPDATE OF l, a"),
     );
     let parse_row = |row: &Row| {
         let lane = from_row!(row => LockedLane {
@@ -65,11 +65,11 @@ pub async fn insert_batches(
     batches: &[(OrganisationId, &str, Batch)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let advance_sql = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint, number bigint],
+    let advance_sql = crate::with_rows_sql!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint, number bigint],
         "UPDATE agent_lanes SET next_number = next_number + 1
         WHERE (organisation_id, agent_id, lane, next_number)
             IN (SELECT organisation_id, agent_id, lane, number FROM listed)");
-    let insert_sql = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint,
+    let insert_sql = crate::with_rows_sql!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint,
             number bigint, payload_hash bytea, stored bigint, duplicates bigint, refused bigint,
             complete_through bigint],
         "INSERT INTO agent_batches (organisation_id, agent_id, lane, number, payload_hash, stored,
@@ -105,7 +105,7 @@ pub async fn advance_watermarks(
         return Ok(0);
     }
 
-    let sql = crate::listed!(tx, "$1", [id text, through bigint],
+    let sql = crate::with_rows_sql!(tx, "$1", [id text, through bigint],
         "UPDATE agents SET complete_through = l.through FROM listed l WHERE agents.id = l.id
             AND (complete_through IS NULL OR complete_through < l.through OR complete_through > $2)");
     let rows = watermarks.iter().map(|(id, watermark)| json!({ "id": id, "through": watermark }));

@@ -37,7 +37,7 @@ pub async fn rotated_keys(
     tx: &mut Tx,
     ids: Vec<String>,
 ) -> Result<Vec<(String, String)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, key_id FROM agents WHERE id ", texts "$1",
+    let sql = crate::in_list_sql!(tx, "SELECT id, key_id FROM agents WHERE id ", texts "$1",
         " AND key_id IS NOT NULL");
     let rows = tx.fetch_all(sql, params![ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.get("key_id")?))).collect()
@@ -61,7 +61,8 @@ pub async fn trusted_keys(
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let sql = crate::among!(tx, "SELECT id, trusted_keys FROM agents WHERE id ", texts "$1", "");
+    let sql =
+        crate::in_list_sql!(tx, "SELECT id, trusted_keys FROM agents WHERE id ", texts "$1", "");
     let rows = tx.fetch_all(sql, params![ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.parse("trusted_keys")?))).collect()
 }

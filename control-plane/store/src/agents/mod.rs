@@ -165,7 +165,7 @@ pub async fn list(
     after_id: Option<&str>,
     limit: i64,
 ) -> Result<Vec<Agent>, StoreError> {
-    let sql = crate::among!(tx, "SELECT a.*, r.name AS region FROM agents a
+    let sql = crate::in_list_sql!(tx, "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.organisation_id = $1 AND a.id > $2 AND ($4 OR r.name = $5) AND a.state ",
         texts "$6", " ORDER BY a.id LIMIT $3");
@@ -206,7 +206,7 @@ pub async fn find_quarantined_or_revoked(
     tx: &mut Tx,
     ids: Vec<String>,
 ) -> Result<Vec<(String, AgentState)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, state FROM agents WHERE id ", texts "$1",
+    let sql = crate::in_list_sql!(tx, "SELECT id, state FROM agents WHERE id ", texts "$1",
         " AND state <> 'enrolled' ORDER BY id");
     let rows = tx.fetch_all(sql, params![ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.parse("state")?))).collect()

@@ -138,9 +138,9 @@ pub async fn mark_distrusted(
     agent_ids: Vec<String>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let update_agents = crate::among!(tx, "UPDATE agents SET discredited_at = $2
+    let update_agents = crate::in_list_sql!(tx, "UPDATE agents SET discredited_at = $2
         WHERE organisation_id = $1 AND id ", texts "$3", "");
-    let insert_history = crate::among!(tx, "INSERT INTO discredits (organisation_id, agent_id, lost_at)
+    let insert_history = crate::in_list_sql!(tx, "INSERT INTO discredits (organisation_id, agent_id, lost_at)
         SELECT organisation_id, id, discredited_at FROM agents
         WHERE organisation_id = $1 AND discredited_at = $2 AND id ", texts "$3",
         " ON CONFLICT DO NOTHING");
@@ -156,9 +156,9 @@ pub async fn mark_trusted(
     agent_ids: Vec<String>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let update_agents = crate::among!(tx, "UPDATE agents SET discredited_at = NULL
+    let update_agents = crate::in_list_sql!(tx, "UPDATE agents SET discredited_at = NULL
         WHERE organisation_id = $1 AND id ", texts "$2", "");
-    let update_history = crate::among!(tx, "UPDATE discredits SET regained_at = $2
+    let update_history = crate::in_list_sql!(tx, "UPDATE discredits SET regained_at = $2
         WHERE organisation_id = $1 AND regained_at IS NULL AND agent_id ", texts "$3", "");
 
     tx.execute(update_agents, params![organisation_id, agent_ids.clone()]).await?;

@@ -40,7 +40,7 @@ pub async fn store_reports(
         tx.execute(LOCK, params![ids]).await?;
     }
 
-    let sql = crate::listed!(tx, "$1", [agent text, sender uuid, skew bigint, accepted bigint],
+    let sql = crate::with_rows_sql!(tx, "$1", [agent text, sender uuid, skew bigint, accepted bigint],
         "UPDATE agents SET wall_skew_ms = COALESCE(l.skew, wall_skew_ms),
             last_heartbeat_at = CASE WHEN l.skew IS NULL THEN last_heartbeat_at ELSE $2 END,
             accepted_version = COALESCE(l.accepted, accepted_version)

@@ -25,7 +25,7 @@ pub async fn insert(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$3", [incident_id uuid, due_at bigint, announced_since bigint],
+    let sql = crate::with_rows_sql!(tx, "$3", [incident_id uuid, due_at bigint, announced_since bigint],
         "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at, announced_since)
         SELECT $1, incident_id, $2, due_at, announced_since FROM listed");
     let rows = requests.iter().map(|ReconcileRequest { incident_id, due_at, announced_since }| {
@@ -123,7 +123,7 @@ pub async fn list_for_incidents(
     organisation_id: OrganisationId,
     incident_ids: &[IncidentId],
 ) -> Result<Vec<StoredReconcileRequest>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM alert_marks WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM alert_marks WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, incident_ids.to_vec()], request_from_row).await
 }
 
@@ -133,7 +133,7 @@ pub async fn list_for_groups(
     organisation_id: OrganisationId,
     group_ids: Vec<GroupId>,
 ) -> Result<Vec<StoredReconcileRequest>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.* FROM alert_marks m CROSS JOIN incidents i
+    let sql = crate::in_list_sql!(tx, "SELECT m.* FROM alert_marks m CROSS JOIN incidents i
         WHERE m.due_at = 0 AND m.organisation_id = $1 AND i.organisation_id = $1 AND i.id = m.incident_id
             AND i.group_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, group_ids], request_from_row).await
@@ -155,7 +155,7 @@ pub async fn delete(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$2", [incident uuid, mark uuid],
+    let sql = crate::with_rows_sql!(tx, "$2", [incident uuid, mark uuid],
         "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id IN (SELECT incident FROM listed)
             AND (incident_id, id) IN (SELECT incident, mark FROM listed)");
     let rows = requests.iter().map(

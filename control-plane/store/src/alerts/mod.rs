@@ -26,9 +26,9 @@ pub async fn load_members(
     organisation_id: OrganisationId,
     incident_ids: &[IncidentId],
 ) -> Result<Vec<AlertMembership>, StoreError> {
-    let select_by_incident = crate::among!(tx, "SELECT * FROM alert_members
+    let select_by_incident = crate::in_list_sql!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
-    let select_by_primary_incident = crate::among!(tx, "SELECT * FROM alert_members
+    let select_by_primary_incident = crate::in_list_sql!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND NOT is_ended AND incident_id <> lead_id AND lead_id ", uuids "$2", "");
 
     let mut members = tx
@@ -55,7 +55,7 @@ pub async fn upsert_members(
     organisation_id: OrganisationId,
     members: &[AlertMembership],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2",
+    let sql = crate::with_rows_sql!(tx, "$2",
         [incident_id uuid, channel_id uuid, lead_id uuid, level text, event_number bigint, is_ended boolean],
         "INSERT INTO alert_members (organisation_id, incident_id, channel_id, lead_id, level, event_number, is_ended)
         SELECT $1, incident_id, channel_id, lead_id, level, event_number, is_ended FROM listed WHERE TRUE
@@ -89,7 +89,7 @@ pub async fn load_outboxes(
     organisation_id: OrganisationId,
     primary_incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<AlertKey, Outbox>, StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, channel_id,
+    let sql = crate::in_list_sql!(tx, "SELECT incident_id, channel_id,
             COALESCE(MAX(CASE WHEN kind <> 'reminder' OR state <> 'superseded' OR outcome_unknown
                 OR summary_id IS NOT NULL THEN created_at END), MIN(created_at)) AS at,
             MIN(event_number) AS first_event,

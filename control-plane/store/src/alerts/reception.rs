@@ -17,7 +17,7 @@ pub async fn load_delivery_statuses(
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.incident_id, m.channel_id, MAX(CAST(CASE
+    let sql = crate::in_list_sql!(tx, "SELECT m.incident_id, m.channel_id, MAX(CAST(CASE
             WHEN m.event_number IS NULL OR COALESCE(s.state, d.state) = 'pending' THEN 1
             WHEN d.state = 'superseded' AND NOT d.outcome_unknown THEN 0
             WHEN COALESCE(s.state, d.state) IN ('dead', 'discarded') THEN 0
@@ -51,7 +51,7 @@ pub async fn find_undelivered(
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT d.incident_id FROM deliveries d
+    let sql = crate::in_list_sql!(tx, "SELECT d.incident_id FROM deliveries d
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE d.organisation_id = $1 AND d.incident_id ", uuids "$2", " GROUP BY d.incident_id
         HAVING COUNT(CASE WHEN d.state = 'delivered' OR (d.state = 'superseded' AND d.outcome_unknown

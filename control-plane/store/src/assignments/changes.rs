@@ -15,7 +15,7 @@ pub async fn assign(
     organisation_id: OrganisationId,
     assignments: &[Assignment],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2",
+    let sql = crate::with_rows_sql!(tx, "$2",
         [monitor_id uuid, region_id uuid, agent_id text, revision bigint, first_slot bigint,
          anchor_ms bigint, interval_ms bigint, assigned_at bigint, predecessor_through bigint,
          first_due_ms bigint],
@@ -54,7 +54,7 @@ pub async fn unassign(
     assignments: &[(MonitorId, RegionId, i64)],
     now: Timestamp,
 ) -> Result<u64, StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, slot bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor uuid, region uuid, slot bigint],
         "UPDATE assignments SET ended_at = $3, last_slot = l.slot FROM listed l
         WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region
             AND ended_at IS NULL",

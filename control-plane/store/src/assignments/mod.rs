@@ -95,7 +95,7 @@ pub async fn list_current(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Assignment>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM assignments
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM assignments
         WHERE organisation_id = $1 AND ended_at IS NULL AND monitor_id ", uuids "$2",
         " ORDER BY monitor_id, region_id");
     tx.fetch_all(sql, params![organisation_id, monitor_ids])
@@ -112,7 +112,7 @@ pub async fn list_latest_ended(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Assignment>, StoreError> {
-    let sql = crate::among!(tx, "SELECT a.* FROM assignments a
+    let sql = crate::in_list_sql!(tx, "SELECT a.* FROM assignments a
         JOIN monitors m ON m.organisation_id = a.organisation_id AND m.id = a.monitor_id
             AND m.revision = a.revision
         WHERE a.organisation_id = $1 AND a.ended_at IS NOT NULL AND NOT EXISTS (

@@ -48,7 +48,7 @@ pub async fn load_monitors(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<PlannedMonitor>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.id, m.revision, m.enabled, m.open_spec, r.sealed_spec
+    let sql = crate::in_list_sql!(tx, "SELECT m.id, m.revision, m.enabled, m.open_spec, r.sealed_spec
         FROM monitors m JOIN monitor_revisions r ON r.organisation_id = m.organisation_id
             AND r.monitor_id = m.id AND r.revision = m.revision
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.id");

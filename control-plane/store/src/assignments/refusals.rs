@@ -12,14 +12,15 @@ use std::collections::BTreeMap;
 pub async fn record_rejections(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    (region_id, agent_id): (RegionId, &str),
+    region_id: RegionId,
+    agent_id: &str,
     rejection_changes: &BTreeMap<(MonitorId, i64), bool>,
 ) -> Result<(), StoreError> {
     if rejection_changes.is_empty() {
         return Ok(());
     }
 
-    let update_assignments = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, refuses boolean],
+    let update_assignments = crate::with_rows_sql!(tx, "$4", [monitor_id uuid, revision bigint, refuses boolean],
         "UPDATE assignments SET refusal = CASE WHEN l.refuses THEN 'current' END
         FROM listed l WHERE assignments.organisation_id = $1
             AND assignments.monitor_id = l.monitor_id
@@ -27,7 +28,7 @@ pub async fn record_rejections(
             AND assignments.agent_id = $3 AND (assignments.revision = l.revision
                 OR (NOT l.refuses AND assignments.revision < l.revision AND refusal IS NOT NULL))",
         hint "assignments.monitor_id IN (SELECT monitor_id FROM listed)");
-    let enqueue_replan = crate::listed!(tx, "$2", [monitor_id uuid, refuses boolean],
+    let enqueue_replan = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, refuses boolean],
         "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
         SELECT organisation_id, id, revision FROM monitors
         WHERE organisation_id = $1 AND id IN (SELECT monitor_id FROM listed WHERE refuses)
@@ -59,7 +60,7 @@ pub async fn list_rejections(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<AssignmentRejection>, StoreError> {
-    let sql = crate::among!(tx, "SELECT monitor_id, agent_id,
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id, agent_id,
             MAX(CASE WHEN refusal = 'current' THEN revision END) AS current_revision
         FROM assignments WHERE organisation_id = $1 AND refusal IS NOT NULL AND monitor_id ",
         uuids "$2", " GROUP BY monitor_id, agent_id");

@@ -86,7 +86,7 @@ pub async fn latest_assignment_versions(
     tx: &mut Tx,
     agent_ids: Vec<String>,
 ) -> Result<Vec<(String, i64)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT s.agent_id, s.version FROM agents a JOIN assignment_sets s
+    let sql = crate::in_list_sql!(tx, "SELECT s.agent_id, s.version FROM agents a JOIN assignment_sets s
             ON s.organisation_id = a.organisation_id AND s.agent_id = a.id
         WHERE a.id ", texts "$1", " ORDER BY s.agent_id");
     let rows = tx.fetch_all(sql, params![agent_ids]).await?;

@@ -23,7 +23,7 @@ pub async fn enqueue_for_planning(
     organisation_id: OrganisationId,
     monitors: &[(MonitorId, i64)],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [id uuid, revision bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [id uuid, revision bigint],
         "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
         SELECT $1, l.id, l.revision FROM listed l WHERE TRUE
         ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET revision = excluded.revision");
@@ -56,10 +56,10 @@ pub async fn remove_unplanned(
     organisation_id: OrganisationId,
     planned_monitors: &[UnplannedMonitor],
 ) -> Result<(), StoreError> {
-    let dequeue = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
+    let dequeue = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, revision bigint],
         "DELETE FROM unplanned_monitors WHERE organisation_id = $1
             AND (monitor_id, revision) IN (SELECT monitor_id, revision FROM listed)");
-    let erase_secrets = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
+    let erase_secrets = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, revision bigint],
         "UPDATE monitor_revisions SET sealed_spec = NULL
         WHERE organisation_id = $1 AND monitor_id IN (SELECT monitor_id FROM listed WHERE revision > 1)
             AND sealed_spec IS NOT NULL

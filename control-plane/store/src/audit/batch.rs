@@ -13,7 +13,7 @@ pub async fn record_all(
     caller: &Caller,
     events: Vec<AuditEvent<'_>>,
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$3",
+    let sql = crate::with_rows_sql!(tx, "$3",
         [id uuid, action text, kind text, subject_id text, subject text, changes text],
         "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action, kind,
             subject_id, subject, changes)

@@ -62,9 +62,10 @@ pub async fn load_history(
     time_range: (Timestamp, Timestamp),
     limit: i64,
 ) -> Result<ConfirmationHistory, StoreError> {
-    let mut rounds = load_rounds(tx, organisation_id, monitor_id, time_range, limit + 1).await?;
+    let (from, to) = time_range;
+    let mut rounds = load_rounds(tx, organisation_id, monitor_id, from, to, limit + 1).await?;
     let mut skipped_rounds =
-        load_skipped_rounds(tx, organisation_id, monitor_id, time_range, limit + 1).await?;
+        load_skipped_rounds(tx, organisation_id, monitor_id, from, to, limit + 1).await?;
 
     let max_len = usize::try_from(limit).unwrap_or(usize::MAX);
     let has_more = rounds.len().max(skipped_rounds.len()) > max_len;
@@ -79,7 +80,8 @@ async fn load_skipped_rounds(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-    (from, to): (Timestamp, Timestamp),
+    from: Timestamp,
+    to: Timestamp,
     limit: i64,
 ) -> Result<Vec<SkippedRound>, StoreError> {
     const SQL: &str = "SELECT k.kept_at, k.reason, r.name AS region FROM bursts_kept_back k
@@ -104,7 +106,8 @@ async fn load_rounds(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-    (from, to): (Timestamp, Timestamp),
+    from: Timestamp,
+    to: Timestamp,
     limit: i64,
 ) -> Result<Vec<ConfirmationRound>, StoreError> {
     const SELECT_ROUNDS: &str = "SELECT b.*, r.name AS region FROM bursts b
@@ -117,7 +120,7 @@ async fn load_rounds(
     let mut rounds = rows.iter().map(round_from_row).collect::<Result<Vec<_>, _>>()?;
 
     let ids: Vec<ConfirmationId> = rounds.iter().map(|round| round.id).collect();
-    let sql = crate::among!(tx, "SELECT o.*, r.name AS region FROM burst_orders o
+    let sql = crate::in_list_sql!(tx, "SELECT o.*, r.name AS region FROM burst_orders o
         JOIN regions r ON r.organisation_id = o.organisation_id AND r.id = o.region_id
         WHERE o.organisation_id = $1 AND o.burst_id ", uuids "$2", " ORDER BY r.name");
     for row in tx.fetch_all(sql, params![organisation_id, ids]).await? {

@@ -86,7 +86,7 @@ pub async fn load_latest(
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, (i64, LastConfirmation)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT b.monitor_id, b.revision, b.asked_at, b.expires_at, b.settled_at
+    let sql = crate::in_list_sql!(tx, "SELECT b.monitor_id, b.revision, b.asked_at, b.expires_at, b.settled_at
         FROM bursts b WHERE b.organisation_id = $1
             AND b.agent_id NOT IN ('', $3) AND b.asked_at = (SELECT MAX(n.asked_at) FROM bursts n
                 WHERE n.organisation_id = b.organisation_id AND n.monitor_id = b.monitor_id
@@ -109,7 +109,7 @@ pub async fn confirmation_targets(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<ConfirmationTarget>, StoreError> {
-    let sql = crate::among!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id,
+    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id,
             g.capabilities
         FROM assignments a JOIN agents g
             ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
@@ -183,7 +183,7 @@ pub async fn record_skipped(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$3", [monitor_id uuid, region_id uuid, reason text],
+    let sql = crate::with_rows_sql!(tx, "$3", [monitor_id uuid, region_id uuid, reason text],
         "INSERT INTO bursts_kept_back (organisation_id, monitor_id, kept_at, region_id, reason)
         SELECT $1, l.monitor_id, $2, l.region_id, l.reason FROM listed l
         WHERE TRUE ON CONFLICT DO NOTHING");
@@ -205,7 +205,7 @@ pub async fn close_open_rounds(
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "UPDATE bursts SET settled_at = $3,
+    let sql = crate::in_list_sql!(tx, "UPDATE bursts SET settled_at = $3,
             outcome = CASE WHEN expires_at <= $3 THEN $4 ELSE $5 END
         WHERE organisation_id = $1 AND settled_at IS NULL AND monitor_id ", uuids "$2", "");
     let expired = RoundOutcome::Expired.as_str();

@@ -90,7 +90,7 @@ pub async fn list_open_orders(
     now: Timestamp,
     limit: i64,
 ) -> Result<Vec<OpenOrder>, StoreError> {
-    let sql = crate::among!(tx, "SELECT o.agent_id, o.burst_id, o.envelope
+    let sql = crate::in_list_sql!(tx, "SELECT o.agent_id, o.burst_id, o.envelope
         FROM burst_orders o JOIN bursts b
             ON b.organisation_id = o.organisation_id AND b.id = o.burst_id
         WHERE o.expires_at > $2 AND o.envelope IS NOT NULL AND o.answered_at IS NULL
@@ -118,11 +118,11 @@ pub async fn mark_sent(
     confirmation_ids: Vec<ConfirmationId>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let update = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+    let update = crate::in_list_sql!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
     // Skip rows that are locked while their results are recorded, because waiting for them could
     // deadlock. Recording a result also sets `sent_at`.
-    let update_skip_locked = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+    let update_skip_locked = crate::in_list_sql!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE (organisation_id, burst_id, region_id) IN (
             SELECT organisation_id, burst_id, region_id FROM burst_orders
             WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ",

@@ -26,7 +26,7 @@ pub async fn load_agent_orders(
     agent_id: &str,
     confirmation_ids: Vec<ConfirmationId>,
 ) -> Result<BTreeMap<ConfirmationId, ConfirmationOrder>, StoreError> {
-    let sql = crate::among!(tx, "SELECT b.id, b.monitor_id, b.revision, b.failures, b.asked_at
+    let sql = crate::in_list_sql!(tx, "SELECT b.id, b.monitor_id, b.revision, b.failures, b.asked_at
         FROM burst_orders o JOIN bursts b
             ON b.organisation_id = o.organisation_id AND b.id = o.burst_id
         WHERE o.organisation_id = $1 AND o.region_id = $2 AND o.agent_id = $3
@@ -63,9 +63,9 @@ pub async fn record_results(
         WHERE organisation_id = $1 AND burst_id = $2 AND region_id = $3";
 
     let ids: Vec<ConfirmationId> = tallies.keys().copied().collect();
-    let select = crate::among!(tx, "SELECT id, failures FROM bursts
+    let select = crate::in_list_sql!(tx, "SELECT id, failures FROM bursts
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
-    let select_for_update = crate::among!(tx, "SELECT id, failures FROM bursts
+    let select_for_update = crate::in_list_sql!(tx, "SELECT id, failures FROM bursts
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
     let sql = tx.for_update(select, select_for_update);
     for row in tx.fetch_all(sql, params![organisation_id, ids.clone()]).await? {
@@ -86,7 +86,7 @@ pub async fn record_results(
         }
     }
 
-    let close_completed_sql = crate::among!(tx, "UPDATE bursts SET settled_at = $2, outcome = $3
+    let close_completed_sql = crate::in_list_sql!(tx, "UPDATE bursts SET settled_at = $2, outcome = $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND NOT EXISTS (
             SELECT 1 FROM burst_orders o WHERE o.organisation_id = bursts.organisation_id
                 AND o.burst_id = bursts.id AND o.answered_at IS NULL)

@@ -122,7 +122,7 @@ pub async fn claim(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<ClaimedDeliv
 }
 
 macro_rules! heads_sql {
-    ($due:literal, $lock:literal) => {
+    ($due_condition:literal, $lock:literal) => {
         concat!(
             "SELECT d.*, CAST(CASE WHEN d.kind <> 'resolved' AND NOT EXISTS (SELECT 1 FROM deliveries o
                 WHERE o.organisation_id = d.organisation_id AND o.incident_id = d.incident_id
@@ -138,21 +138,21 @@ macro_rules! heads_sql {
                         AND e.event_number < d.event_number AND e.state = 'pending'
                         AND (e.replayed_at IS NULL) = (d.replayed_at IS NULL))
                 AND ",
-            $due,
+            $due_condition,
             " ORDER BY d.next_at, d.event_number, d.id LIMIT $4",
             $lock
         )
     };
 }
 
-macro_rules! due {
+macro_rules! due_heads_sql {
     ($lock:literal) => {
         heads_sql!("d.next_at <= $3", $lock)
     };
 }
 
 // The `+ 0` stops SQLite from choosing a plan that scans every due delivery in the channel.
-macro_rules! ended {
+macro_rules! resolved_heads_sql {
     ($lock:literal) => {
         heads_sql!(
             "d.next_at > $3 AND d.replayed_at IS NULL AND NOT d.outcome_unknown
@@ -177,8 +177,8 @@ async fn lock_queue_heads(
 ) -> Result<Vec<(Delivery, bool)>, StoreError> {
     let mut heads = Vec::new();
     for sql in [
-        tx.for_update(due!(""), due!(" FOR UPDATE OF d SKIP LOCKED")),
-        tx.for_update(ended!(""), ended!(" FOR UPDATE OF d SKIP LOCKED")),
+        tx.for_update(due_heads_sql!(""), due_heads_sql!(" FOR UPDATE OF d SKIP LOCKED")),
+        tx.for_update(resolved_heads_sql!(""), resolved_heads_sql!(" FOR UPDATE OF d SKIP LOCKED")),
     ] {
         let remaining = claim.limit.saturating_sub(i64::try_from(heads.len()).unwrap_or(i64::MAX));
         if remaining > 0 {
@@ -267,7 +267,7 @@ async fn lease_deliveries(
         return Ok(Vec::new());
     }
 
-    let sql = crate::among!(
+    let sql = crate::in_list_sql!(
         tx,
         "UPDATE deliveries SET attempts = attempts + 1, fence = fence + 1, outcome_unknown = TRUE,
             lease_holder = $3, lease_until = $4

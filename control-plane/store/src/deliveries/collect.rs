@@ -54,7 +54,7 @@ pub async fn throttle(
     Ok(())
 }
 
-macro_rules! collected {
+macro_rules! due_batch_sql {
     ($lock:literal) => {
         concat!(
             "SELECT d.* FROM deliveries d
@@ -81,7 +81,7 @@ pub(super) async fn build_summaries(
     tx: &mut Tx,
     claim: &ClaimRequest,
 ) -> Result<Vec<Delivery>, StoreError> {
-    let sql = tx.for_update(collected!(""), collected!(" FOR UPDATE OF d SKIP LOCKED"));
+    let sql = tx.for_update(due_batch_sql!(""), due_batch_sql!(" FOR UPDATE OF d SKIP LOCKED"));
     let values = params![claim.organisation_id, claim.channel_id, claim.now, MAX_SUMMARY_SIZE];
     let mut deliveries_by_recipient: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, values).await? {

@@ -21,7 +21,7 @@ pub async fn mark_delivered(
         return Ok(BTreeSet::new());
     }
 
-    let sql = crate::listed!(tx, "$1", [place uuid, delivery uuid, held bigint],
+    let sql = crate::with_rows_sql!(tx, "$1", [place uuid, delivery uuid, held bigint],
         "UPDATE deliveries SET state = 'delivered', settled_at = $2, outcome_unknown = FALSE,
             last_error = NULL, lease_holder = NULL, lease_until = NULL
         FROM listed WHERE organisation_id = place AND id = delivery AND fence = held

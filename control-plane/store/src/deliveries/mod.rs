@@ -86,7 +86,7 @@ pub async fn insert(tx: &mut Tx, delivery: &NewDelivery<'_>) -> Result<bool, Sto
 
 /// Batch version of [`insert`]. Returns the number of deliveries inserted.
 pub async fn insert_all(tx: &mut Tx, deliveries: &[NewDelivery<'_>]) -> Result<u64, StoreError> {
-    let sql = crate::listed!(tx, "$1", [place uuid, delivery uuid, incident uuid, event bigint,
+    let sql = crate::with_rows_sql!(tx, "$1", [place uuid, delivery uuid, incident uuid, event bigint,
             channel uuid, who text, what text, told text, made bigint],
         "INSERT INTO deliveries (organisation_id, id, incident_id, event_number, channel_id,
             recipient, kind, notice, state, attempts, next_at, fence, outcome_unknown, created_at, revivals)

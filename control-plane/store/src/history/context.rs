@@ -64,7 +64,7 @@ async fn load_assignments(
     organisation_id: OrganisationId,
     spans: &[MonitorSpan],
 ) -> Result<BTreeMap<MonitorId, Vec<PastAssignment>>, StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT a.*, ROW_NUMBER() OVER (
                 PARTITION BY l.monitor_id ORDER BY assigned_at DESC, first_slot DESC) AS place
             FROM listed l CROSS JOIN assignments a
@@ -90,7 +90,7 @@ pub(super) fn distinct_agent_ids<'a>(
     agents.into_iter().cloned().collect()
 }
 
-/// Encodes spans as JSON rows for [`crate::listed!`].
+/// Encodes spans as JSON rows for [`crate::with_rows_sql!`].
 pub(crate) fn spans_to_json(spans: &[MonitorSpan]) -> String {
     encode_json_rows(spans.iter().map(|&MonitorSpan { monitor_id, from, until, .. }| {
         json!({

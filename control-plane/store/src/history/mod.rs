@@ -48,7 +48,7 @@ pub async fn distrust_periods(
     from: Timestamp,
     until: Timestamp,
 ) -> Result<Vec<DistrustPeriod>, StoreError> {
-    let sql = crate::among!(tx, "SELECT agent_id, lost_at, regained_at FROM discredits
+    let sql = crate::in_list_sql!(tx, "SELECT agent_id, lost_at, regained_at FROM discredits
         WHERE organisation_id = $1 AND lost_at <= $3
             AND (regained_at IS NULL OR regained_at >= $2) AND agent_id ", texts "$4",
         " ORDER BY lost_at DESC, agent_id LIMIT $5");
@@ -75,7 +75,7 @@ pub async fn load_watermarks(
     from: Timestamp,
     until: Timestamp,
 ) -> Result<Vec<AgentWatermark>, StoreError> {
-    let sql = crate::among!(tx, "SELECT agent_id, MAX(received_at) AS received_at,
+    let sql = crate::in_list_sql!(tx, "SELECT agent_id, MAX(received_at) AS received_at,
             MAX(complete_through) AS through
         FROM agent_batches WHERE received_at BETWEEN $2 AND $3 AND organisation_id = $1
             AND complete_through IS NOT NULL AND agent_id ", texts "$4",

@@ -14,7 +14,7 @@ use hyperverge_control_core::time::Timestamp;
 
 /// SQL condition matching the open, already notified incidents in the group whose primary incident
 /// is `$2`.
-macro_rules! members {
+macro_rules! notified_members_condition {
     () => {
         "resolved_at IS NULL AND (paged OR told_quietly) AND group_id IN (SELECT g.id
             FROM incident_groups g WHERE g.organisation_id = $1 AND g.lead_incident_id = $2
@@ -74,7 +74,7 @@ pub async fn acknowledge_as(
         "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3, acknowledged_by = $4,
             acknowledged_as = $5, last_event = last_event + 1
         WHERE organisation_id = $1 AND resolved_at IS NULL AND state = 'open' AND (id = $2 OR (",
-        members!(),
+        notified_members_condition!(),
         ")) RETURNING id"
     );
     const CANCEL_REMINDERS: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3
@@ -92,7 +92,8 @@ pub async fn acknowledge_as(
             organisation_id,
             row.get("id")?,
             acknowledger.id,
-            ("acknowledged", &summary),
+            "acknowledged",
+            &summary,
             now,
         )
         .await?;
@@ -118,7 +119,7 @@ pub async fn unacknowledge(
             acknowledged_as = NULL, last_event = last_event + 1
         WHERE organisation_id = $1 AND resolved_at IS NULL AND state = 'acknowledged'
             AND (id = $2 OR (",
-        members!(),
+        notified_members_condition!(),
         ")) RETURNING id"
     );
 
@@ -128,8 +129,16 @@ pub async fn unacknowledge(
     let actor = describe_actor(tx, organisation_id, user_id).await?;
     let summary = format!("{actor} undid the acknowledgement");
     for id in &ids {
-        let event = (EventKind::Unacknowledged.as_str(), summary.as_str());
-        insert_user_event(tx, organisation_id, *id, user_id, event, now).await?;
+        insert_user_event(
+            tx,
+            organisation_id,
+            *id,
+            user_id,
+            EventKind::Unacknowledged.as_str(),
+            summary.as_str(),
+            now,
+        )
+        .await?;
     }
 
     let to_reconcile_request = |id: &IncidentId| ReconcileRequest {
@@ -151,7 +160,7 @@ pub async fn find_open_member(
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = concat!(
         "SELECT * FROM incidents WHERE organisation_id = $1 AND ",
-        members!(),
+        notified_members_condition!(),
         " ORDER BY state DESC, id LIMIT 1"
     );
     tx.fetch_optional(SQL, params![organisation_id, primary_incident_id])

@@ -18,7 +18,7 @@ pub async fn record_announcements(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$2", [id uuid, made_at bigint, finding text, is_outage boolean],
+    let sql = crate::with_rows_sql!(tx, "$2", [id uuid, made_at bigint, finding text, is_outage boolean],
         "UPDATE incidents SET announced_at = l.made_at, announced_as = l.finding,
             paged = incidents.paged OR l.is_outage
         FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id",
@@ -39,7 +39,7 @@ pub async fn pin_as_warnings(
     if ids.is_empty() {
         return Ok(());
     }
-    let sql = crate::among!(tx, "UPDATE incidents SET told_quietly = TRUE
+    let sql = crate::in_list_sql!(tx, "UPDATE incidents SET told_quietly = TRUE
         WHERE organisation_id = $1 AND NOT paged AND id ", uuids "$2", "");
     tx.execute(sql, params![organisation_id, ids]).await.map(drop)
 }
@@ -78,7 +78,7 @@ pub async fn load_versions(
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, IncidentVersion>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, last_event, started_at, recovered_at FROM incidents
+    let sql = crate::in_list_sql!(tx, "SELECT id, last_event, started_at, recovered_at FROM incidents
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     let parse_row = |row: &Row| {
@@ -96,8 +96,8 @@ pub async fn lock(
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, i64>, StoreError> {
-    let select = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ", uuids "$2", "");
-    let select_for_update = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ",
+    let select = crate::in_list_sql!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let select_for_update = crate::in_list_sql!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ",
         uuids "$2", " ORDER BY id FOR UPDATE");
     let sql = tx.for_update(select, select_for_update);
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;

@@ -193,7 +193,7 @@ async fn insert_incidents(
     changes: &[NumberedChange<'_>],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$3",
+    let sql = crate::with_rows_sql!(tx, "$3",
         [id uuid, subject_kind text, subject_id text, subject_name text, verdict text, scope text,
          severity text, cause text, summary text, regions text, started_at bigint,
             recovered_at bigint, track text, details text],
@@ -231,7 +231,7 @@ async fn update_incidents(
     changes: &[NumberedChange<'_>],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2",
+    let sql = crate::with_rows_sql!(tx, "$2",
         [id uuid, verdict text, scope text, severity text, cause text, summary text, regions text,
          resolved_at bigint, started_at bigint, flaps boolean, recovered_at bigint, details text],
         "UPDATE incidents SET verdict = l.verdict, scope = l.scope, severity = l.severity,
@@ -265,7 +265,7 @@ async fn insert_events(
     changes: &[NumberedChange<'_>],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$3",
+    let sql = crate::with_rows_sql!(tx, "$3",
         [incident_id uuid, number bigint, kind text, verdict text, scope text, summary text,
          evidence text],
         "INSERT INTO incident_events (organisation_id, incident_id, number, at, kind, verdict,

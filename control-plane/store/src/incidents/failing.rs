@@ -44,7 +44,7 @@ pub async fn list_open_outages(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<Vec<Incident>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND verdict = 'down'
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND verdict = 'down'
         AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
     let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     tx.fetch_as(sql, params![organisation_id, subjects], incident_from_row).await
@@ -56,7 +56,7 @@ pub async fn list_open_for_monitors(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<Vec<Incident>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
     let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     tx.fetch_as(sql, params![organisation_id, subjects], incident_from_row).await

@@ -71,11 +71,11 @@ pub struct Filter {
 
 /// Builds the SQL for [`list_page`] with an extra condition that can use an index. Without that
 /// condition, listing open incidents would scan the whole table.
-macro_rules! page {
-    ($narrowed:literal) => {
+macro_rules! list_page_sql {
+    ($indexed_condition:literal) => {
         concat!(
             "SELECT * FROM incidents WHERE organisation_id = $1 AND id < $2 AND ",
-            $narrowed,
+            $indexed_condition,
             " AND ($3 = 0 OR ($3 = 1 AND resolved_at IS NULL)
                     OR ($3 = 2 AND resolved_at IS NOT NULL))
                 AND ($4 = '' OR (subject_kind = $4 AND subject_id = $5))
@@ -102,10 +102,10 @@ pub async fn list_page(
 ) -> Result<Vec<Incident>, StoreError> {
     let state_is_resolved = filter.state.map(|state| state == IncidentState::Resolved);
     let sql = match filter.resolved.or(state_is_resolved) {
-        Some(false) => page!("resolved_at IS NULL"),
-        _ if filter.group.is_some() => page!("group_id = $11"),
-        _ if filter.subject.is_some() => page!("subject_kind = $4 AND subject_id = $5"),
-        _ => page!("TRUE"),
+        Some(false) => list_page_sql!("resolved_at IS NULL"),
+        _ if filter.group.is_some() => list_page_sql!("group_id = $11"),
+        _ if filter.subject.is_some() => list_page_sql!("subject_kind = $4 AND subject_id = $5"),
+        _ => list_page_sql!("TRUE"),
     };
 
     let resolved_filter: i64 = match filter.resolved {
@@ -140,7 +140,7 @@ pub async fn list_earliest_in_groups(
     group_ids: Vec<GroupId>,
     limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
-    let sql = crate::among!(tx, "SELECT i.* FROM (SELECT id, ROW_NUMBER() OVER (
+    let sql = crate::in_list_sql!(tx, "SELECT i.* FROM (SELECT id, ROW_NUMBER() OVER (
                 PARTITION BY group_id ORDER BY started_at, id) AS place
             FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", ") AS m CROSS JOIN incidents i
         WHERE m.place <= $3 AND i.organisation_id = $1 AND i.id = m.id ORDER BY i.group_id, m.place");
@@ -153,7 +153,7 @@ pub async fn list_in_groups(
     organisation_id: OrganisationId,
     group_ids: Vec<GroupId>,
 ) -> Result<Vec<Incident>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, group_ids], incident_from_row).await
 }
 
@@ -232,7 +232,8 @@ pub(super) async fn insert_user_event(
     organisation_id: OrganisationId,
     id: IncidentId,
     user_id: UserId,
-    (kind, summary): (&str, &str),
+    kind: &str,
+    summary: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
@@ -249,7 +250,7 @@ pub async fn get_many(
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<Vec<Incident>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, ids], incident_from_row).await
 }
@@ -260,7 +261,7 @@ pub async fn load_last_outages(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, LastOutage>, StoreError> {
-    let sql = crate::among!(tx, "SELECT subject_id, MAX(resolved_at) AS over_at,
+    let sql = crate::in_list_sql!(tx, "SELECT subject_id, MAX(resolved_at) AS over_at,
             COUNT(*) - COUNT(resolved_at) AS open,
             COUNT(CASE WHEN resolved_at IS NULL AND verdict = 'down' THEN 1 END) AS down
         FROM incidents WHERE organisation_id = $1 AND subject_kind = 'monitor'
@@ -291,7 +292,7 @@ pub async fn affected_monitor_ids(
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT subject_id FROM incidents WHERE organisation_id = $1
+    let sql = crate::in_list_sql!(tx, "SELECT subject_id FROM incidents WHERE organisation_id = $1
             AND subject_kind || '' = 'monitor' AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());

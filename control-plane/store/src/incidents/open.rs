@@ -43,10 +43,10 @@ pub async fn load_open_by_category(
     subject_ids: Vec<String>,
     certificates_only: bool,
 ) -> Result<BTreeMap<String, (Incident, OpenIncident)>, StoreError> {
-    let select = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+    let select = crate::in_list_sql!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = $2 AND resolved_at IS NULL AND subject_id ", texts "$3",
         " ORDER BY subject_id, id");
-    let select_for_update = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+    let select_for_update = crate::in_list_sql!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = $2 AND resolved_at IS NULL AND subject_id ", texts "$3",
         " ORDER BY subject_id, id FOR UPDATE");
     let sql = if certificates_only { select } else { tx.for_update(select, select_for_update) };
@@ -101,7 +101,7 @@ async fn add_timeline_state(
     organisation_id: OrganisationId,
     incidents: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, scope, verdict, MAX(at) AS at
+    let sql = crate::in_list_sql!(tx, "SELECT incident_id, scope, verdict, MAX(at) AS at
         FROM incident_events WHERE organisation_id = $1 AND incident_id ", uuids "$2",
         " GROUP BY incident_id, scope, verdict");
 
@@ -124,7 +124,7 @@ async fn add_pending_announcements(
     organisation_id: OrganisationId,
     incidents: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, hold_reason FROM page_intents
+    let sql = crate::in_list_sql!(tx, "SELECT incident_id, hold_reason FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND kind = 'opened' AND NOT quiet
             AND incident_id ", uuids "$2", "");
     let ids: Vec<IncidentId> = incidents

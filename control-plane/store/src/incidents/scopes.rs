@@ -28,7 +28,7 @@ pub async fn newly_reached_scopes(
         return Ok(Vec::new());
     }
 
-    let sql = crate::among!(tx, "SELECT DISTINCT incident_id, scope FROM incident_events
+    let sql = crate::in_list_sql!(tx, "SELECT DISTINCT incident_id, scope FROM incident_events
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
     let ids: Vec<IncidentId> = new_scopes.keys().copied().collect();
     let mut widest_scopes: BTreeMap<IncidentId, Scope> = BTreeMap::new();

@@ -44,7 +44,7 @@ pub async fn request_update(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<()
     if series_ids.is_empty() {
         return Ok(());
     }
-    let sql = crate::listed!(tx, "$1", [series bigint],
+    let sql = crate::with_rows_sql!(tx, "$1", [series bigint],
         "INSERT INTO unusual_series (series) SELECT series FROM listed WHERE TRUE
         ON CONFLICT DO NOTHING");
     tx.execute(sql, params![series_ids_to_json(series_ids)]).await.map(drop)
@@ -75,7 +75,7 @@ pub async fn take_due(
 
 /// Loads the baseline and monitor settings for each of the given series.
 pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSeries>, StoreError> {
-    let sql = crate::listed!(tx, "$1", [series bigint],
+    let sql = crate::with_rows_sql!(tx, "$1", [series bigint],
         "SELECT b.*, s.organisation_id, s.monitor_id, s.region_id, d.body, m.open_spec,
             m.target_revision AS present_target, r.name AS region
         FROM listed l CROSS JOIN bands b JOIN series s ON s.id = b.series
@@ -122,14 +122,14 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
 
 /// Stores `(series ID, baseline, next update time)` entries, skipping series that no longer exist.
 pub async fn save(tx: &mut Tx, updates: &[(i64, &Baseline, Timestamp)]) -> Result<(), StoreError> {
-    let update_baselines = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
+    let update_baselines = crate::with_rows_sql!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
             target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
         "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
             target_revision = l.target_revision, limit_us = l.limit_us,
             certificate_expires_s = l.expires_s, certificate_since = l.since
         FROM listed l WHERE bands.series = l.series",
         hint "bands.series IN (SELECT series FROM listed)");
-    let upsert_detectors = crate::listed!(tx, "$1", [series bigint, body bytea],
+    let upsert_detectors = crate::with_rows_sql!(tx, "$1", [series bigint, body bytea],
         "INSERT INTO detectors (series, body) SELECT l.series, l.body FROM listed l CROSS JOIN bands b
         WHERE b.series = l.series ON CONFLICT (series) DO UPDATE SET body = excluded.body");
 
@@ -162,7 +162,7 @@ pub async fn load_for_monitors(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<i64, Band>, StoreError> {
-    let sql = crate::among!(tx, "SELECT s.id, d.body
+    let sql = crate::in_list_sql!(tx, "SELECT s.id, d.body
         FROM monitors m JOIN series s ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
             JOIN bands b ON b.series = s.id AND b.target_revision = m.target_revision
             JOIN detectors d ON d.series = s.id

@@ -137,7 +137,7 @@ async fn load_baseline_summaries(
     organisation_id: OrganisationId,
     ids: &[MonitorId],
 ) -> Result<BTreeMap<(MonitorId, RegionId), BaselineSummary>, StoreError> {
-    let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, b.*
+    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, s.region_id, b.*
         FROM monitors m JOIN series s ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
             JOIN bands b ON b.series = s.id AND b.target_revision = m.target_revision
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", "");

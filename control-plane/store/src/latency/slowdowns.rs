@@ -39,7 +39,7 @@ pub async fn list_overlapping(
     range: &Range<Timestamp>,
     limit: i64,
 ) -> Result<BTreeMap<(MonitorId, RegionId), Vec<Slowdown>>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM (SELECT *, ROW_NUMBER() OVER (
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM (SELECT *, ROW_NUMBER() OVER (
                 PARTITION BY monitor_id, region_id ORDER BY started_at DESC) AS place
             FROM slowdowns WHERE organisation_id = $1 AND (ended_at IS NULL OR ended_at > $3)
                 AND started_at < $4 AND monitor_id ", uuids "$2", ") AS found

@@ -30,7 +30,7 @@ pub(super) const NOW: &str =
 
 /// SQL that resets an empty `search_path` for the current transaction. `pg_dump` and `pg_restore`
 /// can leave it empty in a pooler's sessions.
-macro_rules! find_tables {
+macro_rules! reset_search_path_sql {
     () => {
         r#"SELECT set_config('search_path', NULL, TRUE) WHERE current_setting('search_path') IN ('', '""')"#
     };
@@ -38,7 +38,7 @@ macro_rules! find_tables {
 
 /// SQL that resets an empty `search_path`. Run it first in any transaction on a connection that the
 /// store does not manage.
-pub const RESET_SEARCH_PATH: &str = find_tables!();
+pub const RESET_SEARCH_PATH: &str = reset_search_path_sql!();
 
 /// Builds a `BEGIN` statement with timeouts that guard against slow or disconnected clients.
 ///
@@ -47,7 +47,7 @@ pub const RESET_SEARCH_PATH: &str = find_tables!();
 ///
 /// JIT is disabled because compiling a large query takes longer than running it. `random_page_cost`
 /// is lowered because the default assumes spinning disks and leads to scans of all monitors.
-macro_rules! begin {
+macro_rules! begin_sql {
     ($mode:literal) => {
         concat!(
             "BEGIN",
@@ -56,7 +56,7 @@ macro_rules! begin {
             " SET LOCAL idle_in_transaction_session_timeout = '30s'; SET LOCAL tcp_user_timeout = '30s';",
             " SET LOCAL tcp_keepalives_idle = 10; SET LOCAL tcp_keepalives_interval = 5;",
             " SET LOCAL tcp_keepalives_count = 3; SET LOCAL jit = off; SET LOCAL random_page_cost = 1.1; ",
-            find_tables!()
+            reset_search_path_sql!()
         )
     };
 }
@@ -92,11 +92,11 @@ impl Database {
     }
 
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
-        self.begin_with(begin!("")).await
+        self.begin_with(begin_sql!("")).await
     }
 
     pub(super) async fn begin_read_only(&self) -> Result<Tx, StoreError> {
-        self.begin_with(begin!(" ISOLATION LEVEL REPEATABLE READ READ ONLY")).await
+        self.begin_with(begin_sql!(" ISOLATION LEVEL REPEATABLE READ READ ONLY")).await
     }
 
     async fn begin_with(&self, statement: &'static str) -> Result<Tx, StoreError> {

@@ -39,9 +39,9 @@ pub async fn finish_claims(
     is_upgrade: bool,
     remaining_work: &[(MonitorId, Option<(RecomputeRequest, Timestamp)>)],
 ) -> Result<(), StoreError> {
-    let delete = crate::among!(tx, "DELETE FROM outdated_records
+    let delete = crate::in_list_sql!(tx, "DELETE FROM outdated_records
         WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id ", uuids "$3", "");
-    let update = crate::listed!(tx, "$3", [id uuid, cause text, from_at bigint, marked_at bigint, due_at bigint],
+    let update = crate::with_rows_sql!(tx, "$3", [id uuid, cause text, from_at bigint, marked_at bigint, due_at bigint],
         "UPDATE outdated_records SET cause = l.cause, from_at = l.from_at, marked_at = l.marked_at,
             due_at = l.due_at, is_claimed = FALSE
         FROM listed l WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id = l.id",

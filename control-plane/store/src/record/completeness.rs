@@ -19,7 +19,7 @@ pub async fn load_completeness(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<BTreeMap<MonitorId, HistoryCoverage>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM (SELECT m.monitor_id,
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM (SELECT m.monitor_id,
             (SELECT MAX(CASE WHEN g.complete_through > a.assigned_at
                     THEN g.complete_through ELSE a.assigned_at END)
                 FROM assignments a CROSS JOIN agents g

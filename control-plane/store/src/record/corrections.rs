@@ -28,7 +28,7 @@ pub async fn write_history(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$3",
+    let sql = crate::with_rows_sql!(tx, "$3",
         [id uuid, from_at bigint, until_at bigint, before_verdict text, after_verdict text],
         "INSERT INTO corrections (organisation_id, monitor_id, corrected_at, from_at, until_at,
             before_verdict, after_verdict)

@@ -21,7 +21,7 @@ pub async fn load_incidents(
     organisation_id: OrganisationId,
     spans: &[MonitorSpan],
 ) -> Result<BTreeMap<MonitorId, Vec<ExistingIncident>>, StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, subject_id text, from_at bigint, until_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, subject_id text, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT l.monitor_id, i.id, i.started_at, i.flaps, i.cause,
             ROW_NUMBER() OVER (PARTITION BY l.monitor_id ORDER BY i.id) AS place,
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,

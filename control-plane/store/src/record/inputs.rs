@@ -27,7 +27,7 @@ pub async fn load_watermarks(
     spans: &[MonitorSpan],
     offline_cutoff: Timestamp,
 ) -> Result<Vec<Timestamp>, StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, from_at bigint],
         "SELECT a.monitor_id, COALESCE(g.complete_through, a.assigned_at) AS through
         FROM listed l CROSS JOIN assignments a CROSS JOIN agents g
         WHERE a.organisation_id = $1 AND a.monitor_id = l.monitor_id AND g.id = a.agent_id
@@ -131,7 +131,7 @@ async fn load_aggregated_successes(
     organisation_id: OrganisationId,
     spans: &[MonitorSpan],
 ) -> Result<BTreeMap<MonitorId, Vec<CountedSuccesses>>, StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "SELECT s.monitor_id, s.region_id, s.revision, s.first_slot, s.last_slot
         FROM listed l CROSS JOIN missed_slots s
         WHERE s.organisation_id = $1 AND s.monitor_id = l.monitor_id AND s.reason = $3

@@ -64,7 +64,7 @@ pub async fn mark_outdated(
         return Ok(());
     }
 
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, cause text, from_at bigint, due_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, cause text, from_at bigint, due_at bigint],
         "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade, cause, from_at,
             until_at, marked_at, due_at, is_claimed)
         SELECT $1, l.monitor_id, FALSE, l.cause, l.from_at, $3, $3, l.due_at, FALSE FROM listed l
@@ -108,7 +108,7 @@ pub async fn mark_all_outdated(
     tx.execute(SQL, params![from, now, now + DEBOUNCE]).await.map(drop)
 }
 
-macro_rules! due {
+macro_rules! due_records_sql {
     ($lock:literal) => {
         concat!(
             "SELECT * FROM outdated_records WHERE is_upgrade = $1 AND (due_at <= $2 OR due_at > $3)
@@ -131,7 +131,7 @@ pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bo
         BACKLOG_DEBOUNCE,
         HISTORY_BACKLOG_THRESHOLD
     ];
-    Ok(tx.fetch_optional(due!(""), values).await?.is_some())
+    Ok(tx.fetch_optional(due_records_sql!(""), values).await?.is_some())
 }
 
 /// Claims up to `limit` history recalculations that are due. Those that may be delaying a
@@ -142,11 +142,11 @@ pub async fn claim(
     limit: i64,
     now: Timestamp,
 ) -> Result<Vec<ClaimedRecalculation>, StoreError> {
-    let claim_sql = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
+    let claim_sql = crate::with_rows_sql!(tx, "$1", [organisation_id uuid, monitor_id uuid],
         "UPDATE outdated_records SET is_claimed = TRUE WHERE is_upgrade = $2 AND NOT is_claimed
             AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM listed)");
 
-    let sql = tx.for_update(due!(""), due!(" FOR UPDATE SKIP LOCKED"));
+    let sql = tx.for_update(due_records_sql!(""), due_records_sql!(" FOR UPDATE SKIP LOCKED"));
     let values = params![
         is_upgrade,
         now,

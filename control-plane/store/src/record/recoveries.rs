@@ -38,11 +38,11 @@ pub async fn defer_recoveries(
         return Ok(());
     }
 
-    let select_late = crate::among!(tx, "SELECT monitor_id FROM outdated_records
+    let select_late = crate::in_list_sql!(tx, "SELECT monitor_id FROM outdated_records
         WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
     // Add the delay to the existing due time, so that an opening notification still has its
     // grouping delay once released.
-    let defer_notifications = crate::among!(tx, "UPDATE page_intents SET hold_reason = $4,
+    let defer_notifications = crate::in_list_sql!(tx, "UPDATE page_intents SET hold_reason = $4,
             due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
 
@@ -73,7 +73,7 @@ async fn prioritise_recalculation(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "UPDATE outdated_records SET due_at = 0
+    let sql = crate::in_list_sql!(tx, "UPDATE outdated_records SET due_at = 0
         WHERE organisation_id = $1 AND NOT is_upgrade AND monitor_id ", uuids "$2", "");
     tx.execute(sql, params![organisation_id, monitor_ids]).await.map(drop)
 }
@@ -89,7 +89,7 @@ pub async fn expedite_recoveries(
     if monitor_ids.is_empty() {
         return Ok(());
     }
-    let sql = crate::among!(tx, "UPDATE page_intents SET due_at = $2
+    let sql = crate::in_list_sql!(tx, "UPDATE page_intents SET due_at = $2
         WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3 AND due_at > $2
             AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
                 AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
@@ -123,7 +123,7 @@ pub async fn load_deferred_recoveries(
     claims: &[ClaimedRecalculation],
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, DeferredRecovery>, StoreError> {
-    let sql = crate::listed!(tx, "$3", [monitor_id uuid, subject_id text],
+    let sql = crate::with_rows_sql!(tx, "$3", [monitor_id uuid, subject_id text],
         "SELECT l.monitor_id, MIN(+p.due_at) AS due_at,
             MAX(COALESCE(i.recovered_at, i.resolved_at, 0)) AS ended_at
         FROM listed l CROSS JOIN incidents i CROSS JOIN page_intents p
@@ -156,7 +156,7 @@ pub async fn release_recoveries(
     if calculated_until.is_empty() {
         return Ok(0);
     }
-    let sql = crate::listed!(tx, "$4", [subject_id text, until_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$4", [subject_id text, until_at bigint],
         "UPDATE page_intents SET due_at = due_at - $2, hold_reason = NULL
         WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3
             AND incident_id IN (SELECT i.id FROM listed l CROSS JOIN incidents i

@@ -43,7 +43,7 @@ pub async fn load_current(
 ) -> Result<BTreeMap<(MonitorId, RegionId), CurrentResult>, StoreError> {
     // Select the result with the latest due time. Among confirmation checks, the last to start
     // wins.
-    let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, g.name AS region,
+    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, s.region_id, g.name AS region,
             a.agent_id AS assigned_agent, c.reason,
             c.due_us + c.late_us AS started_us, c.due_us + c.late_us + c.total_us AS ended_us,
             c.outcome, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,

@@ -51,7 +51,10 @@ pub async fn insert_all(
     let agents = agent_numbers(tx, agent_ids).await?;
     let mut series_by_region = BTreeMap::new();
     for (key, monitor_ids) in monitors_by_region {
-        series_by_region.insert(key, series::get_or_insert_many(tx, key, monitor_ids).await?);
+        let (organisation_id, region_id) = key;
+        let series =
+            series::get_or_insert_many(tx, organisation_id, region_id, monitor_ids).await?;
+        series_by_region.insert(key, series);
     }
 
     let mut checks = Vec::new();
@@ -100,7 +103,7 @@ pub async fn insert_all(
 
 /// Maps agent IDs to the numeric IDs used in the `checks` table, preserving their order.
 async fn agent_numbers(tx: &mut Tx, ids: Vec<String>) -> Result<Vec<i64>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, number FROM agents WHERE id ", texts "$1", "");
+    let sql = crate::in_list_sql!(tx, "SELECT id, number FROM agents WHERE id ", texts "$1", "");
     let mut numbers: HashMap<String, i64> = HashMap::new();
     for row in tx.fetch_all(sql, params![ids.clone()]).await? {
         numbers.insert(row.get("id")?, row.get("number")?);
@@ -126,7 +129,7 @@ pub async fn insert_missed(
     }
 
     // `WHERE TRUE` stops SQLite from parsing `ON CONFLICT` as a join constraint.
-    let sql = crate::listed!(tx, "$1", [monitor_id uuid, revision bigint, first_slot bigint,
+    let sql = crate::with_rows_sql!(tx, "$1", [monitor_id uuid, revision bigint, first_slot bigint,
             last_slot bigint, reason bigint],
         "INSERT INTO missed_slots (monitor_id, revision, first_slot, last_slot, reason,
             organisation_id, region_id, agent_id, received_at)

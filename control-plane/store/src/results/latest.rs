@@ -19,7 +19,7 @@ pub async fn load_latest_slots(
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<(MonitorId, i64), LatestCheck>, StoreError> {
     // `COALESCE` falls back to confirmation checks if there is no scheduled check yet.
-    let sql = crate::among!(tx, "SELECT s.monitor_id, c.revision, c.slot, c.burst_index,
+    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, c.revision, c.slot, c.burst_index,
             c.due_us + c.late_us AS started_us
         FROM series s JOIN assignments a
             ON a.organisation_id = s.organisation_id AND a.monitor_id = s.monitor_id

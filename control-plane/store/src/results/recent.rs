@@ -5,7 +5,7 @@ use super::spans::{SeriesRange, ranges_to_json};
 use super::{Direction, OutcomeSet};
 use crate::params;
 use crate::series::Series;
-use crate::{Dialect, StoreError, Tx, fetch_json_rows, gathered};
+use crate::{Dialect, StoreError, Tx, fetch_json_rows, json_agg_sql};
 use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
@@ -58,22 +58,22 @@ struct CheckRow {
 }
 
 macro_rules! select {
-    ($tx:expr, $direction:ident, $and:literal) => {
+    ($tx:expr, $direction:ident, $extra_condition:literal) => {
         match $direction {
-            Direction::OldestFirst => select!($tx, $and, "due_us, revision, burst_index"),
+            Direction::OldestFirst => select!($tx, $extra_condition, "due_us, revision, burst_index"),
             Direction::NewestFirst => {
-                select!($tx, $and, "due_us DESC, revision DESC, burst_index DESC")
+                select!($tx, $extra_condition, "due_us DESC, revision DESC, burst_index DESC")
             }
         }
     };
-    ($tx:expr, $and:literal, $order:literal) => {
+    ($tx:expr, $extra_condition:literal, $order:literal) => {
         select!($tx, concat!(
             "SELECT * FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 ",
-            $and, " ORDER BY ", $order, " LIMIT $4"
+            $extra_condition, " ORDER BY ", $order, " LIMIT $4"
         ))
     };
     ($tx:expr, $rows:expr) => {
-        gathered!(
+        json_agg_sql!(
             $tx,
             "c.series, c.due_us, c.late_us, c.total_us, c.revision, c.burst_index, c.slot, c.outcome,
             c.arrival_ms, c.behind_ms, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,

@@ -28,7 +28,7 @@ pub async fn load_ranges(
         return Ok(Vec::new());
     }
 
-    let sql = crate::listed!(tx, "$1", [series bigint, organisation_id uuid, monitor_id uuid,
+    let sql = crate::with_rows_sql!(tx, "$1", [series bigint, organisation_id uuid, monitor_id uuid,
             from_us bigint, until_us bigint, first_day bigint, last_day bigint],
         "SELECT l.series,
             EXISTS (SELECT 1 FROM segments d

@@ -3,7 +3,7 @@
 
 use super::NewResult;
 use crate::params;
-use crate::{Dialect, StoreError, Tx, encode_json_rows, fetch_json_rows, gathered};
+use crate::{Dialect, StoreError, Tx, encode_json_rows, fetch_json_rows, json_agg_sql};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ type TimingRow = (
 
 macro_rules! select {
     ($tx:expr, $from:literal) => {
-        gathered!(
+        json_agg_sql!(
             $tx,
             "due_us, revision, outcome, total_us, resolve_us, connect_us, tls_us, processing_us,
             transfer_us, certificate_expires_s, k.series",

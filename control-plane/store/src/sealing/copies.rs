@@ -18,14 +18,14 @@ struct Column {
 
 /// Builds the SQL for the values in a column that match any of the `LIKE` patterns. `$id` need not
 /// be unique.
-macro_rules! texts {
-    ($table:literal, $id:literal, $column:literal, $like:literal $(, $or:literal)*) => {
+macro_rules! text_column {
+    ($table:literal, $id:literal, $column:literal, $pattern:literal $(, $extra_pattern:literal)*) => {
         Column {
             read: concat!(
                 "SELECT organisation_id, ", $id, " AS id, ", $column, " AS text FROM ", $table,
                 " WHERE (organisation_id, ", $id, ") IN (SELECT organisation_id, ", $id,
                 " FROM ", $table, " WHERE (organisation_id, ", $id, ") > ($1, $2) AND (",
-                $column, " LIKE '", $like, "'", $(" OR ", $column, " LIKE '", $or, "'",)*
+                $column, " LIKE '", $pattern, "'", $(" OR ", $column, " LIKE '", $extra_pattern, "'",)*
                 ") ORDER BY 1, 2 LIMIT $3) AND ", $column, " IS NOT NULL ORDER BY 1, 2"
             ),
             write: concat!(
@@ -37,9 +37,9 @@ macro_rules! texts {
 }
 
 /// Builds the SQL for a column that may quote a result's message.
-macro_rules! quoting {
+macro_rules! message_column {
     ($table:literal, $id:literal, $column:literal) => {
-        texts!($table, $id, $column, "%is false: %", "%refuses the login: %", "%answered: %")
+        text_column!($table, $id, $column, "%is false: %", "%refuses the login: %", "%answered: %")
     };
 }
 
@@ -50,7 +50,7 @@ pub(super) async fn redact_notice_targets(tx: &mut Tx) -> Result<u64, StoreError
             *target = redact_target(target);
         }
     };
-    redact_column(tx, texts!("deliveries", "id", "notice", "%://%=%"), |text| {
+    redact_column(tx, text_column!("deliveries", "id", "notice", "%://%=%"), |text| {
         transform_json(text, redact)
     })
     .await
@@ -67,7 +67,7 @@ pub(super) async fn redact_audit_log(tx: &mut Tx) -> Result<u64, StoreError> {
             }
         }
     };
-    let column = texts!("audit_log", "id", "changes", "%flow.steps%{{%");
+    let column = text_column!("audit_log", "id", "changes", "%flow.steps%{{%");
     redact_column(tx, column, |text| transform_json(text, redact)).await
 }
 
@@ -76,12 +76,12 @@ pub(super) async fn redact_quoted_messages(
     tx: &mut Tx,
     redact: RedactFn,
 ) -> Result<u64, StoreError> {
-    let states = quoting!("region_states", "monitor_id", "message");
+    let states = message_column!("region_states", "monitor_id", "message");
     let mut changed_rows = redact_column(tx, states, redact).await?;
     for column in [
-        quoting!("incidents", "id", "regions"),
-        quoting!("incident_events", "incident_id", "evidence"),
-        quoting!("deliveries", "id", "notice"),
+        message_column!("incidents", "id", "regions"),
+        message_column!("incident_events", "incident_id", "evidence"),
+        message_column!("deliveries", "id", "notice"),
     ] {
         changed_rows += redact_column(tx, column, |text| {
             transform_json(text, |json| redact_json_strings(json, redact))

@@ -72,7 +72,7 @@ pub async fn migrate_plaintext_secrets(store: &Store, keys: &Keys) -> Result<u64
 ///
 /// Committing a `TRUNCATE` deletes the old file, including all dead rows. `ANALYZE` is needed
 /// because planner statistics also contain samples of the old values.
-macro_rules! rewritten {
+macro_rules! rewrite_tables_sql {
     ($($table:literal),+) => {
         &[$(
             concat!("LOCK TABLE ", $table),
@@ -93,7 +93,7 @@ async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
     rewrite_if_changed(
         tx,
         changed_rows,
-        rewritten!("channels", "deliveries", "assignment_set_parts"),
+        rewrite_tables_sql!("channels", "deliveries", "assignment_set_parts"),
     )
     .await
 }
@@ -109,20 +109,26 @@ async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, Stor
     let results = results::redact_results(tx).await?;
     let changed_copies = copies::redact_quoted_messages(tx, redact_cut_message).await?;
 
-    let rewrite_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
-    Ok(rewrite_if_changed(tx, changed_specs, rewritten!("monitors", "monitor_revisions")).await?
-        + rewrite_if_changed(tx, audit_entries, rewritten!("audit_log")).await?
-        + rewrite_if_changed(tx, changed_ping_keys, rewritten!("heartbeats", "heartbeat_reports"))
-            .await?
-        + rewrite_if_changed(tx, subscribers, rewritten!("status_subscribers")).await?
-        + rewrite_if_changed(tx, results, rewritten!("checks", "segments")).await?
+    let rewrite_copies =
+        rewrite_tables_sql!("region_states", "incidents", "incident_events", "deliveries");
+    Ok(rewrite_if_changed(tx, changed_specs, rewrite_tables_sql!("monitors", "monitor_revisions"))
+        .await?
+        + rewrite_if_changed(tx, audit_entries, rewrite_tables_sql!("audit_log")).await?
+        + rewrite_if_changed(
+            tx,
+            changed_ping_keys,
+            rewrite_tables_sql!("heartbeats", "heartbeat_reports"),
+        )
+        .await?
+        + rewrite_if_changed(tx, subscribers, rewrite_tables_sql!("status_subscribers")).await?
+        + rewrite_if_changed(tx, results, rewrite_tables_sql!("checks", "segments")).await?
         + rewrite_if_changed(tx, changed_copies, rewrite_copies).await?)
 }
 
 /// Rewrites the audit log to discard the old row versions left after a PostgreSQL migration
 /// scrubbed it.
 async fn rewrite_audit_log(tx: &mut Tx) -> Result<(), StoreError> {
-    for sql in rewritten!("audit_log") {
+    for sql in rewrite_tables_sql!("audit_log") {
         tx.execute(sql, params![]).await?;
     }
     Ok(())

@@ -48,7 +48,7 @@ pub async fn delayed_until(
         delayed_until_by_monitor.extend(monitor_ids.iter().map(|id| (*id, reliable_since)));
     }
 
-    let sql = crate::among!(tx, "SELECT a.monitor_id, MAX(b.received_at) AS at FROM assignments a
+    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, MAX(b.received_at) AS at FROM assignments a
         JOIN agents g ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
         JOIN agent_lanes l
             ON l.organisation_id = a.organisation_id AND l.agent_id = a.agent_id AND l.lane = $2

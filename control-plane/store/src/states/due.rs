@@ -22,7 +22,7 @@ pub async fn find_monitors_affected_by_success(
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
 ) -> Result<Vec<MonitorId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.monitor_id FROM monitor_states m
+    let sql = crate::in_list_sql!(tx, "SELECT m.monitor_id FROM monitor_states m
         WHERE m.organisation_id = $1
             AND ((m.verdict <> 'up' AND (m.verdict <> 'unknown' OR NOT EXISTS (SELECT 1 FROM agents g
                     WHERE g.organisation_id = $1 AND g.region_id = $2 AND g.complete_through < $4

@@ -40,14 +40,14 @@ pub struct LaggingMonitors {
     lagging_since: BTreeMap<MonitorId, Timestamp>,
 }
 
-macro_rules! behind {
-    ($among:literal) => {
+macro_rules! lagging_monitors_sql {
+    ($id_filter:literal) => {
         concat!(
             "SELECT * FROM (SELECT a.monitor_id, MAX(COALESCE(g.complete_through, a.assigned_at)
                 + CASE WHEN 3 * a.interval_ms > $3 THEN 3 * a.interval_ms ELSE $3 END) AS since
             FROM assignments a CROSS JOIN agents g
             WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND g.organisation_id = $1 AND g.id = a.agent_id",
-            $among,
+            $id_filter,
             " GROUP BY a.monitor_id) AS newest WHERE since < $2"
         )
     };
@@ -70,9 +70,11 @@ impl LaggingMonitors {
         let mut values = params![organisation_id, now, LAG_THRESHOLD];
         values.extend(monitor_ids.map(|ids| ids.to_vec().into()));
         let sql = match (monitor_ids, tx.dialect()) {
-            (None, _) => behind!(""),
-            (_, crate::Dialect::Postgres) => behind!(" AND a.monitor_id = ANY($4)"),
-            _ => behind!(" AND a.monitor_id IN (SELECT unhex(value) FROM json_each($4))"),
+            (None, _) => lagging_monitors_sql!(""),
+            (_, crate::Dialect::Postgres) => lagging_monitors_sql!(" AND a.monitor_id = ANY($4)"),
+            _ => lagging_monitors_sql!(
+                " AND a.monitor_id IN (SELECT unhex(value) FROM json_each($4))"
+            ),
         };
         let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("since")?));
         Ok(Self { lagging_since: tx.fetch_as(sql, values, parse_row).await?.into_iter().collect() })

@@ -24,7 +24,7 @@ pub async fn set_verdicts(
 ) -> Result<(), StoreError> {
     // History may already extend past the new verdict's start time. In that case, write at the
     // latest entry and let recalculation correct the time.
-    let append_history = crate::listed!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
+    let append_history = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v
                 WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
@@ -32,7 +32,7 @@ pub async fn set_verdicts(
         FROM listed l CROSS JOIN monitor_states m
         WHERE m.organisation_id = $1 AND m.monitor_id = l.monitor_id AND m.verdict <> l.verdict
         ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
-    let update_states = crate::listed!(tx, "$2",
+    let update_states = crate::with_rows_sql!(tx, "$2",
         [monitor_id uuid, generation bigint, verdict text, scope text, since bigint, turns text,
          hold_until bigint, recovered_at bigint, recheck text],
         "UPDATE monitor_states SET generation = l.generation, verdict = l.verdict,
@@ -73,7 +73,7 @@ pub async fn mark_unmonitored(
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
+    let sql = crate::in_list_sql!(tx, "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, monitor_id, $3, 'unwatched' FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "
         ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");

@@ -18,7 +18,7 @@ pub async fn update_region_states(
     organisation_id: OrganisationId,
     updates: Vec<(RegionStateKey, StateRow, StateRow)>,
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, count bigint, slot bigint, newest bigint, observed bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor uuid, region uuid, count bigint, slot bigint, newest bigint, observed bigint],
         "UPDATE region_states SET failures = l.count, newest_slot = l.slot, newest_at = l.newest, observed_at = l.observed
         FROM listed l WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region",
         hint "monitor_id IN (SELECT monitor FROM listed)");
@@ -69,7 +69,7 @@ pub async fn load_states_in_region(
     region_id: RegionId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, StateRow>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM region_states
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3", "");
     let parse_row = |row: &Row| Ok((row.get("monitor_id")?, region_state_from_row(row)?));
     let rows =
@@ -84,7 +84,7 @@ pub async fn find_failing_in_region(
     region_id: RegionId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeSet<(MonitorId, i64)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT monitor_id, revision FROM region_states
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id, revision FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND failures > 0 AND monitor_id ", uuids "$3", "");
     let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("revision")?));
     let rows =

@@ -142,7 +142,7 @@ async fn load_latest_results(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<LatestResults, StoreError> {
-    let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, c.revision,
+    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, s.region_id, c.revision,
             c.due_us + c.late_us AS started_us, c.details, c.resolve_us, c.connect_us, c.tls_us,
             c.processing_us, c.transfer_us
         FROM series s CROSS JOIN checks c

@@ -15,7 +15,7 @@ pub async fn load_recent_checks(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<BTreeMap<MonitorId, RecentChecks>, StoreError> {
-    let sql = crate::among!(tx, "SELECT monitor_id, recent_checks FROM monitor_states
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id, recent_checks FROM monitor_states
         WHERE organisation_id = $1 AND recent_checks IS NOT NULL AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
     rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("recent_checks")?))).collect()
@@ -52,7 +52,7 @@ pub async fn save_evaluation_hints(
     organisation_id: OrganisationId,
     hints: &[EvaluationHints],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [id uuid, recent text, watched bigint, until_at bigint],
+    let sql = crate::with_rows_sql!(tx, "$2", [id uuid, recent text, watched bigint, until_at bigint],
         "UPDATE monitor_states SET unchanged_until = l.until_at,
             recent_checks = CASE WHEN l.watched IS NULL THEN recent_checks ELSE l.recent END,
             is_watched = COALESCE(l.watched = 1, is_watched)
@@ -85,7 +85,7 @@ pub async fn request_evaluation(
 ) -> Result<(), StoreError> {
     // Include every monitor that is down, because a concurrent transaction may be about to set its
     // `unchanged_until`.
-    let sql = crate::among!(tx, "SELECT monitor_id FROM monitor_states WHERE organisation_id = $1
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id FROM monitor_states WHERE organisation_id = $1
         AND (verdict = 'down' OR unchanged_until > 0) AND monitor_id ", uuids "$2", "");
     let ids = tx
         .fetch_as(sql, params![organisation_id, monitor_ids], |row| row.get("monitor_id"))

@@ -3,7 +3,7 @@
 use super::load_region_states;
 use crate::params;
 use crate::{
-    StoreError, Tx, assignments, comparisons, fetch_json_rows, gathered, heartbeats, votes,
+    StoreError, Tx, assignments, comparisons, fetch_json_rows, heartbeats, json_agg_sql, votes,
 };
 use hyperverge_control_core::assignment::{Slots, voting_region_names};
 use hyperverge_control_core::correlation::{
@@ -193,7 +193,7 @@ async fn load_specs_with_edit_times(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<(Vec<(MonitorId, i64, MonitorSpec)>, BTreeMap<MonitorId, Timestamp>), StoreError> {
-    let sql = crate::among!(tx, "SELECT id, revision, open_spec, updated_at FROM monitors
+    let sql = crate::in_list_sql!(tx, "SELECT id, revision, open_spec, updated_at FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
 
@@ -220,10 +220,10 @@ async fn load_assignments(
     monitor_ids: &[MonitorId],
 ) -> Result<(BTreeMap<MonitorRegionKey, RegionAssignment>, BTreeSet<MonitorRegionKey>), StoreError>
 {
-    let sql = gathered!(tx, "a.revision, a.first_slot, a.anchor_ms, a.interval_ms, a.first_due_ms, a.predecessor_through,
+    let sql = json_agg_sql!(tx, "a.revision, a.first_slot, a.anchor_ms, a.interval_ms, a.first_due_ms, a.predecessor_through,
         a.able_at, g.complete_through, g.discredited_at", bytes [], uuids ["a.monitor_id", "a.region_id"],
         "FROM assignments a JOIN agents g ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
-        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", among "$2");
+        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", in_list "$2");
     let rows: Vec<AssignmentRow> =
         fetch_json_rows(tx, sql, params![organisation_id, monitor_ids.to_vec()]).await?;
 

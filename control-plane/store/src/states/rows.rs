@@ -14,7 +14,7 @@ pub async fn load_region_states(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<(MonitorId, RegionId, StateRow)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM region_states
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id, region_id");
     let parse_row = |row: &Row| {
         Ok((row.get("monitor_id")?, row.get("region_id")?, region_state_from_row(row)?))
@@ -40,7 +40,7 @@ pub async fn upsert_region_states(
     organisation_id: OrganisationId,
     states: &[(RegionStateKey, StateRow)],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2",
+    let sql = crate::with_rows_sql!(tx, "$2",
         [monitor_id uuid, region_id uuid, revision bigint, state text, since bigint,
          failures bigint, successes bigint, streak_began bigint, newest_slot bigint,
          newest_at bigint, broken_at bigint, burst_id uuid, burst_index bigint,
@@ -108,7 +108,7 @@ pub async fn delete_region_states(
     organisation_id: OrganisationId,
     keys: &[RegionStateKey],
 ) -> Result<u64, StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, region_id uuid],
+    let sql = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, region_id uuid],
         "DELETE FROM region_states WHERE organisation_id = $1
             AND (monitor_id, region_id) IN (SELECT l.monitor_id, l.region_id FROM listed l)");
 
@@ -131,7 +131,7 @@ pub async fn reset_region_states(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<u64, StoreError> {
-    let sql = crate::among!(tx, "DELETE FROM region_states
+    let sql = crate::in_list_sql!(tx, "DELETE FROM region_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     tx.execute(sql, params![organisation_id, monitor_ids]).await
 }

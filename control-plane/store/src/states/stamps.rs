@@ -2,7 +2,7 @@
 
 use super::LaggingMonitors;
 use crate::params;
-use crate::{StoreError, Tx, fetch_json_rows, gathered};
+use crate::{StoreError, Tx, fetch_json_rows, json_agg_sql};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -24,9 +24,9 @@ pub async fn load_fingerprints(
     organisation_id: OrganisationId,
 ) -> Result<BTreeMap<MonitorId, MonitorFingerprint>, StoreError> {
     // Use two queries instead of a join, so that the query plan doesn't depend on table statistics.
-    let select_revisions = gathered!(tx, "revision", bytes [], uuids ["id"],
+    let select_revisions = json_agg_sql!(tx, "revision", bytes [], uuids ["id"],
         "FROM monitors WHERE organisation_id = $1");
-    let select_verdicts = gathered!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
+    let select_verdicts = json_agg_sql!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
         "FROM monitor_states WHERE organisation_id = $1");
 
     let revision_rows: Vec<(i64, MonitorId)> =

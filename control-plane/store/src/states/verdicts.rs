@@ -16,10 +16,10 @@ macro_rules! select {
             Dialect::Postgres => select!("= ANY($2)" $lock),
         }
     };
-    ($among:literal $lock:literal) => {
+    ($id_filter:literal $lock:literal) => {
         concat!(
             "SELECT monitor_id, generation, verdict, scope, since, turns, hold_until, recovered_at, recheck
-            FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", $among, " ORDER BY monitor_id", $lock
+            FROM monitor_states WHERE organisation_id = $1 AND monitor_id ", $id_filter, " ORDER BY monitor_id", $lock
         )
     };
 }
@@ -55,9 +55,9 @@ pub async fn lock_with_outages(
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
 ) -> Result<Vec<(MonitorState, Option<OngoingOutage>)>, StoreError> {
-    let select = crate::among!(tx, "SELECT * FROM monitor_states
+    let select = crate::in_list_sql!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id");
-    let select_for_update = crate::among!(tx, "SELECT * FROM monitor_states
+    let select_for_update = crate::in_list_sql!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id FOR UPDATE");
     let sql = tx.for_update(select, select_for_update);
     let parse_row =
@@ -84,7 +84,7 @@ pub async fn find_up_monitors(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT monitor_id FROM monitor_states
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id FROM monitor_states
         WHERE organisation_id = $1 AND verdict = 'up' AND monitor_id ", uuids "$2",
         " ORDER BY monitor_id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;

@@ -33,24 +33,24 @@ pub struct Ranking {
 
 /// Builds a query over ranked monitors. It avoids joins so that the plan doesn't depend on table
 /// statistics.
-macro_rules! ranked {
+macro_rules! ranked_monitors_sql {
     ($tx:expr, $select:literal) => {
         match $tx.dialect() {
-            Dialect::Postgres => ranked!("= ANY($2)", "= ANY($3)", $select),
-            Dialect::Sqlite => ranked!(
+            Dialect::Postgres => ranked_monitors_sql!("= ANY($2)", "= ANY($3)", $select),
+            Dialect::Sqlite => ranked_monitors_sql!(
                 "IN (SELECT unhex(value) FROM json_each($2))",
                 "IN (SELECT unhex(value) FROM json_each($3))",
                 $select
             ),
         }
     };
-    ($paused:literal, $behind:literal, $select:literal) => {
+    ($paused:literal, $lagging:literal, $select:literal) => {
         concat!(
             "WITH ranked AS (SELECT monitor_id, since, CASE WHEN monitor_id ",
             $paused,
             " THEN 5 WHEN verdict = 'down' THEN 0 WHEN verdict = 'degraded' THEN 1
                 WHEN verdict <> 'up' OR monitor_id ",
-            $behind,
+            $lagging,
             " THEN 2 WHEN scope IS NOT NULL THEN 3 ELSE 4 END AS place
             FROM monitor_states WHERE organisation_id = $1) ",
             $select
@@ -70,7 +70,7 @@ impl Ranking {
 
     /// Returns the number of monitors with each rank, omitting ranks with no monitors.
     pub async fn counts(&self, tx: &mut Tx) -> Result<Vec<(Rank, i64)>, StoreError> {
-        let sql = ranked!(
+        let sql = ranked_monitors_sql!(
             tx,
             "SELECT CAST(place AS BIGINT) AS rank, COUNT(*) AS n FROM ranked GROUP BY place"
         );
@@ -89,7 +89,7 @@ impl Ranking {
         cursor: Option<Position>,
         limit: i64,
     ) -> Result<Vec<Position>, StoreError> {
-        let sql = ranked!(
+        let sql = ranked_monitors_sql!(
             tx,
             "SELECT * FROM (SELECT CAST(place AS BIGINT) AS rank, CASE WHEN place < 2 THEN -since ELSE 0 END AS age,
                 monitor_id FROM ranked) AS placed

@@ -43,7 +43,8 @@ impl Queue {
 pub async fn enqueue_update(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    (page_id, post_id): (StatusPageId, StatusPostId),
+    page_id: StatusPageId,
+    post_id: StatusPostId,
     posted_at: Timestamp,
     now: Timestamp,
 ) -> Result<(), StoreError> {
@@ -99,8 +100,10 @@ macro_rules! claim_sql {
 pub async fn claim(
     tx: &mut Tx,
     keys: &Keys,
-    (queue, page): (Queue, PageKey),
-    (now, lease_until): (Timestamp, Timestamp),
+    queue: Queue,
+    page: PageKey,
+    now: Timestamp,
+    lease_until: Timestamp,
     limit: i64,
 ) -> Result<Vec<QueuedUpdate>, StoreError> {
     let sql = tx.for_update(claim_sql!(""), claim_sql!(" FOR UPDATE OF l SKIP LOCKED"));
@@ -110,7 +113,7 @@ pub async fn claim(
 
     let ids: Vec<SubscriberId> =
         claimed_rows.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
-    let sql = crate::among!(tx, "SELECT * FROM status_subscribers
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM status_subscribers
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let mut subscribers = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![page.organisation_id, ids]).await? {

@@ -109,7 +109,7 @@ pub async fn list_for_incidents(
     incident_ids: Vec<IncidentId>,
     now: Timestamp,
 ) -> Result<BTreeMap<IncidentId, Vec<Trace>>, StoreError> {
-    let sql = crate::among!(tx, "SELECT i.incident_id, t.* FROM incident_traces i
+    let sql = crate::in_list_sql!(tx, "SELECT i.incident_id, t.* FROM incident_traces i
         JOIN traces t ON t.organisation_id = i.organisation_id AND t.id = i.trace_id
         WHERE i.organisation_id = $1 AND i.incident_id ", uuids "$2", " ORDER BY i.region, i.number");
     let mut traces_by_incident: BTreeMap<IncidentId, Vec<Trace>> = BTreeMap::new();
@@ -126,7 +126,8 @@ pub async fn list_for_incidents(
 pub async fn list_for_request(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    (request_id, requested_at): (TraceId, Timestamp),
+    request_id: TraceId,
+    requested_at: Timestamp,
     now: Timestamp,
 ) -> Result<Vec<Trace>, StoreError> {
     const SQL: &str = "SELECT * FROM traces

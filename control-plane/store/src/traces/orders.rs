@@ -54,7 +54,7 @@ pub async fn list_open_orders(
     agent_ids: Vec<String>,
     now: Timestamp,
 ) -> Result<Vec<OpenOrder>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, agent_id, envelope FROM traces
+    let sql = crate::in_list_sql!(tx, "SELECT id, agent_id, envelope FROM traces
         WHERE answer IS NULL AND expires_at > $2 AND envelope IS NOT NULL AND agent_id ", texts "$1", "");
     let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
     rows.iter()

@@ -52,7 +52,7 @@ pub async fn list_failing_monitors(
     tx: &mut Tx,
     limit: i64,
 ) -> Result<Vec<FailingMonitor>, StoreError> {
-    let sql = crate::among!(tx, "SELECT organisation_id, monitor_id, COUNT(*) AS regions,
+    let sql = crate::in_list_sql!(tx, "SELECT organisation_id, monitor_id, COUNT(*) AS regions,
             MAX(since) AS since
         FROM region_states WHERE failures > 0 AND state = 'down' AND reason ", texts "$1",
         " GROUP BY organisation_id, monitor_id LIMIT $2");
@@ -98,7 +98,7 @@ pub async fn load_open_incidents(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<BTreeMap<IncidentId, MonitorId>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, subject_id FROM incidents
+    let sql = crate::in_list_sql!(tx, "SELECT id, subject_id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND resolved_at IS NULL
             AND track <> 'certificate' AND subject_id ", texts "$2", "");
     let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();

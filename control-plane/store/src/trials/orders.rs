@@ -93,7 +93,7 @@ pub async fn list_open_orders(
     agent_ids: Vec<String>,
     now: Timestamp,
 ) -> Result<Vec<OpenOrder>, StoreError> {
-    let sql = crate::among!(tx, "SELECT organisation_id, id, agent_id, sealed_order FROM trials
+    let sql = crate::in_list_sql!(tx, "SELECT organisation_id, id, agent_id, sealed_order FROM trials
         WHERE is_signed = 1 AND answer IS NULL AND expires_at > $2 AND agent_id ", texts "$1", "");
     let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
     rows.iter()

@@ -11,7 +11,7 @@ mod packet;
 
 use super::Server;
 use crate::clock;
-use crate::probe::deadline::{Deadline, timed};
+use crate::probe::deadline::{Deadline, with_deadline};
 use crate::probe::dial::elapsed_since;
 use crate::probe::failure::Failure;
 use crate::probe::{CheckId, Probe, ProbeContext, ProbeOutput};
@@ -60,7 +60,7 @@ impl Probe for SshProbe {
     }
 
     async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> ProbeOutput {
-        timed!(self.server.timeout, |deadline, observation| {
+        with_deadline!(self.server.timeout, |deadline, observation| {
             self.check(context, &mut deadline, &mut observation).await
         })
     }

@@ -4,7 +4,7 @@ use super::Websocket;
 use crate::probe::auth::{AuthSession, Credentials};
 use crate::probe::client::{Dialogue, Server};
 use crate::probe::conversation::Conversation;
-use crate::probe::deadline::{Deadline, timed};
+use crate::probe::deadline::{Deadline, with_deadline};
 use crate::probe::failure::Failure;
 use crate::probe::{CheckId, Probe, ProbeContext, ProbeOutput};
 use ::http::header::AUTHORIZATION;
@@ -70,7 +70,7 @@ impl Probe for WebsocketProbe {
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         let mut auth_session = None;
-        let output = timed!(self.server.timeout, |deadline, observation| {
+        let output = with_deadline!(self.server.timeout, |deadline, observation| {
             self.check(context, check, &mut auth_session, &mut deadline, &mut observation).await
         });
         ProbeOutput {

@@ -58,11 +58,16 @@ impl<'a> ApplyBatch<'a> {
         let unused_names = names.into_iter().filter(|name| !ids.contains_key(name));
         self.prefetched_revisions.extend(unused_names.map(|name| (name, None)));
 
-        let resources = (kind.as_ref(), ids.into_values().collect());
         let owner = self.owner();
-        let owned_ids =
-            sources::find_unchanged(tx, caller.organisation, resources, &owner, &options.paths)
-                .await?;
+        let owned_ids = sources::find_unchanged(
+            tx,
+            caller.organisation,
+            kind.as_ref(),
+            ids.into_values().collect(),
+            &owner,
+            &options.paths,
+        )
+        .await?;
         let revisions = monitors::revisions_by_name(tx, caller.organisation, owned_ids).await?;
         self.prefetched_revisions
             .extend(revisions.into_iter().map(|(name, revision)| (name, Some(revision))));
@@ -118,9 +123,16 @@ impl<'a> ApplyBatch<'a> {
         let ApplyContext { api, caller, options, .. } = self.ctx;
         let ids = self.pending_monitors.flush(tx, api, caller).await?;
         self.pending_bytes = 0;
-        let resources = (ResourceKind::Monitor.as_ref(), &*ids);
         let owner = self.owner();
-        Ok(sources::set_owner(tx, caller.organisation, resources, &owner, &options.paths).await?)
+        Ok(sources::set_owner(
+            tx,
+            caller.organisation,
+            ResourceKind::Monitor.as_ref(),
+            &*ids,
+            &owner,
+            &options.paths,
+        )
+        .await?)
     }
 
     fn owner(&self) -> Owner {

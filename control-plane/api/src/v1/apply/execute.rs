@@ -80,7 +80,8 @@ pub(super) async fn apply_all(
         if let Err(problem) = propagate_changes(
             tx,
             ctx.api,
-            (ctx.caller.organisation, SecretId::from_uuid(id)),
+            ctx.caller.organisation,
+            SecretId::from_uuid(id),
             &changes,
         )
         .await

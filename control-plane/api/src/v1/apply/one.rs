@@ -63,7 +63,7 @@ pub(super) async fn upsert(
         source: options.source.clone(),
         repository: options.repository.clone().or(existing_repository),
     };
-    sources::set_owner(tx, caller.organisation, (kind.as_ref(), &[id]), &new_owner, &options.paths)
+    sources::set_owner(tx, caller.organisation, kind.as_ref(), &[id], &new_owner, &options.paths)
         .await?;
 
     if existing_id.is_some() && (owner.is_none() || conflict.is_some()) {

@@ -84,7 +84,7 @@ pub(super) async fn insert(
     let id = hyperverge_control_base::clock::new_id();
     let is_signed = config.kind().info().is_signed;
     let (config, encrypted_config) =
-        super::secrets::encrypt_config(tx, &api.shared.keys, (organisation, id), &config, None)
+        super::secrets::encrypt_config(tx, &api.shared.keys, organisation, id, &config, None)
             .await?;
     let mut channel = Channel {
         organisation_id: organisation,

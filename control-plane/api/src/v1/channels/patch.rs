@@ -161,10 +161,15 @@ async fn apply_change(
             // like a change.
             Ok(config) if stored_config.as_ref() == Some(&config) => {}
             Ok(config) => {
-                let key = (channel.organisation_id, channel.id);
-                (channel.config, channel.sealed_config) =
-                    super::secrets::encrypt_config(tx, keys, key, &config, stored_config.as_ref())
-                        .await?;
+                (channel.config, channel.sealed_config) = super::secrets::encrypt_config(
+                    tx,
+                    keys,
+                    channel.organisation_id,
+                    channel.id,
+                    &config,
+                    stored_config.as_ref(),
+                )
+                .await?;
             }
             Err(errors) => problems.extend(errors),
         }

@@ -129,6 +129,6 @@ pub(super) async fn propagate_rename(
         resource::save_revision::<types::Objective>(ctx, old_row, row).await?;
     }
 
-    let subject = (SubjectKind::Channel, channel.id);
-    Ok(references::rename_subject(ctx.tx, organisation, subject, new_name).await?)
+    Ok(references::rename_subject(ctx.tx, organisation, SubjectKind::Channel, channel.id, new_name)
+        .await?)
 }

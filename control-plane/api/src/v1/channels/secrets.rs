@@ -16,7 +16,8 @@ use hyperverge_control_store::named_secrets::uses;
 pub(super) async fn encrypt_config(
     tx: &mut Tx,
     keys: &Keys,
-    (organisation, id): (OrganisationId, ChannelId),
+    organisation: OrganisationId,
+    id: ChannelId,
     config: &ChannelConfig,
     stored_config: Option<&ChannelConfig>,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), Problem> {

@@ -28,13 +28,15 @@ pub(super) async fn trace(
     Editor(caller): Editor,
     Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Paths>, Problem> {
-    let request = request_traceroutes(&api, caller.organisation, id).await?;
+    let (request_id, requested_at) = request_traceroutes(&api, caller.organisation, id).await?;
     api.shared.wake_signals.traceroutes.notify_one();
     // This loop terminates because every traceroute request eventually expires.
     loop {
         let mut tx = api.shared.store.read().await?;
         let now = tx.now().await?;
-        let results = traces::list_for_request(&mut tx, caller.organisation, request, now).await?;
+        let results =
+            traces::list_for_request(&mut tx, caller.organisation, request_id, requested_at, now)
+                .await?;
         if traces::all_finished(&results) {
             return Ok(Json(types::Paths {
                 items: results.into_iter().map(FromStored::from_stored).collect(),

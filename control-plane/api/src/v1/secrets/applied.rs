@@ -31,8 +31,15 @@ impl Secrets {
         let organisation = caller.organisation;
         let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;
         if let Some(old_row) = SECRETS.lock_optional(tx, organisation, existing_id).await? {
-            let change = (draft.map(SecretChange::from), values);
-            let (secret, changes) = update_locked_secret(tx, api, caller, old_row, change).await?;
+            let (secret, changes) = update_locked_secret(
+                tx,
+                api,
+                caller,
+                old_row,
+                draft.map(SecretChange::from),
+                values,
+            )
+            .await?;
             return Ok(UpsertOutcome {
                 id: Some(secret.id),
                 name: secret.name,

@@ -63,8 +63,8 @@ async fn update_secret<T: DeserializeOwned + Into<SecretChange>>(
     preconditions.require(old_row.revision)?;
     body_revision.require(old_row.revision)?;
     let (secret, changes) =
-        update_locked_secret(&mut tx, api, caller, old_row, (change, &values)).await?;
-    propagate_changes(&mut tx, api, (organisation, id), &changes).await?;
+        update_locked_secret(&mut tx, api, caller, old_row, change, &values).await?;
+    propagate_changes(&mut tx, api, organisation, id, &changes).await?;
     tx.commit().await?;
 
     api.shared.wake_signals.planner.notify_one();

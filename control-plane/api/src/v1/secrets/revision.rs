@@ -52,7 +52,8 @@ pub(super) async fn update_locked_secret(
     api: &Api,
     caller: Caller,
     old_row: StoredSecret,
-    (change, values): (Draft<SecretChange>, &SourceValues),
+    change: Draft<SecretChange>,
+    values: &SourceValues,
 ) -> Result<(types::Secret, Changes), Problem> {
     let organisation = caller.organisation;
     let now = tx.now().await?;
@@ -108,7 +109,8 @@ pub(super) async fn update_locked_secret(
 pub(in crate::v1) async fn propagate_changes(
     tx: &mut Tx,
     api: &Api,
-    secret: (OrganisationId, SecretId),
+    organisation: OrganisationId,
+    secret: SecretId,
     changes: &Changes,
 ) -> Result<(), Problem> {
     let [hosts_changed, value_changed] =
@@ -116,15 +118,15 @@ pub(in crate::v1) async fn propagate_changes(
     if !hosts_changed && !value_changed {
         return Ok(());
     }
-    propagate_to_owners(tx, &api.shared.keys, secret, value_changed).await.map_err(|error| {
-        match error {
+    propagate_to_owners(tx, &api.shared.keys, organisation, secret, value_changed).await.map_err(
+        |error| match error {
             PropagateError::Store(error) => error.into(),
             validation_error => Problem::invalid_field(
                 if hosts_changed { "hosts" } else { "value" },
                 validation_error.to_string(),
             ),
-        }
-    })
+        },
+    )
 }
 
 /// Applies a change to `row`, returning either the updated row or all validation errors.

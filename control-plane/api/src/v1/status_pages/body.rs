@@ -167,9 +167,15 @@ pub(super) async fn parse_new_page(
     body: &JsonBody,
 ) -> Result<Draft<CreateStatusPage>, Problem> {
     let mut draft = body.parse_create::<CreateStatusPage>(&returned::STATUS_PAGE)?;
-    let password_fields = (draft.value.password.take(), draft.value.remove_password);
-    draft.value.hashed =
-        password::hash_if_set(api, password_fields, None, &mut draft.problems).await?;
+    let plaintext = draft.value.password.take();
+    draft.value.hashed = password::hash_if_set(
+        api,
+        plaintext,
+        draft.value.remove_password,
+        None,
+        &mut draft.problems,
+    )
+    .await?;
     Ok(check_host_allowed(api, draft, |page| &page.host))
 }
 
@@ -182,9 +188,15 @@ pub(super) async fn parse_page_change(
 ) -> Result<(ClientRevision, Draft<StatusPageChange>), Problem> {
     let (body_revision, mut change) =
         body.parse_update::<StatusPageChange>(&returned::STATUS_PAGE, id)?;
-    let password_fields = (change.value.password.take(), change.value.remove_password);
-    change.value.hashed =
-        password::hash_if_set(api, password_fields, stored_password, &mut change.problems).await?;
+    let plaintext = change.value.password.take();
+    change.value.hashed = password::hash_if_set(
+        api,
+        plaintext,
+        change.value.remove_password,
+        stored_password,
+        &mut change.problems,
+    )
+    .await?;
     Ok((body_revision, check_host_allowed(api, change, |change| &change.host)))
 }
 

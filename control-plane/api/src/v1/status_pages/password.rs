@@ -12,7 +12,8 @@ use hyperverge_protocol::problem::FieldProblem;
 /// stay signed in.
 pub(super) async fn hash_if_set(
     api: &Api,
-    (plaintext, remove_password): (Option<String>, Option<bool>),
+    plaintext: Option<String>,
+    remove_password: Option<bool>,
     stored_password: Option<&PagePassword>,
     problems: &mut Vec<FieldProblem>,
 ) -> Result<Option<PagePassword>, Problem> {

@@ -233,7 +233,7 @@ fn string_or_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String
 }
 
 macro_rules! channels {
-    ($(#[doc = $text:literal] $kind:ident($config:ident),)+) => {
+    ($(#[doc = $doc:literal] $kind:ident($config:ident),)+) => {
         /// The service or protocol that a channel uses to send notifications.
         #[derive(
             Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize,
@@ -242,7 +242,7 @@ macro_rules! channels {
         #[serde(rename_all = "snake_case")]
         #[strum(serialize_all = "snake_case")]
         pub enum ChannelKind {
-            $(#[doc = $text] $kind,)+
+            $(#[doc = $doc] $kind,)+
         }
 
         impl ChannelKind {

@@ -67,7 +67,7 @@ impl<'a> Reconciler<'a> {
             self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         };
         let queued_message = message.map(|(kind, follow_up)| {
-            self.due_reminder(key.channel_id, &incidents, (self.now, true));
+            self.due_reminder(key.channel_id, &incidents, self.now, true);
             (kind, self.queue_message(&alert, kind, follow_up))
         });
 
@@ -191,9 +191,9 @@ impl<'a> Reconciler<'a> {
             return Some((NoticeKind::Widened, None));
         }
 
-        let last_message =
+        let (last_message_at, is_pending) =
             outbox.map_or((Timestamp::UNIX_EPOCH, false), |entry| (entry.at, entry.is_pending));
-        self.due_reminder(alert.key.channel_id, incidents, last_message)
+        self.due_reminder(alert.key.channel_id, incidents, last_message_at, is_pending)
             .map(|follow_up| (NoticeKind::Reminder, Some(follow_up)))
     }
 

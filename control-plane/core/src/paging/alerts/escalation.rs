@@ -112,7 +112,8 @@ impl<'a> Reconciler<'a> {
         &mut self,
         channel_id: ChannelId,
         members: &[&'a Incident],
-        (last_message_at, is_pending): (Timestamp, bool),
+        last_message_at: Timestamp,
+        is_pending: bool,
     ) -> Option<NoticeFollowUp> {
         let channel =
             self.recipients.channels.get(&channel_id).filter(|channel| !channel.is_disabled)?;

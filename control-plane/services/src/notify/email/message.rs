@@ -46,7 +46,9 @@ impl Header for AutoSubmitted {
 
 /// Returns a builder with the headers that are common to all emails.
 pub(super) fn base_builder(
-    (id, recipient, subject): (DeliveryId, &str, &str),
+    id: DeliveryId,
+    recipient: &str,
+    subject: &str,
     from: &Mailbox,
 ) -> Result<MessageBuilder, BuildEmailError> {
     let wall_ms = u64::try_from(clock::wall().as_millis()).unwrap_or(0);
@@ -64,7 +66,7 @@ pub(super) fn build_email(
     from: &Mailbox,
 ) -> Result<Message, BuildEmailError> {
     let mut builder =
-        base_builder((outgoing.id, &outgoing.recipient, &outgoing.message.headline), from)?;
+        base_builder(outgoing.id, &outgoing.recipient, &outgoing.message.headline, from)?;
     if let Some(opening) = outgoing.opening_id.filter(|opening| *opening != outgoing.id) {
         let opening = message_id(opening, from);
         builder = builder.in_reply_to(opening.clone()).references(opening);

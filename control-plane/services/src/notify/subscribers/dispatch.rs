@@ -94,8 +94,6 @@ impl Dispatcher<'_> {
         let senders = self.senders()?;
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let lease_period = (now, now + TimeDelta::from_std(SUBSCRIBER_SEND_TIMEOUT * 2));
-        let queue_key = (self.queue, page);
         let limit = i64::try_from(capacity).unwrap_or(i64::MAX);
         let budget = shared
             .settings()
@@ -108,8 +106,16 @@ impl Dispatcher<'_> {
         }
 
         let mut messages = Vec::new();
-        for queued_update in
-            status_subscribers::claim(&mut tx, &shared.keys, queue_key, lease_period, limit).await?
+        for queued_update in status_subscribers::claim(
+            &mut tx,
+            &shared.keys,
+            self.queue,
+            page,
+            now,
+            now + TimeDelta::from_std(SUBSCRIBER_SEND_TIMEOUT * 2),
+            limit,
+        )
+        .await?
         {
             match compose_message(shared, &mut tx, &queued_update).await? {
                 Some(message) => messages.push((queued_update, message)),
