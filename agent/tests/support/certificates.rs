@@ -2,10 +2,11 @@
 
 use rcgen::{
     BasicConstraints, Certificate, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair,
-    SignatureAlgorithm,
+    KeyUsagePurpose, SignatureAlgorithm,
 };
 use rustls::ServerConfig;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 
@@ -22,13 +23,21 @@ impl TestCa {
     pub(crate) fn with_name(name: &str) -> Self {
         let mut params = CertificateParams::new(Vec::new()).expect("parameters");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::DigitalSignature];
         params.distinguished_name.push(DnType::CommonName, name);
         let key = KeyPair::generate_for(ALGORITHM).expect("a key");
         Self(CertifiedIssuer::self_signed(params, key).expect("a certificate"))
     }
 
-    pub(crate) fn pem(&self) -> Vec<u8> {
-        self.0.pem().into_bytes()
+    pub(crate) fn pem(&self) -> String {
+        self.0.pem()
+    }
+
+    /// Writes `cert.pem` and `key.pem` for `names` into `dir`.
+    pub(crate) fn write_certificate(&self, dir: &Path, names: &[&str]) {
+        let (certificate, key) = self.issue(leaf_params(names));
+        std::fs::write(dir.join("cert.pem"), certificate.pem()).expect("cert.pem");
+        std::fs::write(dir.join("key.pem"), key.serialize_pem()).expect("key.pem");
     }
 
     /// Returns a QUIC server's TLS configuration, with a valid certificate for `names`.

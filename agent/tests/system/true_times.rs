@@ -227,7 +227,7 @@ async fn https_timings_are_accurate_under_load() {
     let config = Arc::clone(ca.acceptor(&["slow.test"]).config());
     let (address, actual_times) = start_target(DELAYS, Some(config));
     let context = context_with(ProbeSettings {
-        roots: roots_with_pem(&ca.pem()),
+        roots: roots_with_pem(ca.pem().as_bytes()),
         resolver: Some(FakeResolver::from_entries(&[("slow.test", &[&["127.0.0.1"]])])),
         ..loopback_settings()
     });

@@ -5,7 +5,6 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, Keys, OnMissingKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId, StatusPageId};
-use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::status_page::SubscriberKind;
 use hyperverge_control_core::time::Timestamp;
@@ -17,6 +16,7 @@ use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, heartbeats, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_test_fixtures::samples::webhook_channel;
 use hyperverge_test_servers::back_ends::fresh_postgres;
 use std::fs;
 
@@ -39,21 +39,9 @@ impl RotationFixture {
         let secret = SigningSecret::generate(&mut clock::rng());
         let url = "https://example.com/".to_owned();
         let row = Channel {
-            organisation_id: organisation,
             id: channel,
-            name: "hook".into(),
-            config: ChannelConfig::Webhook(WebhookConfig { url }),
-            sealed_config: None,
             sealed_secret: Some(secret.encrypt(&keys, organisation, channel)),
-            templates: Default::default(),
-            signing: Default::default(),
-            is_default: true,
-            disabled_reason: None,
-            failing_since: None,
-            revision: 1,
-            created_at: Timestamp::from_millis(1),
-            remind_every: None,
-            time_zone: None,
+            ..webhook_channel(organisation, url)
         };
 
         let store = Store::open(settings.database.url.expose()).await.unwrap();

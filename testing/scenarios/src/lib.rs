@@ -15,6 +15,7 @@
 pub mod agent_log;
 pub mod api_snapshot;
 pub mod clock;
+mod command;
 pub mod consistency;
 pub mod contract;
 pub mod database;
@@ -32,6 +33,7 @@ pub mod upgrade;
 pub mod vantages;
 mod waits;
 
+pub use command::ensure_success;
 pub use environment::{print_line, python_tool, required_env};
 pub use testbed::{
     Deployment, EMAIL_CHANNEL, OWNER_CREDENTIALS, RECIPIENT, Testbed, TestbedConfig,

@@ -92,7 +92,8 @@ async fn check_with_ca(
     transport: &str,
     behaviour: Option<Behaviour>,
 ) -> Observation {
-    let settings = ProbeSettings { roots: roots_with_pem(&ca.pem()), ..loopback_settings() };
+    let settings =
+        ProbeSettings { roots: roots_with_pem(ca.pem().as_bytes()), ..loopback_settings() };
     let timeout = if behaviour.is_none_or(Behaviour::should_hang) { "2s" } else { "10s" };
     let spec = json!({
         "name": "a", "kind": "dns", "target": "www.example.test", "timeout": timeout,
@@ -360,7 +361,8 @@ async fn txt_record_and_ttl_are_evaluated_over_quic() {
     let ca = TestCa::new();
     let server = start_doq_server(&ca, Behaviour::TxtRecord);
     let address = server.local_addr().expect("its address").to_string();
-    let settings = ProbeSettings { roots: roots_with_pem(&ca.pem()), ..loopback_settings() };
+    let settings =
+        ProbeSettings { roots: roots_with_pem(ca.pem().as_bytes()), ..loopback_settings() };
     let context = context_with(settings);
     for (record, expect, reason) in [
         ("TXT", json!({ "answers": ["v=1"], "ttl": "77s" }), None),

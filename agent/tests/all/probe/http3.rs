@@ -117,7 +117,7 @@ async fn run_script(
 
 async fn check_at(ca: &TestCa, address: SocketAddr, overrides: Value) -> Observation {
     let context = context_with(ProbeSettings {
-        roots: roots_with_pem(&ca.pem()),
+        roots: roots_with_pem(ca.pem().as_bytes()),
         resolver: Some(FakeResolver::from_entries(&[("good.test", &[&["127.0.0.1"]])])),
         ..loopback_settings()
     });

@@ -119,7 +119,7 @@ async fn read_array<const N: usize>(stream: &mut TcpStream) -> [u8; N] {
 
 fn context_with_ca(ca: &TestCa) -> ProbeContext {
     context_with(ProbeSettings {
-        roots: roots_with_pem(&ca.pem()),
+        roots: roots_with_pem(ca.pem().as_bytes()),
         resolver: Some(FakeResolver::from_entries(&[])),
         ..loopback_settings()
     })

@@ -71,7 +71,7 @@ async fn each_request_phase_is_timed_separately() {
     let resolver = FakeResolver::from_entries(&[("slow.test", &[&["127.0.0.1"]])]);
     let context = context_with(ProbeSettings {
         resolver: Some(Arc::new(SlowResolver(resolver))),
-        roots: roots_with_pem(&ca.pem()),
+        roots: roots_with_pem(ca.pem().as_bytes()),
         ..loopback_settings()
     });
     let target = format!("https://slow.test:{}/", server.address.port());

@@ -38,7 +38,7 @@ pub(crate) async fn https_server(acceptor: TlsAcceptor, response: Vec<u8>) -> Se
 /// Returns a context that trusts `ca` and resolves `good.test` to loopback.
 pub(crate) fn context_with_ca(ca: &TestCa) -> ProbeContext {
     context_with(ProbeSettings {
-        roots: roots_with_pem(&ca.pem()),
+        roots: roots_with_pem(ca.pem().as_bytes()),
         resolver: Some(FakeResolver::from_entries(&[("good.test", &[&["127.0.0.1"]])])),
         ..loopback_settings()
     })

@@ -24,10 +24,6 @@ fn public_roots_context() -> ProbeContext {
     })
 }
 
-fn pem_string(pem: Vec<u8>) -> String {
-    String::from_utf8(pem).expect("text")
-}
-
 fn fingerprint(observation: &Observation) -> String {
     let facts = observation.details.as_ref().and_then(|details| details.tls.as_ref());
     facts.expect("facts").fingerprint.clone()
@@ -38,7 +34,7 @@ async fn monitor_ca_replaces_default_roots() {
     let monitor_ca = TestCa::new();
     let agent_ca = TestCa::new();
     let context = context_with_ca(&agent_ca);
-    let custom_ca_options = json!({ "tls": { "ca": pem_string(monitor_ca.pem()) } });
+    let custom_ca_options = json!({ "tls": { "ca": monitor_ca.pem() } });
     let server = https_server(monitor_ca.acceptor(&["good.test"]), ok_response("")).await;
     assert_outcome(
         &check_https(&context, &server, custom_ca_options.clone()).await,

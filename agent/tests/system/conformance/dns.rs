@@ -1,9 +1,11 @@
 //! Tests the DNS probe against BIND, Unbound, dnsdist and aioquic.
 
 use crate::conformance::servers::{
-    BIG_TXT_RECORD_COUNT, BIND_NAME, Bind, DNSDIST_NAME, DOQ_NAME, Dnsdist, DoqServer, TestCa,
-    UNBOUND_NAME, Unbound, reserved_port, roots_with_pem,
+    BIG_TXT_RECORD_COUNT, BIND_NAME, Bind, DNSDIST_NAME, DOQ_NAME, Dnsdist, DoqServer,
+    UNBOUND_NAME, Unbound, reserved_port,
 };
+use crate::support::certificates::TestCa;
+use crate::support::serving::roots_with_pem;
 use hyperverge_agent::probe::dns::NameServers;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;

@@ -2,6 +2,7 @@
 
 use crate::conformance::http_site::{SITE_HOST, Site, check_id};
 use crate::conformance::servers::reserved_port;
+use crate::support::certificates::TestCa;
 use hyperverge_agent::probe;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -154,7 +155,7 @@ async fn certificates_are_verified_for_all_http_versions() {
         let observation = site.check("https", site.https_addr, "/", wrong_name).await;
         assert_failed(&observation, Reason::TlsWrongHost);
 
-        let other_ca = crate::conformance::servers::TestCa::new();
+        let other_ca = TestCa::new();
         let wrong_ca =
             json!({ "http": { "version": configured_version }, "tls": { "ca": other_ca.pem() } });
         let observation = site.check("https", site.https_addr, "/", wrong_ca).await;

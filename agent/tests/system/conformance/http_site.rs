@@ -1,9 +1,9 @@
 //! A test site that nginx and Caddy serve identically over all their HTTP versions. It proxies to a
 //! backend whose behaviour depends on the request path.
 
-use crate::conformance::servers::{
-    Daemon, TestCa, reserved_port, roots_with_pem, start_caddy, start_nginx,
-};
+use crate::conformance::servers::{Daemon, reserved_port, start_caddy, start_nginx};
+use crate::support::certificates::TestCa;
+use crate::support::serving::roots_with_pem;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;

@@ -2,7 +2,9 @@
 
 use crate::conformance::http_site::{SITE_HOST, check_id};
 use crate::conformance::servers::logins::start_hanging_server;
-use crate::conformance::servers::{Daemon, TestCa, reserved_port, roots_with_pem};
+use crate::conformance::servers::{Daemon, reserved_port};
+use crate::support::certificates::TestCa;
+use crate::support::serving::roots_with_pem;
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;

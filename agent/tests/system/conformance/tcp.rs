@@ -1,7 +1,9 @@
 //! Tests the TCP probe and STARTTLS against nginx, aiosmtpd and PostgreSQL.
 
 use crate::conformance::http_site::{SITE_HOST, Site, check_id};
-use crate::conformance::servers::{Daemon, TestCa, reserved_port, roots_with_pem};
+use crate::conformance::servers::{Daemon, reserved_port};
+use crate::support::certificates::TestCa;
+use crate::support::serving::roots_with_pem;
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;

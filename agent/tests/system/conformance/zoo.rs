@@ -2,9 +2,9 @@
 //! and outdated server.
 
 use crate::conformance::servers::{
-    Daemon, reserved_port, roots_with_pem, run_openssl, start_caddy, start_nginx,
-    start_openssl_server,
+    Daemon, reserved_port, run_openssl, start_caddy, start_nginx, start_openssl_server,
 };
+use crate::support::serving::roots_with_pem;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::MonitorSpec;

@@ -6,10 +6,11 @@ use axum::body::Body;
 use http::header::CONTENT_TYPE;
 use http::{Method, Request};
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_control_core::notification::{Notice, NoticeKind, NoticeSubject};
+use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::action_links;
 use hyperverge_test_fixtures::app::{TestApp, TestResponse};
+use hyperverge_test_fixtures::samples::opened_notice;
 use hyperverge_test_fixtures::seed::insert_open_incident;
 use serde_json::json;
 
@@ -21,38 +22,7 @@ fn action_link_paths(
     incident: &str,
     now: Timestamp,
 ) -> Vec<String> {
-    let notice = Notice {
-        kind: NoticeKind::Opened,
-        incident_id: incident.parse().unwrap(),
-        event_number: 1,
-        subject: NoticeSubject { kind: "monitor".into(), id: "1".into(), name: "shop".into() },
-        target: None,
-        verdict: "down".into(),
-        scope: "global".into(),
-        severity: "critical".into(),
-        summary: String::new(),
-        cause: None,
-        regions: Vec::new(),
-        started_at: Timestamp::from_millis(1),
-        opened_at: Timestamp::from_millis(2),
-        resolved_at: None,
-        recovered_at: None,
-        end: None,
-        title: None,
-        runbook: None,
-        labels: [].into(),
-        affected: None,
-        digest: None,
-        opening_included: false,
-        group: None,
-        incident_url: String::new(),
-        follow_up: None,
-        is_partial: false,
-        severity_increased: false,
-        is_low_priority: false,
-        output: None,
-    };
-
+    let notice = Notice { incident_id: incident.parse().unwrap(), ..opened_notice() };
     let channel_key = (organisation, channel);
     let links = action_links(&app.shared.keys, "https://hv.example", channel_key, &notice, now);
     let to_path = |url: &str| url.strip_prefix("https://hv.example").unwrap().to_owned();

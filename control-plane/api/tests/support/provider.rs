@@ -13,8 +13,8 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{OidcSettings, Secret, Settings};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::auth::oidc::daily;
-use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
+use hyperverge_test_servers::back_ends::execute;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -224,9 +224,7 @@ impl SsoFixture {
     }
 
     pub(crate) async fn execute(&self, sql: &'static str) {
-        let mut tx = self.app.shared.store.begin().await.unwrap();
-        tx.execute(sql, params![]).await.unwrap();
-        tx.commit().await.unwrap();
+        execute(&self.app.shared.store, sql).await;
     }
 
     /// Simulates 25 hours passing, then runs the daily SSO account check.

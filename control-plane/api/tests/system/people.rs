@@ -95,6 +95,7 @@ async fn totp_and_recovery_codes_are_single_use() {
         app.post("/api/v1/me/second-factor", &token, body).await.assert_status(200).json();
     assert!(enrolment["qr"].as_array().unwrap().len() > 20);
     let code = current_totp_code(enrolment["secret"].as_str().unwrap());
+    let generated_at = clock::wall();
     sign_in(&app, &email, PASSWORD, "").await.assert_status(200);
     let confirm_body = json!({ "code": code });
     let codes =
@@ -110,7 +111,8 @@ async fn totp_and_recovery_codes_are_single_use() {
     let stored_totp =
         second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
     let (factor, last_used_step): (TotpSecret, Option<i64>) = stored_totp.unwrap();
-    assert_eq!(last_used_step, factor.verify(&code, clock::wall()).or(last_used_step));
+    let code_step = factor.verify(&code, generated_at).expect("the stored secret accepts the code");
+    assert_eq!(last_used_step, Some(code_step));
     let row = tx.fetch_optional("SELECT sealed_factor FROM users WHERE id = $1", params![id]).await;
     let encrypted_secret: Vec<u8> = row.unwrap().unwrap().get("sealed_factor").unwrap();
     assert_ne!(encrypted_secret, factor.as_bytes());

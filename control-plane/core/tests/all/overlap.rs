@@ -47,13 +47,11 @@ fn state_after(reports: &[SlotReport]) -> Option<StateRow> {
     counter.into_row()
 }
 
-use Outcome::{Fail, Ok as Well};
-
 #[test]
 fn concurrent_failures_count_in_any_order() {
-    let scheduled_check = check_report(None, ts(100_000), Fail);
-    let first_confirmation = check_report(Some(1), ts(103_000), Fail);
-    let second_confirmation = check_report(Some(2), ts(104_000), Fail);
+    let scheduled_check = check_report(None, ts(100_000), Outcome::Fail);
+    let first_confirmation = check_report(Some(1), ts(103_000), Outcome::Fail);
+    let second_confirmation = check_report(Some(2), ts(104_000), Outcome::Fail);
     for reports in [
         [&scheduled_check, &first_confirmation, &second_confirmation],
         [&first_confirmation, &scheduled_check, &second_confirmation],
@@ -82,42 +80,48 @@ fn concurrent_failures_count_in_any_order() {
 #[test]
 fn late_failure_is_ignored_if_newer_check_succeeded() {
     // A scheduled check times out after a later confirmation check has already succeeded.
-    let timed_out_check = check_report(None, ts(100_000), Fail);
-    assert_eq!(state_after(&[check_report(Some(1), ts(103_000), Well)]), None);
+    let timed_out_check = check_report(None, ts(100_000), Outcome::Fail);
+    assert_eq!(state_after(&[check_report(Some(1), ts(103_000), Outcome::Ok)]), None);
     let latest_check = LatestCheck { slot: 9, started_at: ts(103_000) };
     let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
     assert_eq!(counter.record(&timed_out_check, NOW), ReportDisposition::HistoryOnly);
     assert_eq!(counter.into_row(), None);
 
     // The older failure is also ignored when the success is the first of two needed for recovery.
-    let failures =
-        [check_report(None, ts(100_000), Fail), check_report(Some(1), ts(101_000), Fail)];
-    let recovery =
-        [check_report(None, ts(110_000), Well), check_report(Some(2), ts(109_000), Fail)];
+    let failures = [
+        check_report(None, ts(100_000), Outcome::Fail),
+        check_report(Some(1), ts(101_000), Outcome::Fail),
+    ];
+    let recovery = [
+        check_report(None, ts(110_000), Outcome::Ok),
+        check_report(Some(2), ts(109_000), Outcome::Fail),
+    ];
     let row = state_after(&[failures, recovery].concat()).unwrap();
     assert_eq!((row.state, row.failures, row.successes), (RegionState::Down, 0, 1));
 }
 
 #[test]
 fn late_success_does_not_cancel_newer_failures() {
-    let failures =
-        [check_report(Some(1), ts(103_000), Fail), check_report(Some(2), ts(104_000), Fail)];
-    let late_success = check_report(None, ts(100_000), Well);
+    let failures = [
+        check_report(Some(1), ts(103_000), Outcome::Fail),
+        check_report(Some(2), ts(104_000), Outcome::Fail),
+    ];
+    let late_success = check_report(None, ts(100_000), Outcome::Ok);
     let row = state_after(&[&failures[..], std::slice::from_ref(&late_success)].concat()).unwrap();
     assert_eq!((row.failures, row.state), (2, RegionState::Down));
 
     // A late result resets the count of consecutive failures if its check started between two of
     // them.
-    for outcome in [Well, Outcome::Policy] {
+    for outcome in [Outcome::Ok, Outcome::Policy] {
         let late_result = check_report(None, ts(101_000), outcome);
         let reports = [
-            check_report(Some(1), ts(100_500), Fail),
-            check_report(Some(2), ts(104_000), Fail),
+            check_report(Some(1), ts(100_500), Outcome::Fail),
+            check_report(Some(2), ts(104_000), Outcome::Fail),
             late_result,
         ];
         let row = state_after(&reports).unwrap();
         assert_eq!((row.failures, row.streak_started_at), (1, Some(ts(104_000))), "{outcome:?}");
-        let older_failure = check_report(Some(3), ts(100_800), Fail);
+        let older_failure = check_report(Some(3), ts(100_800), Outcome::Fail);
         let mut counter = StreakCounter::new(1, THRESHOLDS, Some(row), None);
         assert_eq!(counter.record(&older_failure, NOW), ReportDisposition::HistoryOnly);
     }
@@ -133,16 +137,16 @@ fn checks_update_region_state_after_clock_is_set_back() {
         Some(LatestCheck { slot: 9_000, started_at: NOW + ms(day) }),
     );
     assert_eq!(
-        counter.record(&check_report(None, ts(110_000), Fail), NOW),
+        counter.record(&check_report(None, ts(110_000), Outcome::Fail), NOW),
         ReportDisposition::Counted
     );
     assert_eq!(
-        counter.record(&check_report(None, ts(120_000), Fail), NOW),
+        counter.record(&check_report(None, ts(120_000), Outcome::Fail), NOW),
         ReportDisposition::Counted
     );
     assert_eq!(counter.into_row().unwrap().state, RegionState::Down);
 
-    let future_row = state_after(&[check_report(None, ts(100_000), Fail)]).unwrap();
+    let future_row = state_after(&[check_report(None, ts(100_000), Outcome::Fail)]).unwrap();
     let future_row = StateRow {
         latest_slot: 9_000,
         latest_check_at: Some(NOW + ms(day)),
@@ -151,13 +155,13 @@ fn checks_update_region_state_after_clock_is_set_back() {
     };
     let mut counter = StreakCounter::new(1, THRESHOLDS, Some(future_row), None);
     assert_eq!(
-        counter.record(&check_report(None, ts(110_000), Fail), NOW),
+        counter.record(&check_report(None, ts(110_000), Outcome::Fail), NOW),
         ReportDisposition::Counted
     );
     let row = counter.clone().into_row().unwrap();
     assert_eq!((row.state, row.failures, row.latest_slot), (RegionState::Unknown, 1, 11));
     assert_eq!(
-        counter.record(&check_report(None, ts(120_000), Well), NOW),
+        counter.record(&check_report(None, ts(120_000), Outcome::Ok), NOW),
         ReportDisposition::Counted
     );
     assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
@@ -166,7 +170,8 @@ fn checks_update_region_state_after_clock_is_set_back() {
 /// Generates checks in start order as `(outcome, is confirmation, delay)`, where the delay is the
 /// number of later checks that arrive first.
 fn arb_checks() -> impl Strategy<Value = Vec<(Outcome, bool, usize)>> {
-    let outcome = prop_oneof![4 => Just(Fail), 2 => Just(Well), 1 => Just(Outcome::Policy)];
+    let outcome =
+        prop_oneof![4 => Just(Outcome::Fail), 2 => Just(Outcome::Ok), 1 => Just(Outcome::Policy)];
     prop::collection::vec((outcome, any::<bool>(), 0usize..5), 1..20)
 }
 
@@ -192,17 +197,18 @@ proptest! {
         arrivals.sort_by_key(|(arrival_order, position, _)| (*arrival_order, *position));
 
         let mut counter = healthy_counter();
-        let mut received: Vec<(i64, Outcome)> = vec![(90_000, Well)];
+        let mut received: Vec<(i64, Outcome)> = vec![(90_000, Outcome::Ok)];
         let mut expect_exact = true;
         for (_, _, report) in &arrivals {
             let SlotReport::Check(check) = report else { continue };
             let latest_start = received.iter().map(|(at, _)| *at).max().unwrap();
-            expect_exact &= check.outcome == Fail || check.started_at > ts(latest_start);
+            expect_exact &= check.outcome == Outcome::Fail || check.started_at > ts(latest_start);
             let previous_state = counter.row().map(|row| row.state);
             let disposition = counter.record(report, NOW);
             received.push((check.started_at.as_millis(), check.outcome));
             received.sort_by_key(|(at, _)| *at);
-            let failing = received.iter().rev().take_while(|(_, outcome)| *outcome == Fail).count();
+            let failing =
+                received.iter().rev().take_while(|(_, outcome)| *outcome == Outcome::Fail).count();
             let row = counter.row();
             let counted = row
                 .filter(|row| row.reason.as_deref() != Some("policy_address"))

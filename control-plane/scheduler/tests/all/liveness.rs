@@ -269,19 +269,25 @@ async fn region_is_offline_when_only_agent_is_quarantined() {
     .await;
 }
 
+/// Creates the monitor `backup`, which expects a ping every hour.
+async fn create_heartbeat_monitor(fixture: &Fixture) {
+    let spec = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
+    let id = fixture.create_monitor_from_json(spec).await;
+
+    let mut tx = fixture.shared.store.begin().await.unwrap();
+    let now = tx.now().await.unwrap();
+    let job = (fixture.organisation, id);
+    heartbeats::register(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
+    tx.commit().await.unwrap();
+}
+
 #[tokio::test]
 async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let process_id = clock::new_id();
         let mut cursor = Cursor::default();
-        let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
-        let id = fixture.create_monitor_from_json(job).await;
-        let mut tx = fixture.shared.store.begin().await.unwrap();
-        let now = tx.now().await.unwrap();
-        let job = (fixture.organisation, id);
-        heartbeats::register(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
-        tx.commit().await.unwrap();
+        create_heartbeat_monitor(&fixture).await;
 
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         planner::run_once(&fixture.shared, process_id).await.unwrap();
@@ -315,12 +321,10 @@ async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
         let fixture = Fixture::new(store).await;
         let process_id = clock::new_id();
         let mut cursor = Cursor::default();
-        let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
-        let id = fixture.create_monitor_from_json(job).await;
+        create_heartbeat_monitor(&fixture).await;
+
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
-        let job = (fixture.organisation, id);
-        heartbeats::register(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         for seen_at in [now - TimeDelta::from_mins(30), now] {
             presence::record_alive(&mut tx, Role::Api, clock::new_id(), seen_at).await.unwrap();
         }

@@ -8,7 +8,7 @@ use hyperverge_control_store::{assignments, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire;
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both_databases;
+use hyperverge_test_servers::back_ends::{execute, on_both_databases};
 use prost::Message;
 use std::collections::BTreeMap;
 
@@ -48,12 +48,6 @@ async fn assigned_revisions(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     parts.flat_map(|part| part.assignments).map(to_entry).collect()
 }
 
-async fn execute(fixture: &Fixture, sql: &'static str) {
-    let mut tx = fixture.shared.store.begin().await.unwrap();
-    tx.execute(sql, params![]).await.unwrap();
-    tx.commit().await.unwrap();
-}
-
 #[tokio::test]
 async fn changing_one_monitor_rewrites_only_one_assignment_chunk() {
     on_both_databases(async |store| {
@@ -72,7 +66,7 @@ async fn changing_one_monitor_rewrites_only_one_assignment_chunk() {
         // reads them.
         let corrupt_others =
             "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
-        execute(&fixture, corrupt_others).await;
+        execute(&fixture.shared.store, corrupt_others).await;
 
         let mut expected: BTreeMap<MonitorId, u64> = ids.iter().map(|id| (*id, 1)).collect();
         let organisation = fixture.organisation;

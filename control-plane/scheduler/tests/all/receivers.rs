@@ -9,7 +9,7 @@ use hyperverge_control_core::notification::{DeliveryContext, Message, compose};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{deliveries, monitors, params, presence};
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_test_servers::back_ends::on_both_databases;
+use hyperverge_test_servers::back_ends::{execute, on_both_databases};
 use serde_json::json;
 
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
@@ -42,9 +42,7 @@ impl ApiFixture {
     }
 
     pub(crate) async fn execute(&self, sql: &'static str) {
-        let mut tx = self.env.begin().await;
-        tx.execute(sql, params![]).await.unwrap();
-        tx.commit().await.unwrap();
+        execute(&self.env.base.shared.store, sql).await;
     }
 
     async fn last_message(&self) -> Message {

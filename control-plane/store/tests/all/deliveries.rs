@@ -62,7 +62,7 @@ fn notice(incident: IncidentId, event_number: i64, kind: NoticeKind) -> Notice {
     }
 }
 
-fn channel(organisation_id: OrganisationId, name: &str) -> Channel {
+pub(crate) fn channel(organisation_id: OrganisationId, name: &str) -> Channel {
     Channel {
         organisation_id,
         id: clock::new_id(),

@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, Filter};
 use hyperverge_control_store::{Dialect, Store, params, sealing};
-use hyperverge_test_servers::back_ends::on_both_databases;
+use hyperverge_test_servers::back_ends::{execute, on_both_databases};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -22,12 +22,6 @@ const POSTGRES_MIGRATION: &str = concat!(
     include_str!("../../../../migrations/postgres/0041_install_lines_compatible.sql"),
     " END $migration$"
 );
-
-async fn execute(store: &Store, sql: &'static str) {
-    let mut tx = store.begin().await.unwrap();
-    tx.execute(sql, params![]).await.unwrap();
-    tx.commit().await.unwrap();
-}
 
 /// Runs the cleanup that a control plane performs when it starts.
 async fn run_startup_cleanup(store: &Store) {

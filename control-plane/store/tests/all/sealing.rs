@@ -1,6 +1,7 @@
 //! Tests that secrets are encrypted at rest, including secrets stored by older releases.
 
 use crate::at;
+use crate::deliveries::channel;
 use crate::fleet::create_test_fleet;
 use crate::keys::random_keys;
 use hyperverge_control_base::clock;
@@ -77,21 +78,10 @@ async fn insert_legacy_data(store: &Store, keys: &Keys) -> LegacyFixture {
         url: format!("https://example.com/in?token={SECRET}"),
     });
     let channel = Channel {
-        organisation_id: organisation,
-        id: clock::new_id(),
-        name: "hook".into(),
         config: config.clone(),
-        sealed_config: None,
         sealed_secret: None,
-        templates: Default::default(),
-        signing: Default::default(),
         is_default: false,
-        disabled_reason: None,
-        failing_since: None,
-        revision: 1,
-        created_at: at(1),
-        remind_every: None,
-        time_zone: None,
+        ..channel(organisation, "hook")
     };
     channels::insert(&mut tx, &channel).await.unwrap();
 

@@ -1,7 +1,7 @@
 //! Test databases, cloned from a template that each test binary migrates once.
 
 use hyperverge_control_base::clock;
-use hyperverge_control_store::Store;
+use hyperverge_control_store::{Store, params};
 use sqlx::types::Uuid;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use std::fs::{self, File};
@@ -57,6 +57,13 @@ pub async fn sqlite_store(dir: &Path) -> Store {
 /// Creates an empty PostgreSQL database, without tables, and returns its URL.
 pub async fn fresh_postgres() -> String {
     database_url(&create_database("template1").await)
+}
+
+/// Executes an SQL statement in its own transaction.
+pub async fn execute(store: &Store, sql: &'static str) {
+    let mut tx = store.begin().await.unwrap();
+    tx.execute(sql, params![]).await.unwrap();
+    tx.commit().await.unwrap();
 }
 
 /// Returns the path of the template, which is stored next to the test binary.

@@ -7,14 +7,12 @@
 use crate::support::program::{ServerProcess, TestInstallation};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_control_core::notification::{
-    ChannelConfig, Notice, NoticeKind, NoticeSubject, WebhookConfig,
-};
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::notification::Notice;
 use hyperverge_control_services::notify::SigningSecret;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, NewDelivery};
 use hyperverge_control_store::{Store, params};
+use hyperverge_test_fixtures::samples::{opened_notice, webhook_channel};
 use hyperverge_test_servers::receiver::MockReceiver;
 use rand::RngExt;
 use rand::SeedableRng;
@@ -22,37 +20,7 @@ use rand::rngs::StdRng;
 use std::collections::BTreeMap;
 
 fn notice(number: usize) -> Notice {
-    Notice {
-        kind: NoticeKind::Opened,
-        incident_id: clock::new_id(),
-        event_number: 1,
-        subject: NoticeSubject { kind: "monitor".into(), id: "1".into(), name: "shop".into() },
-        target: None,
-        verdict: "down".into(),
-        scope: "global".into(),
-        severity: "critical".into(),
-        summary: format!("number {number}"),
-        cause: None,
-        regions: Vec::new(),
-        started_at: Timestamp::from_millis(1),
-        opened_at: Timestamp::from_millis(2),
-        resolved_at: None,
-        recovered_at: None,
-        end: None,
-        title: None,
-        runbook: None,
-        labels: [].into(),
-        affected: None,
-        digest: None,
-        opening_included: false,
-        group: None,
-        incident_url: String::new(),
-        follow_up: None,
-        is_partial: false,
-        severity_increased: false,
-        is_low_priority: false,
-        output: None,
-    }
+    Notice { summary: format!("number {number}"), ..opened_notice() }
 }
 
 async fn insert_channel(
@@ -65,21 +33,9 @@ async fn insert_channel(
     let id = clock::new_id();
     let secret = SigningSecret::generate(&mut clock::rng());
     let channel = Channel {
-        organisation_id: organisation,
         id,
-        name: "hook".into(),
-        config: ChannelConfig::Webhook(WebhookConfig { url }),
-        sealed_config: None,
         sealed_secret: Some(secret.encrypt(&keys, organisation, id)),
-        templates: Default::default(),
-        signing: Default::default(),
-        is_default: true,
-        disabled_reason: None,
-        failing_since: None,
-        revision: 1,
-        created_at: Timestamp::from_millis(1),
-        remind_every: None,
-        time_zone: None,
+        ..webhook_channel(organisation, url)
     };
 
     let mut tx = store.begin().await.unwrap();

@@ -1,11 +1,11 @@
 //! Browser tests for the web console, from the first sign-in to a resolved outage, covering every
 //! page.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use hyperverge_cli::fleet::ReservedPort;
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::Database;
-use hyperverge_e2e::{OWNER_CREDENTIALS, Testbed, TestbedConfig};
+use hyperverge_e2e::{OWNER_CREDENTIALS, Testbed, TestbedConfig, ensure_success};
 use std::path::Path;
 use std::time::Duration;
 use tokio::process::Command;
@@ -30,7 +30,7 @@ async fn new_user_sets_up_alert_and_all_pages_render() -> Result<()> {
         .env("TARGET", testbed.target.url())
         .env("WEBHOOK", testbed.receiver()?.webhook_url("on-call"))
         .env("SECRET_FILE", testbed.receiver()?.secret_file("on-call"));
-    ensure_success(command).await?;
+    ensure_success(&mut command).await?;
     testbed.finish().await
 }
 
@@ -43,7 +43,7 @@ async fn mobile_user_acknowledges_and_silences_in_three_taps() -> Result<()> {
         ..TestbedConfig::default()
     };
     let testbed = Testbed::start(setup).await?;
-    ensure_success(browser_script("on-call.mjs", &testbed)).await?;
+    ensure_success(&mut browser_script("on-call.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
@@ -69,7 +69,7 @@ async fn guided_setup_reaches_alert_within_twelve_clicks() -> Result<()> {
         testbed.control_plane.process().and_then(|process| process.id()).context("no process")?;
     let mut command = browser_script("start.mjs", &testbed);
     command.env("DATA_DIR", data_dir).env("CONTROL_PLANE_PID", pid.to_string());
-    ensure_success(command).await?;
+    ensure_success(&mut command).await?;
     testbed.finish().await
 }
 
@@ -87,7 +87,7 @@ async fn sso_sign_in_assigns_role_from_group() -> Result<()> {
             .await?;
     let mut command = browser_script("provider.mjs", &testbed);
     command.env("ISSUER", issuer);
-    ensure_success(command).await?;
+    ensure_success(&mut command).await?;
     testbed.finish().await
 }
 
@@ -96,7 +96,7 @@ async fn console_manages_maintenance_windows_status_pages_and_posts() -> Result<
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;
-    ensure_success(browser_script("status-pages.mjs", &testbed)).await?;
+    ensure_success(&mut browser_script("status-pages.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
@@ -106,7 +106,7 @@ async fn first_user_registers_and_imports_monitors() -> Result<()> {
         Testbed::start(TestbedConfig { without_owner: true, ..TestbedConfig::default() }).await?;
     let mut command = browser_script("arrival.mjs", &testbed);
     command.env("TARGET", testbed.target.url());
-    ensure_success(command).await?;
+    ensure_success(&mut command).await?;
     testbed.finish().await
 }
 
@@ -117,7 +117,7 @@ async fn console_edits_routes_channels_and_regions() -> Result<()> {
             .await?;
     let mut command = browser_script("team.mjs", &testbed);
     command.env("TARGET", testbed.target.url());
-    ensure_success(command).await?;
+    ensure_success(&mut command).await?;
     testbed.finish().await
 }
 
@@ -128,7 +128,7 @@ async fn reusable_ui_components_display_current_state() -> Result<()> {
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;
-    ensure_success(browser_script("parts.mjs", &testbed)).await?;
+    ensure_success(&mut browser_script("parts.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
@@ -148,7 +148,7 @@ async fn secrets_are_created_used_and_rotated() -> Result<()> {
     .await?;
     let mut command = browser_script("secrets.mjs", &testbed);
     command.env("SECRETS_DIR", dir.path());
-    ensure_success(command).await?;
+    ensure_success(&mut command).await?;
     testbed.finish().await
 }
 
@@ -157,7 +157,7 @@ async fn monitor_form_preserves_fields_and_accepts_examples() -> Result<()> {
     // Run without agents, so that the example targets are never contacted.
     let testbed =
         Testbed::start(TestbedConfig { regions: Vec::new(), ..TestbedConfig::default() }).await?;
-    ensure_success(browser_script("fields.mjs", &testbed)).await?;
+    ensure_success(&mut browser_script("fields.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
@@ -166,8 +166,8 @@ async fn flow_editor_redacts_response_previews_and_does_not_retain_them() -> Res
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;
-    ensure_success(browser_script("flow.mjs", &testbed)).await?;
-    ensure_success(browser_script("previews.mjs", &testbed)).await?;
+    ensure_success(&mut browser_script("flow.mjs", &testbed)).await?;
+    ensure_success(&mut browser_script("previews.mjs", &testbed)).await?;
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     poll_until("no preview is kept", Duration::from_secs(10), async || {
         let preview_count = database.count_stored_previews().await?;
@@ -187,7 +187,7 @@ async fn monitor_form_supports_curl_oauth_and_measurements() -> Result<()> {
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;
-    ensure_success(browser_script("apis.mjs", &testbed)).await?;
+    ensure_success(&mut browser_script("apis.mjs", &testbed)).await?;
     testbed.finish().await
 }
 
@@ -203,7 +203,7 @@ async fn search_and_docs_work_under_base_path() -> Result<()> {
     for name in ["find.mjs", "manual.mjs"] {
         let mut command = browser_script(name, &testbed);
         command.env("BASE", &base);
-        ensure_success(command).await?;
+        ensure_success(&mut command).await?;
     }
     testbed.finish().await
 }
@@ -238,10 +238,4 @@ fn browser_script(name: &str, testbed: &Testbed) -> Command {
         .env("PASSWORD", OWNER_CREDENTIALS.1)
         .env("MODULES", CONSOLE_PACKAGE_DIR);
     node
-}
-
-async fn ensure_success(mut command: Command) -> Result<()> {
-    let output = command.kill_on_drop(true).output().await?;
-    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    Ok(())
 }

@@ -1,27 +1,14 @@
 //! Tests the OpenAPI document with a third-party validator and client generator.
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use hyperverge_e2e::installation::{self, API_ROLE};
-use hyperverge_e2e::{OWNER_CREDENTIALS, python_tool, required_env};
+use hyperverge_e2e::{OWNER_CREDENTIALS, ensure_success, python_tool, required_env};
 use std::path::Path;
 use tokio::process::Command;
 
 const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
 const PYTHON_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python");
 const INSTALLATION_ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released/sqlite.tar.gz");
-
-async fn ensure_success(command: &mut Command) -> Result<()> {
-    let output = command.kill_on_drop(true).output().await?;
-    let streams =
-        [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
-    ensure!(
-        output.status.success(),
-        "{command:?} ended with {}:\n{}",
-        output.status,
-        streams.join("\n")
-    );
-    Ok(())
-}
 
 #[tokio::test]
 async fn openapi_document_is_valid() -> Result<()> {

@@ -60,7 +60,6 @@ fn every_fault_kind_has_documented_example() {
         cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
     };
 
-    let mut all_examples = BTreeSet::new();
     let mut documented_kinds = BTreeSet::new();
     for row in faults.lines().filter(|line| line.starts_with("| `")) {
         let cells: Vec<&str> = row.trim_matches('|').split('|').collect();
@@ -72,7 +71,6 @@ fn every_fault_kind_has_documented_example() {
             covered_kinds.extend(scenario.faults.iter().map(|fault| fault.kind.as_str()));
         }
         assert!(kinds.is_subset(&covered_kinds), "{kinds:?} are not all in {examples:?}");
-        all_examples.extend(examples);
         documented_kinds.extend(kinds);
     }
 

@@ -1,7 +1,8 @@
 //! Runs BIND (package `bind9`) as an authoritative server for every record type, over UDP, TCP, TLS
 //! and HTTPS.
 
-use super::{Daemon, TestCa, reserved_port};
+use super::{Daemon, reserved_port};
+use crate::support::certificates::TestCa;
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

@@ -1,7 +1,8 @@
 //! Runs dnsdist (package `dnsdist`) as a load balancer over UDP, TCP, TLS and HTTPS, with rules
 //! that make it misbehave.
 
-use super::{Daemon, TestCa, reserved_port};
+use super::{Daemon, reserved_port};
+use crate::support::certificates::TestCa;
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

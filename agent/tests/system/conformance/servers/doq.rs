@@ -1,6 +1,7 @@
 //! Runs the DNS over QUIC server in `doq.py`, which uses aioquic from PyPI.
 
-use super::{Daemon, TestCa, reserved_port};
+use super::{Daemon, reserved_port};
+use crate::support::certificates::TestCa;
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

@@ -4,8 +4,9 @@
 //! The servers run as the current user. Only Postfix needs root, and PostgreSQL refuses to run as
 //! root.
 
-use super::{Daemon, TestCa, reserved_port};
+use super::{Daemon, reserved_port};
 use crate::conformance::http_site::SITE_HOST;
+use crate::support::certificates::TestCa;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::Command;

@@ -1,6 +1,5 @@
 //! Third-party servers for tests. Each runs as a child process in its own temporary directory.
 
-mod authority;
 mod bind;
 mod caddy;
 mod daemon;
@@ -12,7 +11,6 @@ mod nginx;
 mod openssl;
 mod unbound;
 
-pub(crate) use authority::{TestCa, roots_with_pem};
 pub(crate) use bind::{BIG_TXT_RECORD_COUNT, BIND_NAME, Bind};
 pub(crate) use caddy::start_caddy;
 pub(crate) use daemon::{Daemon, reserved_port};

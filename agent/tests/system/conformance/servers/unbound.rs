@@ -1,6 +1,7 @@
 //! Runs Unbound (package `unbound`) as a recursive resolver over UDP, TCP, TLS and HTTPS.
 
-use super::{Daemon, TestCa, reserved_port};
+use super::{Daemon, reserved_port};
+use crate::support::certificates::TestCa;
 use std::net::SocketAddr;
 use tempfile::TempDir;
 

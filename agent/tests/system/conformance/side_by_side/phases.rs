@@ -9,7 +9,7 @@ use super::blackbox::Blackbox;
 use super::delay_servers::{self, Delays, delay};
 use crate::conformance::network::Network;
 use crate::conformance::servers::echo::{EchoReply, spawn_responder};
-use crate::conformance::servers::roots_with_pem;
+use crate::support::serving::roots_with_pem;
 use hyperverge_agent::clock;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;

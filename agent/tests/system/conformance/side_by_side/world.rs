@@ -3,7 +3,8 @@
 
 use super::blackbox::Blackbox;
 use crate::conformance::network::Network;
-use crate::conformance::servers::{Daemon, roots_with_pem};
+use crate::conformance::servers::Daemon;
+use crate::support::serving::roots_with_pem;
 use futures_util::future::join_all;
 use hyperverge_agent::probe::{self, CheckId, ProbeContext, ProbeSettings};
 use hyperverge_protocol::egress::EgressPolicy;

@@ -20,6 +20,7 @@ use hyperverge_protocol::envelope::{Purpose, seal};
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire::{Envelope, Lane, Outcome, RefusalCode, ResultBatch, ResultRow};
+use hyperverge_test_servers::back_ends::execute;
 use prost::Message;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
@@ -202,9 +203,7 @@ impl Fleet {
 
     /// Executes an SQL statement in its own transaction.
     pub(crate) async fn execute(&self, sql: &'static str) {
-        let mut tx = self.shared.store.begin().await.unwrap();
-        tx.execute(sql, params![]).await.unwrap();
-        tx.commit().await.unwrap();
+        execute(&self.shared.store, sql).await;
     }
 
     pub(crate) async fn state(&self, monitor: MonitorId) -> MonitorState {

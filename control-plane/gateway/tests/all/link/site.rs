@@ -14,7 +14,7 @@ use hyperverge_control_store::tokens::{self, NewToken};
 use hyperverge_control_store::{Store, organisations, params, regions};
 use hyperverge_protocol::token::secret_hash;
 use hyperverge_protocol::wire::{BatchAcknowledged, ResultBatch, agent_frame, control_frame::Body};
-use hyperverge_test_servers::back_ends::sqlite_store;
+use hyperverge_test_servers::back_ends::{execute, sqlite_store};
 use prost::Message;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -138,9 +138,7 @@ impl TestGateway {
 
     /// Executes an SQL statement in its own transaction.
     pub(crate) async fn execute(&self, sql: &'static str) {
-        let mut tx = self.shared.store.begin().await.unwrap();
-        tx.execute(sql, params![]).await.unwrap();
-        tx.commit().await.unwrap();
+        execute(&self.shared.store, sql).await;
     }
 }
 
