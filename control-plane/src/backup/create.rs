@@ -7,7 +7,7 @@
 use super::fingerprints::{self, StoredKey};
 use super::keys::EncryptedKeys;
 use super::manifest::{self, BackupContents, BackupManifest};
-use super::{BackupError, Passphrase, database_error, fs_util, io_error, postgres};
+use super::{BackupError, Passphrase, database_error, files, io_error, postgres};
 use crate::limits::BACKUP_HEADROOM_BYTES;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, KeyKind, Keys, OnMissingKey};
@@ -40,7 +40,7 @@ pub async fn create(
     }
 
     let pending_backup = PendingBackup::create(file)?;
-    let dump_command = match fs_util::sqlite_file(settings.database.url.expose()) {
+    let dump_command = match files::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
             snapshot_database(&database, &pending_backup.temp_path).await?;
             ensure_keys_match(
@@ -82,8 +82,8 @@ pub async fn stream(
     passphrase: &Passphrase,
     out: &mut impl Write,
 ) -> Result<CreatedBackup, BackupError> {
-    let file = match fs_util::sqlite_file(settings.database.url.expose()) {
-        Some(database) => fs_util::with_suffix(&database, ".backup-stream"),
+    let file = match files::sqlite_file(settings.database.url.expose()) {
+        Some(database) => files::with_suffix(&database, ".backup-stream"),
         None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id::<Uuid>())),
     };
     let mut created_backup = create(settings, &file, true, passphrase).await?;
@@ -113,7 +113,7 @@ async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), Ba
         .fetch_one(&mut connection)
         .await
         .map_err(database_error(name()))?;
-    fs_util::ensure_free_space(destination, size.unsigned_abs() + BACKUP_HEADROOM_BYTES)?;
+    files::ensure_free_space(destination, size.unsigned_abs() + BACKUP_HEADROOM_BYTES)?;
 
     let target = destination.to_str().ok_or_else(|| BackupError::InvalidFile {
         path: destination.to_owned(),
@@ -145,7 +145,7 @@ struct PendingBackup {
 
 impl PendingBackup {
     fn create(final_path: &Path) -> Result<Self, BackupError> {
-        let temp_path = fs_util::with_suffix(final_path, ".incomplete");
+        let temp_path = files::with_suffix(final_path, ".incomplete");
         let mut options = OpenOptions::new();
         let options = options.write(true).create(true).truncate(false).mode(0o600);
         let handle = options.open(&temp_path).map_err(io_error(&temp_path))?;
@@ -165,7 +165,7 @@ impl PendingBackup {
         let pending_backup =
             Self { temp_path, final_path: final_path.to_owned(), handle, finished: false };
         // Discard any data left by an interrupted backup.
-        fs::remove_file(fs_util::with_suffix(&pending_backup.temp_path, "-journal")).ok();
+        fs::remove_file(files::with_suffix(&pending_backup.temp_path, "-journal")).ok();
         pending_backup.handle.set_len(0).map_err(io_error(&pending_backup.temp_path))?;
         Ok(pending_backup)
     }
@@ -179,7 +179,7 @@ impl PendingBackup {
         }
         fs::rename(&self.temp_path, &self.final_path).map_err(io_error(&self.final_path))?;
         self.finished = true;
-        fs_util::sync_parent(&self.final_path)?;
+        files::sync_parent(&self.final_path)?;
         Ok(bytes)
     }
 }
@@ -189,7 +189,7 @@ impl Drop for PendingBackup {
         if !self.finished {
             // Errors can be ignored, because the file name marks any leftover as incomplete.
             fs::remove_file(&self.temp_path).ok();
-            fs::remove_file(fs_util::with_suffix(&self.temp_path, "-journal")).ok();
+            fs::remove_file(files::with_suffix(&self.temp_path, "-journal")).ok();
         }
     }
 }

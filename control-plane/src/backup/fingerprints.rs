@@ -1,6 +1,6 @@
 //! Determines which keys a database needs, without migrating or modifying it.
 
-use super::fs_util::sqlite_file;
+use super::files::sqlite_file;
 use super::{BackupError, database_error, manifest, postgres};
 use hyperverge_control_base::keys::{KeyKind, Keys};
 use sqlx::Connection;

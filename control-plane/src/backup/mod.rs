@@ -14,7 +14,7 @@
 //! | `fingerprints` | Determines which keys a database needs |
 //! | `create` | `backup`: writes the backup file |
 //! | `restore` | `restore`: validates and installs a backup |
-//! | `fs_util` | Moves files and sets their owners and permissions |
+//! | `files` | Moves files and sets their owners and permissions |
 //! | `post_restore` | Prepares a restored database for use |
 //! | `other_sessions` | Detects other users of the database |
 //! | `postgres` | Builds `pg_dump` and `pg_restore` command lines |
@@ -24,8 +24,8 @@
 pub mod commands;
 mod create;
 pub(crate) mod encrypted_columns;
+pub(crate) mod files;
 pub(crate) mod fingerprints;
-pub(crate) mod fs_util;
 mod keys;
 mod manifest;
 mod migrate;

@@ -3,7 +3,7 @@
 //! Every open SQLite connection holds a file lock, whose owner the kernel can report. PostgreSQL
 //! lists its sessions in `pg_stat_activity`.
 
-use super::fs_util::sqlite_file;
+use super::files::sqlite_file;
 use super::{BackupError, io_error, postgres};
 use crate::limits::SESSION_CLOSE_TIMEOUT;
 use hyperverge_control_base::clock;

@@ -4,7 +4,7 @@
 //! replaced, followed by the database in a single rename. A control plane that starts between those
 //! two steps rejects the keys. If the process is killed, run `restore` again.
 
-use super::fs_util::{self, sqlite_file, with_suffix};
+use super::files::{self, sqlite_file, with_suffix};
 use super::manifest::{self, BackupContents, BackupManifest};
 use super::other_sessions::{SqliteLockProbe, ensure_not_in_use};
 use super::post_restore::{CleanupSummary, clean_up_after_restore};
@@ -118,23 +118,23 @@ impl Restorer<'_> {
     ) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
         ensure_not_in_use(self.settings).await?;
         let mut archived_paths = self.check_conflicts(database.exists().then_some(database))?;
-        fs_util::create_parent_dirs(database)?;
-        let _dir_lock = fs_util::lock_parent(database)?;
+        files::create_parent_dirs(database)?;
+        let _dir_lock = files::lock_parent(database)?;
 
         let staging_path = with_suffix(database, ".restoring");
         let cleanup = self.stage_database(manifest, &staging_path).await?;
         if database.exists() {
             checkpoint(database).await;
             SqliteLockProbe::open(database)?.ensure_not_in_use()?;
-            fs_util::copy_owner(&staging_path, database)?;
+            files::copy_owner(&staging_path, database)?;
         }
 
-        fs_util::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
+        files::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
         let archive_path = with_suffix(database, &format!(".{}", self.archive_name));
         if database.exists() {
             archived_paths.push(archive_path.clone());
         }
-        fs_util::install_database(&staging_path, database, &archive_path)?;
+        files::install_database(&staging_path, database, &archive_path)?;
         Ok((cleanup, archived_paths))
     }
 
@@ -147,7 +147,7 @@ impl Restorer<'_> {
         // Remove any files left by an interrupted restore.
         remove_database(staging_path);
         let size = fs::metadata(self.file).map_err(io_error(self.file))?.len();
-        fs_util::ensure_free_space(staging_path, size + BACKUP_HEADROOM_BYTES)?;
+        files::ensure_free_space(staging_path, size + BACKUP_HEADROOM_BYTES)?;
         let result = self.copy_and_prepare(manifest, staging_path).await;
         if result.is_err() {
             remove_database(staging_path);
@@ -185,7 +185,7 @@ impl Restorer<'_> {
         store.close().await;
         let cleanup = cleanup?;
 
-        fs_util::inherit_owner(staging_path)?;
+        files::inherit_owner(staging_path)?;
         File::open(staging_path)
             .and_then(|file| file.sync_all())
             .map_err(io_error(staging_path))?;
@@ -217,7 +217,7 @@ impl Restorer<'_> {
         let cleanup = clean_up_after_restore(&store).await;
         store.close().await;
         let cleanup = cleanup?;
-        fs_util::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
+        files::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
         Ok((cleanup, archived_paths))
     }
 
@@ -225,7 +225,7 @@ impl Restorer<'_> {
     /// directory in which any replaced keys will be preserved.
     fn check_conflicts(&self, database: Option<&Path>) -> Result<Vec<PathBuf>, BackupError> {
         let dir = self.settings.keys_dir();
-        let conflicts = fs_util::conflicting_keys(&dir, &self.key_files);
+        let conflicts = files::conflicting_keys(&dir, &self.key_files);
         let conflicting_path =
             database.map(Path::to_owned).or(conflicts.first().map(|key| dir.join(key.name)));
         match conflicting_path {

@@ -5,7 +5,7 @@
 //! uses the new key when it next starts.
 
 use super::encrypted_columns::{Reencryptor, reencrypt_all};
-use super::fs_util::{create_parent_dirs, inherit_owner, sqlite_file};
+use super::files::{create_parent_dirs, inherit_owner, sqlite_file};
 use super::other_sessions::{
     SqliteLockProbe, ensure_no_other_sessions, ensure_not_in_use, with_application_name,
 };

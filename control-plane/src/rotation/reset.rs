@@ -5,7 +5,7 @@
 
 use super::dependants::OldKeyDependants;
 use crate::backup::encrypted_columns::{Reencryptor, reencrypt_all};
-use crate::backup::fs_util::write_keys;
+use crate::backup::files::write_keys;
 use crate::backup::{SecretKind, UnreadableSecret};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{

@@ -3,7 +3,7 @@
 use super::dependants::OldKeyDependants;
 use super::{describe_key_files, keys_in_state, short_fingerprint, wait_for_processes};
 use crate::backup::encrypted_columns::{Reencryptor, reencrypt_all};
-use crate::backup::fs_util::write_keys;
+use crate::backup::files::write_keys;
 use anyhow::{Context, bail, ensure};
 use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, KnownKey, OnMissingKey};
 use hyperverge_control_base::settings::Settings;

@@ -1,7 +1,7 @@
 //! The `keys rotate` command, which adds a new key alongside the current one.
 
 use super::{describe_key_files, short_fingerprint, wait_for_processes};
-use crate::backup::fs_util::write_keys;
+use crate::backup::files::write_keys;
 use anyhow::{Context, ensure};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, Seed, encode_hex_keys};

@@ -216,9 +216,6 @@ macro_rules! with_rows_sql {
     };
 }
 
-// The storage benchmark uses this name.
-pub use with_rows_sql as listed;
-
 /// Builds a query that aggregates its rows into one JSON value, for use with [`fetch_json_rows`].
 /// On SQLite, this reads thousands of rows in a third of the time.
 ///

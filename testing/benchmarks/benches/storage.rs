@@ -186,7 +186,7 @@ async fn populate(
             serde_json::json!({ "since": since, "verdict": verdict })
         });
         let rows = serde_json::Value::Array(verdicts.collect()).to_string();
-        let sql = hyperverge_control_store::listed!(tx, "$3", [since bigint, verdict text],
+        let sql = hyperverge_control_store::with_rows_sql!(tx, "$3", [since bigint, verdict text],
             "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
             SELECT $1, $2, l.since, l.verdict FROM listed l WHERE TRUE");
         tx.execute(sql, params![organisation, *monitor, rows]).await.unwrap();

@@ -115,7 +115,8 @@ fn build_region_items(
                 last_result_at: latest_result.as_ref().map(|result| result.started_at.to_millis()),
                 reason,
                 message,
-                failure, // Having no assignments is normal for a new or paused monitor, so only report
+                failure,
+                // Having no assignments is normal for a new or paused monitor, so only report
                 // revocations in that case.
                 quorum_exclusion: entry
                     .vote_exclusion

@@ -1,0 +1,169 @@
+//! Tests how a failing parent monitor suppresses the alerts of monitors that depend on it.
+
+use super::*;
+
+#[test]
+fn dependent_monitor_alerts_are_merged_into_parent_alert() {
+    let parent = down_candidate(1, "gateway.example");
+    let parent_down_plan =
+        plan_candidates(vec![parent.clone(), child_candidate(2, 1, ParentState::Down)]);
+    assert_eq!(
+        (parent_down_plan.announcements.len(), parent_down_plan.announcements[0].incident_id),
+        (1, id(1))
+    );
+    assert_eq!(
+        parent_down_plan.suppressions[0].explanation,
+        "it depends on monitor-1, which is down"
+    );
+    assert_eq!(parent_down_plan.new_groups[0].suppressed, [id(2)]);
+    assert_eq!(
+        parent_down_plan.new_groups[0].summary,
+        "monitor-1 is down, and with it 1 monitor that depends on it"
+    );
+
+    let parent_confirming_plan = plan_candidates(vec![child_candidate(
+        2,
+        1,
+        ParentState::Confirming { until: NOW + ms(9_000) },
+    )]);
+    assert!(
+        parent_confirming_plan.announcements.is_empty()
+            && parent_confirming_plan.suppressions[0].until <= NOW + ms(1_000)
+    );
+
+    let parent_just_recovered = child_candidate(
+        2,
+        1,
+        ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None },
+    );
+    assert!(
+        plan_candidates(vec![parent_just_recovered]).announcements.is_empty(),
+        "it has not looked again yet"
+    );
+    let still_failing = child_candidate(
+        2,
+        1,
+        ParentState::Healthy { since: NOW - ms(70_000), last_healthy_at: None },
+    );
+    let still_failing = Candidate { started_at: NOW - ms(100_000), group: None, ..still_failing };
+    assert_eq!(plan_candidates(vec![still_failing]).announcements.len(), 1, "released");
+
+    let parent_flapping = Candidate {
+        started_at: NOW - ms(211_000),
+        ..child_candidate(
+            2,
+            1,
+            ParentState::Healthy { since: NOW - ms(1_000), last_healthy_at: None },
+        )
+    };
+    assert_eq!(
+        plan_candidates(vec![parent_flapping]).announcements.len(),
+        1,
+        "the parent comes and goes"
+    );
+
+    assert_eq!(
+        plan_candidates(vec![child_candidate(
+            2,
+            1,
+            ParentState::Healthy { since: ts(0), last_healthy_at: None }
+        )])
+        .announcements
+        .len(),
+        1
+    );
+    assert_eq!(
+        plan_candidates(vec![child_candidate(2, 1, ParentState::Unknown)]).announcements.len(),
+        1
+    );
+}
+
+#[test]
+fn dependent_monitor_alerts_if_parent_alert_is_not_delivered() {
+    let is_child_notified = |parent: Candidate| {
+        let announcements =
+            plan_candidates(vec![parent, child_candidate(2, 1, ParentState::Down)]).announcements;
+        announcements.iter().any(|announcement| announcement.incident_id == id(2))
+    };
+
+    let notified_parent =
+        Candidate { paged: true, pending: Vec::new(), ..down_candidate(1, "db.example") };
+    assert!(!is_child_notified(notified_parent.clone()));
+    let undelivered_parent = Candidate { is_undelivered: true, ..notified_parent };
+    assert!(is_child_notified(undelivered_parent.clone()));
+
+    let kind = SuppressionKind::Silence;
+    let name = String::new();
+    let suppression =
+        Some(ActiveSuppression { until: NOW + ms(1), kind, id: SuppressionId::from_u128(9), name });
+    assert!(!is_child_notified(Candidate { suppression, ..undelivered_parent }));
+
+    let delayed_by =
+        |delay| Candidate { notify_at: Some(NOW + delay), ..down_candidate(1, "db.example") };
+    assert_eq!(
+        [30_000, 3_600_000].map(|ms| is_child_notified(delayed_by(TimeDelta::from_millis(ms)))),
+        [false, true]
+    );
+}
+
+#[test]
+fn dependent_monitor_alerts_only_if_still_failing_after_parent_recovers() {
+    let send_count = |quorum_failed_at| {
+        let child = child_candidate(
+            2,
+            1,
+            ParentState::Healthy { since: NOW - ms(5_000), last_healthy_at: None },
+        );
+        plan_candidates(vec![Candidate {
+            started_at: NOW - ms(600_000),
+            quorum_failed_at,
+            ..child
+        }])
+        .announcements
+        .len()
+    };
+    assert_eq!([Some(NOW - ms(6_000)), Some(NOW - ms(4_000))].map(send_count), [0, 1]);
+}
+
+#[test]
+fn parent_last_seen_down_briefly_suppresses_dependent_alerts() {
+    let plan_recent_failure =
+        |since| plan_candidates(vec![child_candidate(2, 1, ParentState::StaleWhileDown { since })]);
+    // The child started failing 6 s ago.
+    let suppressed_plan = plan_recent_failure(NOW - ms(5_999));
+    assert_eq!(suppressed_plan.announcements.len(), 0);
+    assert_eq!(
+        suppressed_plan.suppressions[0].explanation,
+        "it depends on monitor-1, which was down when it was last seen"
+    );
+    assert!(suppressed_plan.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));
+    assert_eq!(
+        plan_recent_failure(NOW - ms(6_000)).announcements.len(),
+        1,
+        "it began when nobody saw the parent any more"
+    );
+
+    let plan_old_failure = |since| {
+        let child = child_candidate(2, 1, ParentState::StaleWhileDown { since });
+        plan_candidates(vec![Candidate { started_at: NOW - ms(300_000), ..child }])
+    };
+    assert_eq!(plan_old_failure(NOW - ms(119_999)).announcements.len(), 0);
+    assert_eq!(
+        plan_old_failure(NOW - ms(120_000)).announcements.len(),
+        1,
+        "trouble of ours hides nothing for long"
+    );
+    assert_eq!(
+        plan_old_failure(NOW + ms(3_600_000)).announcements.len(),
+        1,
+        "the clock was set back"
+    );
+}
+
+#[test]
+fn dependency_cycle_suppresses_only_later_failure() {
+    let earlier_incident =
+        Candidate { started_at: NOW - ms(9_000), ..child_candidate(1, 2, ParentState::Down) };
+    let plan = plan_candidates(vec![earlier_incident, child_candidate(2, 1, ParentState::Down)]);
+    assert_eq!((plan.announcements.len(), plan.announcements[0].incident_id), (1, id(1)));
+}
