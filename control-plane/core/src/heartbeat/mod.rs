@@ -425,12 +425,7 @@ mod tests {
             assert_eq!(StoredFault::from(fault.clone()).into_fault().as_ref(), Some(&fault));
 
             let failure = job_region(1, status, now).row.unwrap().failure;
-            let summary = crate::notification::summarise_failure(
-                fault.reason.word,
-                Some("reworded"),
-                failure.as_deref(),
-            );
-            assert_eq!(summary, expected);
+            assert_eq!(failure.unwrap().observed, Some(Observed::Summary(expected.to_owned())));
         }
     }
 }

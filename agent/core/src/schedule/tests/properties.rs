@@ -9,7 +9,7 @@ type Slots = BTreeSet<(u128, u64, i64)>;
 enum Step {
     Advance(i64),
     /// Steps the control plane's clock by this many milliseconds.
-    StepClock(i64),
+    JumpClock(i64),
     /// Finishes the oldest running check, successfully if `true`.
     FinishOldest(bool),
     FinishLatest(bool),
@@ -26,8 +26,8 @@ fn arb_step() -> impl Strategy<Value = Step> {
     prop_oneof![
         8 => (0i64..900).prop_map(Step::Advance),
         1 => (3_000i64..60_000).prop_map(Step::Advance),
-        1 => (-5_000i64..5_000).prop_map(Step::StepClock),
-        1 => (-400 * DAY..400 * DAY).prop_map(Step::StepClock),
+        1 => (-5_000i64..5_000).prop_map(Step::JumpClock),
+        1 => (-400 * DAY..400 * DAY).prop_map(Step::JumpClock),
         6 => any::<bool>().prop_map(Step::FinishOldest),
         4 => any::<bool>().prop_map(Step::FinishLatest),
         3 => (1u128..8, 0u32..5, -6_000i64..6_000, 0i64..30_000)
@@ -221,7 +221,7 @@ impl Model {
                 self.now.control_ms += ms;
                 self.now.boot_ms += ms;
             }
-            Step::StepClock(ms) => {
+            Step::JumpClock(ms) => {
                 self.step_clock(ms);
                 self.schedule.handle_timeout(self.now);
                 self.record_effects()?;

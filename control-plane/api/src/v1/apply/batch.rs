@@ -128,7 +128,7 @@ impl<'a> ApplyBatch<'a> {
             tx,
             caller.organisation,
             ResourceKind::Monitor.as_ref(),
-            &*ids,
+            &ids,
             &owner,
             &options.paths,
         )
