@@ -6,7 +6,8 @@ use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::token::EnrollmentToken;
 use serde::{Deserialize, Serialize};
 
-/// Control plane addresses, from the enrolment token or the control plane's latest announcement.
+/// The control plane's addresses, taken from the enrolment token or from the latest list that the
+/// control plane sent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownAddresses {
     /// `host:port` of each gateway.
@@ -18,8 +19,9 @@ pub struct KnownAddresses {
     /// The address or URL of the last successful session. Kept until a different address succeeds.
     #[serde(default, rename = "last_address", skip_serializing_if = "Option::is_none")]
     pub last_connected: Option<String>,
-    /// The gateways from the enrolment token, saved when an announcement replaces `quic`. They
-    /// remain as fallbacks, because a gateway may advertise only itself.
+    /// The gateway addresses from the enrolment token, saved here when the control plane sends a
+    /// new list for `quic`. They remain as fallbacks, because a gateway may list only its own
+    /// address.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub token_addresses: Vec<String>,
 }

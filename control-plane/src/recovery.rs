@@ -57,7 +57,8 @@ pub async fn recover_account(
     Ok(warnings)
 }
 
-/// Links a user to a subject at the SSO provider. Returns any warnings for the operator.
+/// Links a user to their ID (`sub` claim) at the SSO provider. Returns any warnings for the
+/// operator.
 pub async fn link_sso_account(
     store: &Store,
     settings: &Settings,

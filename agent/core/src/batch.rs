@@ -167,10 +167,11 @@ impl Batcher {
         self.missed_ranges.take_dropped_count()
     }
 
-    /// Removes and returns all pending data as drafts.
+    /// Removes all buffered data and returns it as draft batches.
     ///
-    /// The caller must compute `complete_through_ms` after adding the last row. Pass `None` while
-    /// the clock is unsynchronised, in which case no empty batch is produced.
+    /// `complete_through_ms` is the time up to which all results have been reported, and must be
+    /// computed after adding the last row. Pass `None` while the clock is unsynchronised. No empty
+    /// batch is produced in that case.
     pub fn take(&mut self, complete_through_ms: Option<i64>, boot_ms: i64) -> VecDeque<DraftBatch> {
         self.finish_draft();
         while !self.missed_ranges.is_empty() {

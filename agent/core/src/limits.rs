@@ -16,9 +16,9 @@ pub const CATCH_UP_WINDOW_MS: i64 = 15_000;
 pub const LONG_INTERVAL_MS: i64 = 60_000;
 /// Maximum time that a due check can wait to start before it is reported as missed.
 ///
-/// The agent can't report its results as complete past the oldest waiting check, so one check
-/// delays every monitor's data. This limit plus the longest check timeout is below the 90 s after
-/// which a region is considered to have no data.
+/// One waiting check delays every monitor's data, because the agent can only report its results as
+/// complete up to that check. After 90 s, the region is considered to have no data. This limit plus
+/// the longest check timeout stays below that.
 pub const MAX_SLOT_WAIT_MS: i64 = 20_000;
 /// If time advances by more than this between two scheduler calls, the host was suspended or a
 /// clock was stepped.
@@ -35,8 +35,9 @@ pub const INITIAL_STARTS_PER_TICK: usize = 32;
 pub const MIN_STARTS_PER_TICK: usize = 4;
 /// Upper bound for the number of checks started per tick.
 pub const MAX_STARTS_PER_TICK: usize = 256;
-/// Target delay between spawning checks and their first poll. When it is exceeded, fewer checks
-/// start per tick, so a busy agent converges on this value.
+/// Target delay between spawning a check's task and the runtime first polling it. If the delay is
+/// longer, the scheduler starts fewer checks at a time, which keeps a busy agent close to this
+/// value.
 pub const TARGET_TICK_US: i64 = 5_000;
 
 /// Maximum concurrent checks per monitor: a scheduled check and a confirmation check, or two

@@ -88,8 +88,8 @@ pub struct Engine<P: Prober> {
     prepare_task: Option<set::PrepareTask<P>>,
     /// The latest assignments that arrived while earlier assignments were still being prepared.
     queued_assignments: Option<(Arc<VerifiedAssignmentSet>, AssignmentsAge)>,
-    /// Confirmation requests that are deferred because their monitor may be among the assignments
-    /// being prepared.
+    /// Requests for confirmation checks that arrived while new assignments were being prepared.
+    /// They wait here, because they may refer to a newly assigned monitor.
     deferred_confirmations: Vec<ConfirmationRound>,
     /// Limits concurrent test runs.
     test_run_permits: Arc<Semaphore>,

@@ -25,8 +25,8 @@ struct Shared {
     all_polled: Notify,
 }
 
-/// Held by a spawned check until its first poll. If the guard is dropped earlier, the scheduler
-/// also stops waiting for the check.
+/// Tells the scheduler that a spawned check hasn't been polled yet. The scheduler stops waiting for
+/// the check at its first poll, or when this guard is dropped.
 #[derive(Debug)]
 pub(crate) struct SpawnGuard {
     shared: Arc<Shared>,

@@ -41,7 +41,8 @@ pub struct LinkContext {
     pub engine: mpsc::Sender<Input>,
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
-    /// Requests to announce a shutdown. The reply indicates whether another agent will take over.
+    /// Requests to tell the control plane that this agent is shutting down. The reply says whether
+    /// another agent will take over its monitors.
     pub handover_requests: mpsc::Receiver<oneshot::Sender<bool>>,
 }
 
@@ -72,9 +73,10 @@ pub struct LinkTask {
     pub(super) handover_requests: mpsc::Receiver<oneshot::Sender<bool>>,
     /// Whether the control plane accepts reports of the keys that the agent trusts.
     pub(super) supports_key_reports: bool,
-    /// Whether the control plane responds to shutdown announcements.
+    /// Whether the control plane replies when an agent reports that it is shutting down.
     pub(super) supports_handover: bool,
-    /// Receives the control plane's response to a pending shutdown announcement.
+    /// Where to send the control plane's reply after this agent has reported that it is shutting
+    /// down.
     pub(super) handover_reply: Option<oneshot::Sender<bool>>,
 }
 

@@ -139,11 +139,11 @@ impl Failure {
         }
     }
 
-    /// Inverts the failure for a check that is expected to fail, returning `None` if the check
-    /// passes.
+    /// Handles a failure for a target that should be unreachable. Returns `None` if this is the
+    /// expected failure, meaning that the check passes.
     ///
-    /// DNS and proxy failures don't count as the expected failure, or a typo in the hostname would
-    /// look like a working firewall. Local failures are also returned unchanged.
+    /// DNS and proxy failures are returned unchanged, because a typo in the hostname would
+    /// otherwise look like a working firewall. So are failures on the agent's own host.
     fn invert(self) -> Option<Self> {
         match self.outcome {
             Outcome::Fail if !self.before_target => None,

@@ -132,8 +132,8 @@ pub const READ_BUFFER_BYTES: usize = 2 * 1024;
 /// CPU budget for pattern matching on a TCP check's responses, in steps of about 30 ns. Searches
 /// are throttled once it is spent, because a response may arrive in many small chunks.
 pub const SEARCH_STEP_BUDGET: usize = 4 * 1024 * 1024;
-/// Maximum time to wait after the handshake for a server that requested a client certificate and
-/// has sent nothing since. Most servers respond to a close within one round trip.
+/// Maximum time to wait for a silent server after a TLS handshake in which it requested a client
+/// certificate. Most servers respond within one round trip when the connection is closed.
 pub const GRACEFUL_CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum line length during STARTTLS negotiation. RFC 5321 allows 512 bytes, and RFC 9051 allows
 /// 8,192.

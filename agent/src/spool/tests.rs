@@ -195,8 +195,8 @@ async fn completion_watermark_excludes_batches_deferred_to_backlog() {
     let numbers = *spool.watch_sequence_numbers().borrow();
     assert!(numbers.backlog > 10, "most of it is backlog: {numbers:?}");
 
-    // The last draft goes to the live queue, but its `complete_through_ms` only covers batches
-    // written before that queue overflowed into the backlog.
+    // The last batch goes to the live queue, ahead of the batches that overflowed into the backlog.
+    // Its `complete_through_ms` therefore only covers results from before the overflow.
     let last_batch = decode(spool.read(Lane::Live, numbers.live - 1).await.expect("held"));
     assert_eq!((last_batch.rows[0].slot, last_batch.complete_through_ms), (21, Some(500)));
 }

@@ -20,8 +20,8 @@ struct JoinRequest<'a> {
 /// Creates an editor with the given password, a pending invitation and an API token. Returns a
 /// client for the editor.
 pub(super) async fn seed(owner: &Client, password: &str) -> Result<Client> {
-    // Mark the data as generated in the organisation's name, which reports show even when they omit
-    // monitor labels.
+    // Say in the organisation's name that the data is generated, because reports show that name
+    // even when they omit monitor labels.
     let organisation = OrganisationChange { name: "Example Shop (generated past)".to_owned() };
     owner.patch::<IgnoredAny>("organisation", &organisation).await?;
 

@@ -30,8 +30,8 @@ pub struct Incident {
     pub summary: String,
     /// The state of each region when the incident last changed.
     pub regions: Vec<IncidentRegion>,
-    /// When enough regions were failing to reach the quorum. If the quorum was never reached, when
-    /// the first region failed.
+    /// When enough regions were failing for the monitor to count as down. If that never happened,
+    /// this is when the first region failed.
     pub started_at: Timestamp,
     /// When HyperVerge opened the incident.
     pub opened_at: Timestamp,

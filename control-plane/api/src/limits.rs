@@ -69,9 +69,9 @@ pub const MAX_POST_BACKDATE: TimeDelta = TimeDelta::from_days(30);
 pub const MAX_COMMENTS: i64 = 500;
 /// Maximum length of a comment.
 pub const MAX_COMMENT_CHARS: usize = 4_000;
-/// Maximum number of members returned for a single incident group.
+/// Maximum number of incidents returned for a single incident group.
 pub const MAX_GROUP_MEMBERS: i64 = 200;
-/// Maximum number of members returned per group when listing groups.
+/// Maximum number of incidents returned per group when listing groups.
 pub const MAX_GROUP_MEMBERS_IN_LIST: i64 = 20;
 /// Maximum number of events in a post-mortem.
 pub const MAX_POST_MORTEM_EVENTS: i64 = 1_000;

@@ -109,8 +109,8 @@ macro_rules! define_ids {
 define_ids! {
     /// Identifies an organisation.
     OrganisationId,
-    /// Identifies a user. As the author of an action, it can also identify an API token, or the
-    /// channel whose incident link was used.
+    /// Identifies a user. When recording who performed an action, this can instead identify an API
+    /// token, or the notification channel that delivered the link used for the action.
     UserId,
     /// Identifies a user's sign-in session.
     SessionId,

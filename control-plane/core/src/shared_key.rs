@@ -5,8 +5,9 @@
 
 use uuid::Uuid;
 
-/// Number of consecutive reconnections by a replaced process that indicates a shared key. A single
-/// delayed `Hello` from an exited process already causes two.
+/// Two processes are assumed to share an agent key once they have taken the session back from each
+/// other this many times in a row. Two isn't enough, because one delayed `Hello` from an exited
+/// process already counts twice.
 const SHARED_KEY_THRESHOLD: i64 = 4;
 
 /// Tracks which processes opened an agent's most recent sessions.

@@ -13,8 +13,8 @@ pub struct PipelineHealth {
     /// Number of overdue notifications for which the decision to send or suppress hasn't been made
     /// yet.
     pub overdue_notifications: i64,
-    /// Whether a notification has been failing for too long, with no successful delivery to any
-    /// receiver since it was created.
+    /// Whether all deliveries appear to be failing: one notification has been failing for too long,
+    /// and nothing has reached any receiver since it was created.
     pub all_deliveries_failing: bool,
     /// Age of the latest result from any agent that has monitors, or `None` if no agent has any.
     pub results_age: Option<TimeDelta>,

@@ -30,16 +30,17 @@ pub const CLOSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 pub const MAX_TRANSACTION_ATTEMPTS: u32 = 5;
 /// Maximum number of batches per session that are awaiting a response.
 ///
-/// This exceeds an agent's 8 live batches plus its backlog credit ([`BACKLOG_CREDIT_RANGE`]), so
-/// that heartbeats are still read during a slow commit.
+/// An agent may send 8 batches of new results, plus a few from its backlog
+/// ([`BACKLOG_CREDIT_RANGE`]). This limit is higher than that total, so that the gateway keeps
+/// reading heartbeats during a slow commit.
 pub const MAX_IN_FLIGHT_BATCHES: usize = 13;
 /// Highest batch number accepted in a `Hello`. At ten batches per second, an agent would take 28
 /// million years to reach it.
 pub const MAX_HELLO_BATCH_NUMBER: u64 = 1 << 53;
 /// Budget of unacknowledged backlog batches, shared by all agents connected to a gateway.
 pub const TOTAL_BACKLOG_CREDITS: usize = 32;
-/// Minimum and maximum number of unacknowledged backlog batches granted to an agent. Kept small
-/// because responses to live batches queue behind these batches.
+/// Lower and upper bounds on how many backlog batches an agent may send before waiting for an
+/// acknowledgement. Kept small, because these batches delay the responses to new results.
 pub const BACKLOG_CREDIT_RANGE: (usize, usize) = (2, 4);
 /// Maximum number of connections that are handshaking or have yet to send their first frame.
 pub const MAX_PENDING_SESSIONS: usize = 4_096;
@@ -61,10 +62,11 @@ pub const MAX_GROUP_ROWS: usize = 12_000;
 /// Weight of an unsuccessful result relative to a successful one, reflecting the cost of evaluating
 /// its monitor. With this weight, a commit stops taking batches after 500 failures.
 pub const FAILURE_ROW_WEIGHT: usize = 24;
-/// Soft limit on backlog rows per commit, raised to the number of live rows if that is higher.
+/// Soft limit on backlog rows per commit. A commit with more new results than this may take an
+/// equal number of backlog rows.
 ///
-/// The limit is low because an alert takes several consecutive commits, and SQLite runs them
-/// serially.
+/// The limit is low to keep alerts fast. An alert takes several consecutive commits, and SQLite
+/// runs only one at a time.
 pub const BACKLOG_ROWS_PER_COMMIT: usize = 1_000;
 /// Maximum number of attempts for an ingest transaction that hits a conflict.
 pub const MAX_INGEST_ATTEMPTS: u32 = 4;

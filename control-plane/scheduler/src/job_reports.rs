@@ -13,8 +13,8 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     }
 
     let mut tx = shared.store.begin().await?;
-    // Read the spool after acquiring the write lock, so that a ping that arrived on time is stored
-    // before its job is considered late.
+    // Read the buffered pings only after acquiring the write lock. Otherwise, a job could be marked
+    // as late while a ping that arrived on time is still waiting to be stored.
     let reports = spool.read_oldest().await?;
     let group_wait = shared.settings().correlator.group_wait();
     let mut summary = EvaluationSummary::default();

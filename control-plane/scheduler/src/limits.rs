@@ -5,8 +5,8 @@ pub use hyperverge_control_services::limits::*;
 use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
-/// Maximum number of checks from one series to compact per transaction, chosen to block ingest for
-/// less than 100 ms.
+/// Maximum number of checks to compact per transaction, for one monitor in one region. Chosen so
+/// that incoming results are blocked for less than 100 ms.
 pub const MAX_CHECKS_PER_COMPACTION: usize = 5_000;
 /// Maximum number of series to compact per transaction, chosen to block ingest for less than 100
 /// ms.
@@ -69,20 +69,20 @@ pub const REPORT_EMAIL_TIMEOUT: Duration = Duration::from_secs(300);
 pub const MAX_CORRELATOR_PAUSE: Duration = Duration::from_secs(2);
 /// Maximum pause after a slow correlator run while ingest is lagging.
 pub const MAX_CORRELATOR_PAUSE_WHILE_LAGGING: Duration = Duration::from_secs(8);
-/// Maximum number of rows that the correlator loads only as context for its decisions. Applies
-/// separately to postponed notifications and to incidents with no pending notification.
+/// Maximum number of rows loaded only as context when deciding which notifications to send.
+/// Postponed notifications and incidents with no pending notification each get this limit.
 pub const MAX_CONTEXT_ROWS: i64 = 250;
-/// Maximum number of pending notifications per correlator run, excluding outage and recovery
-/// notifications that are due. The rest wait for the next run.
+/// Maximum number of non-urgent notifications handled per run. The rest wait for the next run.
+/// Outage and recovery notifications that are due don't count towards this limit.
 pub const MAX_NON_URGENT_NOTIFICATIONS: i64 = 500;
-/// Maximum number of group members reconciled in the correlator's transaction. Applies to each new
-/// group, and to all existing groups combined.
+/// Maximum number of grouped incidents whose alerts are updated in the transaction that decides on
+/// notifications. Each new group gets this limit separately, while all existing groups share it.
 pub const MAX_INLINE_GROUP_MEMBERS: u32 = 250;
 /// Maximum number of queued incidents whose alerts are reconciled per transaction, along with their
 /// groups.
 pub const FOLLOW_UP_BATCH_SIZE: usize = 200;
-/// A follow-up transaction stops taking incidents once their groups have this many members in
-/// total.
+/// Limits the size of a transaction that updates alerts in the background. It takes no more work
+/// once the groups involved contain this many incidents in total.
 pub const MAX_FOLLOW_UP_MEMBERS: u32 = 2_000;
 /// Maximum number of incidents per deferred transaction when the correlator splits a large plan.
 pub const MAX_INCIDENTS_PER_BATCH: usize = 400;

@@ -28,7 +28,8 @@ const RENEW_LEASE_AFTER: Duration = Duration::from_secs(3);
 const BATCH_SIZE: usize = 20;
 const KIND: SubjectKind = SubjectKind::Objective;
 
-/// Updates the SLOs of each organisation whose lease this process holds, continuing after errors.
+/// Updates the SLOs of each organisation for which this process holds the lease. An error doesn't
+/// stop the remaining updates.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let organisations =
         objectives::organisations_to_evaluate(&mut shared.store.read().await?).await?;
@@ -124,8 +125,8 @@ async fn update_organisation(
     Ok(())
 }
 
-/// Loads an SLO's history. Also returns the channels that are exempt from its alert because they
-/// already know about the underlying outages.
+/// Loads an SLO's history. Also returns the channels that don't need the SLO's alert, because they
+/// were already notified of the underlying outages.
 async fn load_history_and_exemptions(
     shared: &Shared,
     organisation: OrganisationId,

@@ -70,11 +70,11 @@ tasks! {
         signal: Some(|signals| &signals.traceroutes);
     LIVENESS = "liveness" every seconds(1), worker!(liveness::Cursor),
         lease: TimeDelta::from_secs(15);
-    /// Decides which notifications to send. Polls frequently, because notifications become due
-    /// without a signal.
+    /// Decides which notifications to send. Polls frequently, because nothing wakes the task when a
+    /// notification becomes due.
     ///
-    /// A run that outlasts the lease keeps it by holding its row lock. The pause after a slow run
-    /// is implemented in [`correlator::pause`], which also extends the lease.
+    /// A run locks the lease's database row, so no other process can take over even if the lease
+    /// expires. After a slow run, [`correlator::pause`] adds a pause and extends the lease.
     CORRELATOR = "correlator" every Duration::from_millis(500), TaskBody::Worker(correlator::worker),
         signal: Some(|signals| &signals.correlator), lease: TimeDelta::from_secs(3);
     FOLLOW_UPS = "follow_ups" every seconds(1), stateless!(|context| correlator::follow_ups::run_once(&context.shared)),
@@ -82,8 +82,8 @@ tasks! {
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
     LATENCY = "latency" every seconds(4), stateless!(|context| latency::run_once(&context.shared)),
         lease: TimeDelta::from_secs(30), pause: BACKLOG_THROTTLE;
-    /// Updates SLOs, using at most 5% of a CPU core. The maximum pause is shorter than the shortest
-    /// burn rate window.
+    /// Updates SLOs, pausing between runs to use at most 5% of a CPU core. A pause is always
+    /// shorter than the shortest window over which burn rates are measured.
     OBJECTIVES = "objectives" every seconds(10), stateless!(|context| objectives::run_once(&context.shared)),
         signal: Some(|signals| &signals.objectives), lease: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
         pause: Pause::AfterRound(Cooldown { factor: 19, max: seconds(120) });

@@ -72,8 +72,8 @@ pub(crate) enum Pause {
     /// After each run, wait for the cooldown or the period, whichever is longer. A signal ends the
     /// wait early.
     AfterRound(Cooldown),
-    /// Pause between runs while draining a long, non-urgent backlog. Uses the maximum cooldown
-    /// while ingest is catching up.
+    /// Pause between runs while working through a long, non-urgent backlog. The longest pause is
+    /// used while the server is catching up on incoming results.
     InLongBacklog(Cooldown),
 }
 

@@ -34,8 +34,8 @@ pub const MAX_THROTTLE_ENTRIES: usize = 10_000;
 /// How long a claim on a delivery lasts unless renewed. After a crash, the delivery is delayed by
 /// this long.
 pub const DELIVERY_LEASE: Duration = Duration::from_secs(5);
-/// Minimum interval between extensions of other processes' leases, so that those leases still
-/// expire when the database is slow.
+/// Minimum time before this process extends other processes' leases again. Without it, a slow
+/// database could keep those leases from ever expiring.
 pub const MIN_LEASE_EXTENSION_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 /// Timeout for a single delivery attempt.
 pub const DELIVERY_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -50,8 +50,8 @@ pub const DELIVERY_SHUTDOWN_GRACE: Duration = Duration::from_secs(6);
 pub const MAX_CHANNELS_PER_POLL: i64 = 256;
 /// How long the notifier keeps trying to store an attempt's outcome during database errors.
 pub const RECORD_OUTCOME_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long an idle connection to a receiver is kept for reuse. Receivers keep connections open for
-/// at least a few seconds.
+/// How long an idle connection is kept for reuse. This is well below the receivers' own idle
+/// timeouts, which are at least a few seconds.
 pub const IDLE_CONNECTION_TIMEOUT: Duration = Duration::from_millis(500);
 /// Maximum number of idle connections to receivers.
 pub const MAX_IDLE_CONNECTIONS: usize = 64;
@@ -63,8 +63,8 @@ pub const MAX_CONNECT_ADDRESSES: usize = 4;
 pub const MAX_RECEIVER_RESPONSE_BYTES: usize = 64 * 1024;
 /// Timeout for editing an incident's original message after a later message has been delivered.
 pub const MESSAGE_UPDATE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Attempt number from which a message is no longer sent as a threaded reply, in case the original
-/// message was deleted.
+/// From this attempt onwards, a message is sent on its own instead of as a threaded reply. The
+/// earlier attempts may have failed because the original message was deleted.
 pub const THREADED_REPLY_ATTEMPT_LIMIT: u32 = 4;
 /// The lifetime of an action link in a notification.
 pub const ACTION_LINK_LIFETIME: Duration = Duration::from_secs(3 * 86_400);
@@ -104,8 +104,9 @@ pub const MAX_DIFFERING_MONITORS: i64 = 5_000;
 /// Maximum number of monitors listed for each difference between regions.
 pub const MAX_MONITORS_PER_DIFFERENCE: usize = 50;
 
-/// When at least this many monitors are evaluated together, each is only re-evaluated on its next
-/// result or when the passage of time could change its state.
+/// Number of monitors evaluated together that indicates a large outage. Each monitor is then only
+/// re-evaluated when a new result arrives, or when enough time has passed that its state could
+/// change.
 pub const LARGE_OUTAGE_THRESHOLD: usize = 50;
 /// Number of failing monitor-region pairs above which an outage is considered huge. At that size,
 /// the rate limits would reject nearly all rechecks.

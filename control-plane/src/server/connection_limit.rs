@@ -32,7 +32,8 @@ impl ConnectionLimiter {
         Arc::new(Self { permits, idle_queue: Mutex::default(), became_idle: Notify::new() })
     }
 
-    /// Acquires a slot for a new connection, evicting an idle connection if necessary.
+    /// Reserves capacity for a new connection. If the connection limit has been reached, an idle
+    /// connection is closed to make room.
     pub(super) async fn acquire(self: &Arc<Self>) -> ConnectionSlot {
         loop {
             let idle_notification = self.became_idle.notified();

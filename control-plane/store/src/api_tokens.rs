@@ -141,9 +141,9 @@ pub async fn list_ids_for_user(
         .collect()
 }
 
-/// Transfers a token to another user and sets its role.
+/// Transfers an API token to another user and sets its role.
 ///
-/// Links and enrolment tokens that the token created stay with the previous owner.
+/// Any links and enrolment tokens created with this API token still belong to the previous owner.
 pub async fn transfer(
     tx: &mut Tx,
     organisation: OrganisationId,

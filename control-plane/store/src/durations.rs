@@ -65,8 +65,8 @@ async fn load_compacted_histograms(
     queries: &[(i64, Range<Timestamp>)],
     queries_json: &str,
 ) -> Result<Vec<Histogram>, StoreError> {
-    // Summaries have six-hour resolution, so also load a day's segment if the range starts or ends
-    // between two six-hour boundaries.
+    // Summaries cover six-hour blocks. If the range starts or ends partway through a block, also
+    // load that day's individual checks (its segment).
     let sql = crate::with_rows_sql!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
         "SELECT l.place, s.day, s.body AS summary,
             CASE WHEN (s.day = l.from_us / 86400000000 AND l.from_us % 21600000000 > 0)

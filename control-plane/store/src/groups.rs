@@ -1,9 +1,9 @@
 //! Storage for incident groups. Incidents with a common cause are grouped so that they share one
-//! notification.
+//! notification. Each incident's `group_id` identifies its group.
 //!
-//! A group's deliveries are stored under its primary (lead) incident. An incident can therefore be
-//! the primary of at most two groups: one low-priority group and one that has reached quorum.
-//! Membership is recorded in each incident's `group_id`.
+//! A group's deliveries are stored under one of its incidents, called the primary (or lead)
+//! incident. An incident can therefore be the primary of at most two groups: one for low-priority
+//! failures, and one for an outage confirmed by enough regions.
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::limits::TIMELINE_NOTE_BATCH_SIZE;
@@ -28,8 +28,8 @@ pub async fn list_open(
     tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(group_from_row).collect()
 }
 
-/// Returns the open groups whose incidents have all resolved, ignoring members whose notification
-/// was suppressed.
+/// Returns the open groups whose incidents have all resolved. An incident whose notification was
+/// suppressed doesn't keep its group open.
 pub async fn list_ready_to_close(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -43,9 +43,11 @@ pub async fn list_ready_to_close(
     tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(group_from_row).collect()
 }
 
-/// Returns the monitor of the primary incident in each of the given incidents' groups.
+/// Finds the groups that the given incidents belong to, and returns the monitor ID of each group's
+/// primary incident.
 ///
-/// These are needed because a group notification adds events to the group's primary incident.
+/// Callers need these monitors because notifying users about a group adds events to its primary
+/// incident.
 pub async fn primary_incident_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -137,7 +139,7 @@ pub struct GroupSize {
     pub members: u32,
     /// Number of unresolved incidents.
     pub unresolved_count: u32,
-    /// Number of unresolved incidents that have been announced as outages.
+    /// Number of unresolved incidents that have been reported to users as outages.
     pub outages: u32,
 }
 
@@ -187,7 +189,8 @@ pub async fn sizes_by_incident(
     Ok(memberships.into_iter().filter_map(with_group_size).collect())
 }
 
-/// Finds the failing monitors that belong to a group whose primary incident is silenced at `now`.
+/// Finds the failing monitors in silenced incident groups. A group is silenced if its primary
+/// incident is silenced at `now`.
 ///
 /// Returns when each silence ends, keyed by monitor ID.
 pub async fn silenced_members(

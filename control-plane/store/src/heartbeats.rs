@@ -141,8 +141,8 @@ pub async fn load_states(
     Ok(jobs)
 }
 
-/// Returns the heartbeat monitors that are due for evaluation, because their verdict may have
-/// changed without a ping.
+/// Returns the heartbeat monitors that are due for evaluation. Their status can change over time
+/// even if no ping arrives.
 pub async fn list_due(
     tx: &mut Tx,
     organisation_id: OrganisationId,

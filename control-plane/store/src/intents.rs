@@ -1,8 +1,8 @@
-//! Storage for notification requests (intents), each of which asks for users to be notified of a
-//! change to an incident.
+//! Storage for requests to notify users that an incident changed. These requests are also called
+//! intents.
 //!
-//! A request is stored in the transaction that changes the incident. Once it is due, the correlator
-//! either completes it or, while it is suppressed, postpones it.
+//! A request is stored in the same transaction as the change. The correlator task completes the
+//! request once it is due, or postpones it if the notification is suppressed.
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
@@ -120,18 +120,21 @@ pub async fn list_pending(
 /// Limits on the number of pending notifications processed in one correlator pass.
 #[derive(Debug, Clone, Copy)]
 pub struct NotificationBatchLimits {
-    /// Maximum number of recovery notifications and due outage notifications. These should be
-    /// processed together, because taking only some would split incident groups.
+    /// Maximum number of urgent notifications per batch: recoveries, and outage alerts that are
+    /// due. They should all fit in one batch, because related incidents would otherwise be split
+    /// up.
     pub max_urgent: i64,
-    /// Maximum number of other pending notifications. Outages that have spread or are nearly due
-    /// may share a notification, so they are taken before low-priority notifications.
+    /// Maximum number of non-urgent notifications per batch.
+    ///
+    /// Outage alerts that are nearly due and updates about spreading outages are loaded first,
+    /// because they may be combined into one message. Low-priority notifications come last.
     pub max_non_urgent: i64,
 }
 
 /// Selects the incidents to process at `now`, and returns all of their pending notifications.
 ///
-/// `include_resolutions` also selects recovery notifications that are not due yet, because they
-/// keep their incident groups open.
+/// Set `include_resolutions` to also select recovery notifications that are not due yet. An
+/// incident group cannot close while these are pending.
 pub async fn load_next_batch(
     tx: &mut Tx,
     organisation_id: OrganisationId,

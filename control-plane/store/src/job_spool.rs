@@ -92,8 +92,9 @@ impl JobSpool {
 
     /// Reads a batch of the oldest spooled reports.
     ///
-    /// The batch is no larger than the number of reports that the database retains per job, so
-    /// duplicates can still be detected after a crash between the commit and [`Self::remove`].
+    /// A crash between the commit and [`Self::remove`] causes the batch to be read again. To keep
+    /// those duplicates detectable, a batch never has more reports than the database retains per
+    /// job.
     pub async fn read_oldest(&self) -> Result<Vec<SpooledReport>, StoreError> {
         self.run_blocking(|dir| {
             let mut reports = Vec::new();

@@ -13,8 +13,8 @@ pub const AGENT_RECONNECT_WARMUP: TimeDelta = TimeDelta::from_secs(30);
 /// Delay after which an agent's results are considered to be lagging. This exceeds the delay that
 /// one timed-out check can cause.
 pub const LAG_THRESHOLD: TimeDelta = TimeDelta::from_secs(90);
-/// An agent that has sent no heartbeat for this long is not treated as lagging. Such a gap means
-/// that no scheduler has run, for example in a copy of the database.
+/// Time without a heartbeat after which an agent no longer counts as lagging. A gap this long means
+/// that no scheduler has been running, for example because the database is a copy.
 pub const MAX_LAG: TimeDelta = TimeDelta::from_hours(6);
 /// How often to reload credentials from the configuration while PostgreSQL is rejecting logins.
 pub const POSTGRES_CREDENTIALS_RELOAD_INTERVAL: Duration = Duration::from_secs(5);
@@ -129,8 +129,8 @@ pub const MAX_BULK_TRANSACTIONS: usize = 8;
 
 /// Size in bytes of each batch of rows that `migrate-to` sends.
 pub const COPY_MESSAGE_BYTES: usize = 256 * 1024;
-/// Number of failing monitor-region pairs at which faulty agent detection runs without first
-/// counting failures per agent.
+/// Number of failing monitor-region pairs that indicates a mass failure. At this level, the search
+/// for faulty agents always runs, without first counting each agent's failures.
 pub const MASS_FAILURE_THRESHOLD: i64 = 500;
 /// Number of timeline events written per statement. This is small because an event's evidence can
 /// reach 100 kB.
@@ -144,8 +144,8 @@ pub const SAMPLES_PER_AGENT: i64 = 10;
 /// Number of extra monitors sampled from the latest confirmation checks and incidents when
 /// detecting faulty agents.
 pub const RECENT_FAILURE_SAMPLES: i64 = 100;
-/// When more than this many monitors need their uptime history recalculated, monitors whose history
-/// was already updated as results arrived are deferred.
+/// Number of monitors awaiting history recalculation above which some are postponed. Only monitors
+/// whose uptime history was already updated as results arrived are postponed.
 pub const HISTORY_BACKLOG_THRESHOLD: i64 = 500;
 
 /// Maximum number of named secrets per organisation.
@@ -160,6 +160,6 @@ pub const TRACE_QUEUE_TIMEOUT: TimeDelta = TimeDelta::from_mins(2);
 pub const MAX_AGENT_INCIDENT_TRACES: i64 = 2;
 /// Maximum number of concurrent traceroutes per agent, including those requested by users.
 pub const MAX_AGENT_TRACES: i64 = 6;
-/// How long an update to a large, already notified group may be deferred while a result backlog is
-/// ingested.
+/// Maximum delay for a follow-up notification about a large incident group. The delay applies while
+/// a backlog of results is being ingested.
 pub const MAX_GROUP_UPDATE_DELAY: TimeDelta = TimeDelta::from_secs(45);

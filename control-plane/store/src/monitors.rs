@@ -32,7 +32,7 @@ pub struct Monitor {
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
     pub verdict: String,
-    /// The scope of the current failure, or `None` if no region is failing.
+    /// How widespread the current failure is, or `None` if no region is failing.
     pub scope: Option<String>,
     /// The configuration source that manages this monitor as code, if any.
     pub source: Option<String>,
@@ -219,9 +219,11 @@ pub async fn get_many(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<Vec<Monitor>, StoreError> {
-    // Ordering by `name || ''` stops SQLite from scanning the whole name index. Subqueries are used
-    // instead of joins because, until its statistics catch up with a large apply, PostgreSQL would
-    // scan all states for each monitor.
+    // This query avoids two slow plans:
+    //
+    // - Ordering by `name || ''` stops SQLite from scanning the whole name index.
+    // - Using subqueries instead of joins stops PostgreSQL from scanning all states for each
+    //   monitor. It would do so while its statistics are stale after a large configuration apply.
     let sql = crate::in_list_sql!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
             (SELECT verdict FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS verdict,
             (SELECT scope FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS scope,

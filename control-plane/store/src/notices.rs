@@ -4,8 +4,8 @@ use super::{StoreError, Tx, monitors};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::subject::SubjectKind;
 
-/// Returns a monitor's latest target, even if the monitor was deleted. Returns `None` if the
-/// subject is not a monitor.
+/// Returns a monitor's latest target, even if the monitor was deleted. Returns `None` for any other
+/// kind of resource.
 pub async fn monitor_target(
     tx: &mut Tx,
     organisation_id: OrganisationId,

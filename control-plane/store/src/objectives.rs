@@ -55,7 +55,8 @@ pub async fn save_state(
         .map(drop)
 }
 
-/// Returns the specifications of the SLOs that the given incidents concern, keyed by subject ID.
+/// Returns the specifications of the SLOs that the given incidents are about, keyed by each
+/// incident's `subject_id`.
 pub async fn specs_for_incidents(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -34,8 +34,8 @@ impl UpgradeWaiter {
             return Err(StoreError::OlderVersionRunning(who));
         }
 
-        // Delay the first warning, because an up-to-date control plane that is starting
-        // concurrently appears in the list briefly.
+        // Don't warn immediately. Another up-to-date control plane that is starting at the same
+        // time is briefly listed as an older process.
         let is_warning_due = self
             .last_warned_at
             .is_none_or(|warned_at| warned_at.elapsed() > UPGRADE_WARNING_INTERVAL);

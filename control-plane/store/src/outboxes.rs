@@ -63,7 +63,8 @@ pub struct UnsentMessage {
     /// The message type: `opened`, `widened` or `resolved` for incidents, `update` for status
     /// posts, or `report`.
     pub kind: String,
-    /// Name of the incident subject, status post or report schedule.
+    /// Name of what the message is about: the resource with the incident, the status post or the
+    /// report schedule.
     pub subject: String,
     /// The channel and recipient, or `None` if no delivery has been created yet.
     pub destination: Option<(String, String)>,

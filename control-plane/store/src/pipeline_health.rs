@@ -34,11 +34,13 @@ pub async fn load(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreEr
     })
 }
 
-/// Returns `true` if a delivery is stuck and no channel has accepted a notification since it was
-/// created.
+/// Returns `true` if all notifications appear to be failing: one delivery is stuck, and no channel
+/// has accepted anything since that delivery was created.
 ///
-/// A dead letter counts as stuck while its channel is failing, or while the channel is disabled and
-/// the incident is open.
+/// A dead letter counts as stuck in two cases:
+///
+/// - Its channel is failing.
+/// - Its channel is disabled and its incident is still open.
 async fn are_all_deliveries_failing(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
     const SELECT_LAST_ACCEPTED: &str = "SELECT settled_at FROM deliveries
         WHERE settled_at IS NOT NULL AND state = 'delivered' ORDER BY settled_at DESC LIMIT 1";

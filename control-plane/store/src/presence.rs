@@ -16,10 +16,10 @@ const MAX_PERIODS: i64 = 10_000;
 const GATEWAY_LOOKBACK: TimeDelta = TimeDelta::from_days(1);
 const HEARTBEAT_DELAY_KEY: &str = "delayed_heartbeats";
 
-/// Records that a service instance is alive at `now`.
+/// Records that a service instance is alive at `now`. Normally returns `None`.
 ///
-/// After a pause, or if the clock went backwards, this starts a new uptime period and returns when
-/// any instance of the service was last alive. Otherwise it returns `None`.
+/// A pause or a backward clock jump starts a new uptime period. In that case, returns the last time
+/// that any instance of the service was alive.
 pub async fn record_alive(
     tx: &mut Tx,
     role: Role,
@@ -82,7 +82,7 @@ pub async fn downtime_periods(
 
 /// Returns when the gateways last came back from downtime, if that was after `since`.
 ///
-/// If no gateway is running, the API's downtime is used instead to determine whether the control
+/// If no gateway is running, returns when the API came back instead. This shows whether the control
 /// plane has just started.
 pub async fn last_resumed_at(
     tx: &mut Tx,

@@ -82,9 +82,10 @@ pub async fn load_dependencies(
 
 /// Prevents the named monitors from being renamed or deleted until the transaction ends.
 ///
-/// The lock is needed because a concurrent rename cannot see uncommitted references. Only pass
-/// newly added references: a rename locks the rows containing existing references, which could
-/// deadlock.
+/// Without the lock, a concurrent rename would miss this transaction's uncommitted references.
+///
+/// Only pass newly referenced monitors. Passing others could deadlock, because a rename locks the
+/// rows that already reference the monitor.
 pub async fn lock_referenced_monitors(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -128,7 +129,7 @@ pub(super) fn like_pattern(name: &str) -> String {
     format!("%\"{name}\"%")
 }
 
-/// Updates the subject name on the open incident of a renamed SLO or channel.
+/// Applies an SLO's or channel's new name to its open incident.
 pub async fn rename_subject(
     tx: &mut Tx,
     organisation: OrganisationId,

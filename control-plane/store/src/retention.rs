@@ -228,8 +228,8 @@ pub const RULES: &[&RetentionRule] = &[
                             AND a.monitor_id = o.monitor_id AND a.revision <= o.revision)
                 ORDER BY n.created_at, o.revision LIMIT $2)",
     },
-    // This covers monitors without a series, such as heartbeat monitors. Compaction deletes the
-    // verdicts of all other monitors.
+    // This rule deletes old status history for monitors that have no series of check results, such
+    // as heartbeat monitors. For all other monitors, compaction deletes it.
     &RetentionRule {
         name: "verdicts",
         period: RetentionPeriod::Uptime,

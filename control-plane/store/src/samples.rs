@@ -60,8 +60,8 @@ async fn sample_ids(
     tx.fetch_as(SQL, params![organisation_id, weight, offset], |row| row.get("id")).await
 }
 
-/// Returns monitors that reveal a faulty agent sooner than a uniform sample would: a few from each
-/// agent, plus the latest failures.
+/// Selects monitors to examine when looking for faulty agents: a few from each agent, plus those
+/// that failed most recently. This reveals a faulty agent sooner than a uniform sample would.
 pub async fn draw_targeted_sample(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -45,9 +45,12 @@ pub async fn latest_details(
     monitor_ids: Vec<MonitorId>,
     since: TimestampMicros,
 ) -> Result<Vec<(MonitorId, Vec<u8>)>, StoreError> {
-    // Skip details that say nothing about the target. Details of exactly 9 bytes contain only a
-    // trace seed, and those of a failed check may contain only the seed and the failure. Protobuf
-    // fields are encoded in order, so such details start with one of these two field keys.
+    // Skip details that say nothing about the target:
+    //
+    // - Only a trace seed, which is exactly 9 bytes.
+    // - Only the seed and the failure, which can happen for a failed check.
+    //
+    // Protobuf encodes fields in order, so such details start with one of these two field keys.
     let trace_seed_key: Vec<u8> = vec![(11 << 3) | 1];
     let failure_key: Vec<u8> = vec![(13 << 3) | 2];
     let sql = crate::in_list_sql!(tx, "SELECT m.id, (SELECT c.details FROM series s
@@ -148,10 +151,12 @@ fn assignment_state_from_row(
     })
 }
 
-/// Returns `true` if the organisation's agents should be checked for false failure reports.
+/// Returns `true` if the organisation's agents should be checked for false failure reports. Any of
+/// these triggers the check:
 ///
-/// This is the case if an agent is already flagged as unreliable, an incident about such an agent
-/// is open, or an agent reports failures for at least `min_failing_monitors` monitors.
+/// - An agent is already flagged as unreliable.
+/// - An incident about an unreliable agent is open.
+/// - An agent reports failures for at least `min_failing_monitors` monitors.
 pub async fn needs_trust_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,

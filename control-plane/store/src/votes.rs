@@ -1,5 +1,5 @@
-//! Stores the facts that decide whether a region counts towards a monitor's quorum: whether it has
-//! been able to check the target, and whether its agents are revoked.
+//! Stores the data that determines whether a region helps decide a monitor's status: whether the
+//! region has been able to check the target, and whether its agents are revoked.
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
@@ -43,8 +43,8 @@ pub async fn record_eligibility(
         .map(drop)
 }
 
-/// Returns whether each region counts towards the quorum for a monitor's current target, keyed by
-/// `(monitor ID, region ID)`.
+/// Returns whether each region counts when deciding if a monitor's current target is down. The map
+/// is keyed by `(monitor ID, region ID)`.
 pub async fn load_eligibility(
     tx: &mut Tx,
     organisation_id: OrganisationId,

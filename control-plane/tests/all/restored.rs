@@ -9,7 +9,8 @@ use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
-/// Returns the kind and subject of each pending notification, excluding dead letters.
+/// Returns the kind of each pending notification and the name of the affected resource. Dead
+/// letters are excluded.
 async fn pending_notifications(fixture: &MultiRegionFixture) -> Vec<(NoticeKind, String)> {
     let mut tx = fixture.base.shared.store.read().await.unwrap();
     let sql = "SELECT notice FROM deliveries WHERE state = 'pending' ORDER BY id";

@@ -73,9 +73,11 @@ impl FailureMessage {
         message
     }
 
-    /// Marks `data`, a DNS record or body pattern in a [`Self::trusted`] message, as possibly
-    /// containing credentials. Redaction starts at the first `: ` or ` (` in `data`, so that a
-    /// plain `name=value` stays readable.
+    /// Flags part of a [`Self::trusted`] message as possibly containing credentials. `data` is that
+    /// part: a DNS record or a body pattern.
+    ///
+    /// Redaction starts at the first `: ` or ` (` in `data`, so that a plain `name=value` stays
+    /// readable.
     #[must_use]
     pub fn quoting(mut self, data: &str) -> Self {
         let separator = [": ", " ("].iter().filter_map(|separator| data.find(separator)).min();

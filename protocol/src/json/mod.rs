@@ -115,8 +115,9 @@ impl Document {
         }
     }
 
-    /// Sets `field` to `text` if it is absent or null, provided that the document matches
-    /// `condition`, a `(field, value)` pair.
+    /// Sets `field` to `text` if the field is absent or null.
+    ///
+    /// `condition` is a `(field, value)` pair. Documents that don't match it are left unchanged.
     pub fn default_to(&mut self, (field, text): (&str, &str), condition: (&str, &str)) {
         let path = |name: &str| [PathSegment::Field(name.to_owned())];
         let condition_met = matches!(self.node.get_mut(&path(condition.0)), Some(Node::Text(value)) if value.trim().eq_ignore_ascii_case(condition.1));

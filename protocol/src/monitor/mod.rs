@@ -223,8 +223,8 @@ pub struct Policy {
     /// Time without a result after which a region is considered to have no data. Defaults to three
     /// intervals or 90s, whichever is longer.
     pub stale_after: Option<Span>,
-    /// Whether to run extra confirmation checks after the first failure, during intermittent
-    /// failures and while the monitor is down.
+    /// Whether to run extra checks to confirm the monitor's status. They run after the first
+    /// failure, during intermittent failures and while the monitor is down.
     pub confirm: bool,
     pub flap: Flap,
     /// Minimum incident duration before a notification is sent. Shorter incidents still count
@@ -285,7 +285,7 @@ pub enum Quorum {
 }
 
 impl Quorum {
-    /// Returns how many of `regions` must fail to reach the quorum.
+    /// Returns how many of `regions` must fail for the monitor to be down.
     ///
     /// The result is at least 1. A fixed count is not capped, so it may exceed `regions`.
     pub fn votes(self, regions: u32) -> u32 {

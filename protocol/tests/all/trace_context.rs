@@ -15,8 +15,8 @@ fn trace_id_derivation_is_stable() {
         seed.context_for_check(5, Uuid::from_u128(9), 2).traceparent(),
         "00-08a1a3530e2c93ed78275354bbc9120b-d680caf37e5acd06-01"
     );
-    // The confirmation ID must be ignored for scheduled checks, because results without a reliable
-    // timestamp store the agent's boot ID in that field.
+    // A scheduled check's trace context must not depend on the confirmation ID. That field is
+    // reused for the agent's boot ID when a result has no reliable timestamp.
     assert_eq!(
         seed.context_for_check(5, Uuid::from_u128(9), 0),
         seed.context_for_check(5, Uuid::nil(), 0)

@@ -1,12 +1,12 @@
 //! Benchmarks correlation and incident handling (steps 5 and 6) on one core, without a database.
 //!
-//! `results` processes one result for each of 1,000 monitors, from one of three regions. Either all
-//! are routine successes, or 1% change state and go through streak counting, voting and incident
-//! planning.
+//! `results` processes one result for each of 1,000 monitors, from one of three regions. In one
+//! variant, all are routine successes. In the other, 1% change state, which involves counting
+//! consecutive results, combining the regions' states and planning incident changes.
 //!
-//! `outage` simulates a shared upstream failing for 2,800 monitors in three regions. It covers
-//! streak counting, voting, opening incidents, evaluating agent trust and planning notifications,
-//! and must produce a single alert.
+//! `outage` simulates a shared upstream failing for 2,800 monitors in three regions. It counts
+//! consecutive results, combines the regions' states, opens incidents, looks for faulty agents and
+//! plans notifications. It must produce a single alert.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark fails by panicking")]
 

@@ -211,7 +211,8 @@ impl Fixture {
         self.next_batch(agent, monitors, self.agents[agent].next_number.cast_signed(), |_| false)
     }
 
-    /// Returns the agent's next signed batch, with the results for `monitors` in `slot`.
+    /// Returns the agent's next signed batch, with results for `monitors`. `slot` is the checks'
+    /// position in the schedule.
     fn next_batch(
         &mut self,
         agent: usize,

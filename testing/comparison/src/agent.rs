@@ -87,7 +87,7 @@ impl Agent {
         let memory_mb = process::memory_mb(agent.pid)?;
         let socket_kind = process::ping_socket_kind(agent.pid)?;
 
-        // Give the last checks time to finish and be sealed into a batch.
+        // Give the last checks time to finish and be written to a result batch.
         tokio::time::sleep(SHUTDOWN_DELAY).await;
         agent.terminate().await?;
         control_plane.wait_for_disconnect().await?;

@@ -124,7 +124,8 @@ impl Database {
         self.0.close().await;
     }
 
-    /// Counts the stored copies of each scheduled check, by series and slot.
+    /// Counts the stored copies of each scheduled check, keyed by result series and then by
+    /// position in the schedule.
     ///
     /// This covers recent rows, compacted segments and the legacy `results` table. A check that is
     /// being moved may be in two of them, but is only counted once.
@@ -179,7 +180,8 @@ impl Database {
         Ok((row.try_get(0)?, row.try_get(1)?))
     }
 
-    /// Returns each range of missed slots as `(series, first slot, last slot, reason code)`.
+    /// Returns each range of missed scheduled checks as
+    /// `(series, first check index, last check index, reason code)`.
     pub async fn missed_slots(&self) -> Result<Vec<(Series, i64, i64, i64)>> {
         let rows = sqlx::query(
             "SELECT m.monitor_id, g.name, m.revision, m.first_slot, m.last_slot, m.reason \

@@ -54,7 +54,8 @@ impl PostgresPair {
         self.run_command("fail-over").await
     }
 
-    /// Counts the stored copies of each scheduled check on the primary, by series and slot.
+    /// Counts the copies of each scheduled check in the primary database, keyed by result series
+    /// and then by position in the schedule.
     pub async fn slot_counts(&self) -> Result<BTreeMap<Series, BTreeMap<i64, i64>>> {
         let (primary_url, _) = self.urls.split_once(',').context("expected two URLs")?;
         let mut primary = PgConnection::connect(primary_url).await?;

@@ -21,7 +21,7 @@ const REPORTING_TIMEOUT: Duration = Duration::from_secs(90);
 /// Minimum time that the control plane is unavailable to agents.
 const MIN_DOWNTIME: Duration = Duration::from_secs(15);
 
-/// The subject and state of each incident, keyed by incident ID.
+/// The affected resource and state of each incident, keyed by incident ID.
 type IncidentStates = BTreeMap<String, String>;
 
 /// Creates an installation with the binaries in `released_dir`, which use the storage format

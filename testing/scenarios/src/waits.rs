@@ -29,7 +29,7 @@ impl Testbed {
         .await
     }
 
-    /// Waits until the monitor's verdict is up, and it is up in all `region_count` regions.
+    /// Waits until the monitor is up, both overall and in all `region_count` regions.
     pub async fn wait_until_up(
         &self,
         monitor: &str,

@@ -86,8 +86,8 @@ impl MinValidity {
     }
 }
 
-/// Returns a message formatter if the remaining validity is below `threshold`. The formatter takes
-/// a clause that identifies the expiring certificate.
+/// Checks whether the certificate's remaining validity is below `threshold`. If so, returns a
+/// function that builds the message from a phrase identifying the certificate.
 fn check_validity(
     threshold: ValidityThreshold,
     remaining_s: Option<i64>,
@@ -124,8 +124,8 @@ fn check_validity(
             if chain_clause.is_empty() {
                 FailureMessage::mismatch(observed, format!("at least {required_text}"))
             } else {
-                // Use a plain message, because this text is too long for an alert's subject line.
-                // The subject line shows the failure reason instead.
+                // This text is too long for an alert's subject line. Return it as a plain message,
+                // so that the subject line shows the failure reason instead.
                 format!(
                     "the certificate{chain_clause} is good for {remaining_text}, expected at least {required_text}"
                 )

@@ -102,8 +102,10 @@ fn decode(decoder: &mut Decoder, chunk: &[u8], is_last: bool) -> Vec<u8> {
     text.into_bytes()
 }
 
-/// Returns the charset declared in an HTML or XML document. A UTF-16 declaration is treated as
-/// UTF-8, because it was readable as ASCII.
+/// Returns the charset declared in an HTML or XML document.
+///
+/// If the document declares UTF-16, returns UTF-8. The declaration was readable as ASCII, so the
+/// document can't really be UTF-16.
 fn declared_encoding(prefix: &[u8]) -> Option<&'static Encoding> {
     let text = String::from_utf8_lossy(prefix).to_ascii_lowercase();
     let from_meta_tag = || {

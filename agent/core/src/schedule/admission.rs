@@ -31,7 +31,7 @@ pub struct ConcurrencyLimits {
     pub per_target: usize,
 }
 
-/// When a confirmation check, which bypasses the queue, is allowed to start.
+/// When a check that confirms a failure may start. These checks don't wait in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StartDecision {
     Now,
@@ -237,10 +237,11 @@ impl AdmissionControl {
         }
     }
 
-    /// Requeues the first fast monitor and the first slow monitor that are waiting for the
-    /// concurrency limit of `target`.
+    /// Moves monitors that were blocked by the concurrency limit of `target` back into the queue.
+    /// Two are moved: the first with fast checks, and the first with slow checks.
     ///
-    /// Called when the target gains capacity, or when a requeued monitor didn't use that capacity.
+    /// Called when the target has room for another check, or when a requeued monitor didn't use
+    /// that room.
     pub(super) fn unpark(&mut self, target: usize) {
         for is_slow in [false, true] {
             if let Some((queue_position, entry_index)) =

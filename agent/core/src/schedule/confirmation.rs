@@ -218,8 +218,8 @@ impl Confirmations {
         ConfirmationCheck { id: active_round.round.id, index: active_round.checks_started }
     }
 
-    /// Returns `true` and schedules a retry if the monitor's running check is too recent for
-    /// another check to overlap with it.
+    /// Returns `true` and schedules a retry if it is too soon to start a second check, because the
+    /// monitor's running check has only just started.
     pub(super) fn defer_if_too_soon(
         &mut self,
         round_index: usize,

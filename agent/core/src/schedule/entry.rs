@@ -81,8 +81,8 @@ impl<C> AssignedMonitor<C> {
 }
 
 impl<C> Entry<C> {
-    /// Creates an entry for a newly assigned monitor, skipping checks due up to
-    /// `reported_through_ms`, which a previous process already reported.
+    /// Creates an entry for a newly assigned monitor. Checks due up to `reported_through_ms` are
+    /// skipped, because the agent reported them before it restarted.
     pub(super) fn new(
         assignment: AssignedMonitor<C>,
         target_index: usize,
@@ -156,8 +156,9 @@ impl<C> Entry<C> {
 
     /// Returns when the next check is due.
     ///
-    /// An unassigned monitor is due once more after its last check, so that a check that is still
-    /// waiting can be reported as missed. After that, this returns `None`.
+    /// If the monitor was removed from this agent, returns one extra due time after its last check,
+    /// and then `None`. The extra wake-up lets the scheduler report the last check as missed if it
+    /// still hasn't started.
     pub(super) fn next_due_ms(&self) -> Option<i64> {
         let has_next = self.last_slot.is_none_or(|last| self.next_slot <= last.saturating_add(1));
         has_next.then(|| self.assignment.due_ms(self.next_slot))

@@ -67,7 +67,8 @@ struct RunningCheck {
     host: Arc<str>,
     /// Index of the check's target, or `None` if the target is no longer assigned.
     target_index: Option<usize>,
-    /// Whether the check started before a [`Schedule::reset`], which invalidates its slot number.
+    /// Whether [`Schedule::reset`] was called after this check started. If so, the check's number
+    /// in the schedule is no longer valid.
     is_stale: bool,
     /// Index of the monitor's entry, or `None` if the monitor is no longer assigned.
     entry_index: Option<usize>,
@@ -92,7 +93,8 @@ pub struct Schedule<C> {
     wait_deadlines: VecDeque<(i64, usize, Ticket)>,
     running_checks: BTreeMap<Ticket, RunningCheck>,
     confirmations: Confirmations,
-    /// Whether a confirmation check is blocked only by the per-tick start limit.
+    /// Whether a confirmation check is waiting only because the scheduler has already started as
+    /// many checks as one tick allows.
     is_confirmation_throttled: bool,
     /// `(due time, ticket)` of each due check that has neither finished nor been reported as
     /// missed.
@@ -301,8 +303,8 @@ impl<C: Clone> Schedule<C> {
         let wait_deadline = self.wait_deadlines.front().map(|(until_ms, _, _)| *until_ms);
         let can_start_overdue = !self.overdue_queue.is_empty() && self.admission.has_capacity();
         let next_overdue_ms = can_start_overdue.then_some(self.next_overdue_start_ms);
-        // Confirmation checks that were already due need no timer: they start when another check
-        // finishes.
+        // Only set a timer for future confirmation checks. Those that are already due start when
+        // another check finishes.
         let next_confirmation_ms = self.confirmations.next_wakeup_after(self.last_tick_ms);
         [next_due_ms, wait_deadline, next_overdue_ms, next_confirmation_ms]
             .into_iter()

@@ -161,8 +161,8 @@ impl<C: Clone> Schedule<C> {
             let latest_due_slot = entry.assignment.slot_at(now_ms);
             let next_slot = entry.next_slot.min(latest_due_slot.saturating_add(1));
             entry.next_slot = next_slot.max(entry.assignment.first_slot);
-            // Stop checking an unassigned monitor earlier, because the agent or revision that takes
-            // over can now start earlier too.
+            // The clock moved back, so the agent or revision that takes over this monitor can start
+            // earlier. Move this entry's last check earlier too.
             entry.last_slot = entry.last_slot.map(|last| last.min(latest_due_slot));
             if let Some(waiting) =
                 entry.waiting_slot.take_if(|waiting| waiting.slot > latest_due_slot)

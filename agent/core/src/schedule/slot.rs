@@ -46,8 +46,8 @@ pub struct Now {
     pub boot_ms: i64,
 }
 
-/// The checks that a previous agent process already reported. Checks in the future are ignored,
-/// because they imply that the clock was stepped back.
+/// The checks that the agent reported before it restarted. Checks with a future time are ignored,
+/// because they mean that the clock has since been set back.
 #[derive(Debug, Clone, Default)]
 pub struct ResumeState {
     /// All checks due up to this time have a stored result or were reported as missed.

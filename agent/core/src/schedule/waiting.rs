@@ -9,8 +9,8 @@ use crate::missed::MissedRange;
 use crate::schedule::Effect;
 use std::cmp::Reverse;
 
-/// Default delay between starting overdue checks. After an idle period, the rate limiter catches up
-/// by at most this much.
+/// Default delay between starting overdue checks. This is also the most unused time that the rate
+/// limiter can save up while idle.
 const DEFAULT_OVERDUE_SPACING_MS: i64 = 1_000 / LATE_STARTS_PER_SECOND;
 
 impl<C: Clone> Schedule<C> {
@@ -129,8 +129,8 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Builds the missed-check record for a check that never started. If the check was overdue, the
-    /// cause of that delay overrides `reason`.
+    /// Builds the record that reports a check as missed because it never started. An overdue check
+    /// is reported with the cause of its delay instead of `reason`.
     pub(super) fn to_missed_range(
         &self,
         entry: &Entry<C>,

@@ -8,8 +8,8 @@
 
 use super::gather::{SecretCollector, is_sensitive_name};
 
-/// Minimum length for a value without a sensitive name to be treated as a secret. Redacting shorter
-/// words, such as `user` or `true`, would make responses unreadable.
+/// Minimum length of a value that is treated as a secret even though its field name doesn't look
+/// sensitive. Redacting shorter words, such as `user` or `true`, would make responses unreadable.
 const MIN_UNNAMED_SECRET_BYTES: usize = 6;
 /// Characters that delimit values in most formats, in addition to whitespace and [`QUOTES`].
 const DELIMITERS: &[char] = &[':', '=', '<', '>', '&', ',', ';', '(', ')', '{', '}', '[', ']'];

@@ -73,8 +73,9 @@ impl Secrets {
         if received.is_empty() || self.exceeds_limit {
             return self.redact_fields(observation);
         }
-        // Search for the configured and received secrets in one pass, because masking a secret that
-        // is inside another would expose the rest of the outer secret.
+        // Search for the configured and received secrets in one pass, because one secret may
+        // contain another. If the inner secret were masked first, the rest of the outer secret
+        // would stay visible.
         let all_secrets = [self.values.clone(), gather::from_received_values(received)].concat();
         Self::from_values(all_secrets, usize::MAX).redact_fields(observation);
     }

@@ -74,8 +74,9 @@ pub fn redact_preview(preview: &mut Preview, spec: &MonitorSpec, received_secret
 
 /// Redacts a JSON body, or returns `None` if it is not valid JSON.
 ///
-/// Responses often repeat the request's field names, as in GraphQL. Keys that are plain words are
-/// therefore only checked against `key_secrets`, which excludes request bodies.
+/// Keys that are plain words are only checked against `key_secrets`, which omits secrets taken from
+/// request bodies. This keeps keys readable when a response repeats the request's field names, as
+/// in GraphQL.
 fn redact_json(body: &str, value_secrets: &Secrets, key_secrets: &Secrets) -> Option<String> {
     let tokens = json::is_valid(body).then(|| json::tokenise(body))?;
     let raw_tokens: Vec<&str> = tokens.into_iter().map(|token| &body[token]).collect();

@@ -60,10 +60,12 @@ impl Spool {
     }
 }
 
-/// Returns the results that `admission` allows, and records the others in `gaps` as missed checks.
+/// Returns the results that `admission` allows to be stored, and records the others in `gaps` as
+/// missed checks.
 ///
-/// Successes are dropped first. Confirmation checks are kept as long as failures are, because the
-/// control plane is waiting for them. They aren't scheduled checks, so dropping them leaves no gap.
+/// Successes are dropped first. Checks that confirm a failure have the same priority as failures,
+/// because the control plane is waiting for them. If dropped, they aren't added to `gaps`, which
+/// only covers scheduled checks.
 pub fn apply_admission(
     rows: Vec<ResultRow>,
     admission: Admission,

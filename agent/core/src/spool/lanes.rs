@@ -22,9 +22,9 @@ pub enum ReconcileOutcome {
 impl Spool {
     /// Chooses whether a new batch goes into the live or the backlog upload queue.
     ///
-    /// The last position in the live queue is reserved for a batch that carries `complete_through`
-    /// (the time up to which results are complete), because that value must not be delayed behind
-    /// the backlog.
+    /// Some batches carry `complete_through`, the time up to which results are complete. That value
+    /// must not wait behind the backlog, so the last position in the live queue is reserved for
+    /// such a batch.
     pub fn choose_lane(&self, session_established: bool, has_complete_through: bool) -> Lane {
         let capacity = if has_complete_through { MAX_LIVE_BATCHES } else { MAX_LIVE_BATCHES - 1 };
         if session_established && self.live.unacked.len() < capacity {
@@ -34,11 +34,12 @@ impl Spool {
         }
     }
 
-    /// Returns the time up to which a batch in `lane` may report results as complete, given that
-    /// all results up to `written_through_ms` are in batches.
+    /// Returns the time up to which a batch in the upload queue `lane` may claim that all results
+    /// are complete. All results up to `written_through_ms` must already be in batches.
     ///
-    /// Live batches overtake the backlog, so they can only report up to the start of the backlog.
-    /// Otherwise the control plane would treat failures that are still in the backlog as successes.
+    /// Live batches are sent ahead of the backlog, so their claim stops where the backlog starts.
+    /// Otherwise the control plane would assume success for failed checks that it hasn't received
+    /// yet.
     pub fn complete_through(&self, lane: Lane, written_through_ms: i64) -> Option<i64> {
         match lane {
             Lane::Live if !self.backlog.unacked.is_empty() => {

@@ -67,8 +67,8 @@ pub struct Spool {
     complete_through_ms: Option<i64>,
     /// The time up to which results are complete, according to the latest batch that specifies one.
     sealed_through_ms: Option<i64>,
-    /// All results up to this time were written before the oldest batch in the backlog queue.
-    /// `None` if unknown, or if the backlog is empty.
+    /// The time at which the upload backlog starts. All results up to this time are in earlier
+    /// batches. `None` if unknown, or if the backlog is empty.
     backlog_start_ms: Option<i64>,
 }
 
@@ -142,8 +142,8 @@ impl Spool {
             lane.next_number = batch.number;
         }
 
-        // Results are no longer known to be complete up to this batch, because its checks will be
-        // reported as missed later.
+        // Forget the time up to which results are complete, because the removed batch's checks have
+        // yet to be reported as missed.
         self.sealed_through_ms = None;
         self.bytes -= batch.bytes;
         if let Some(segment) = self.segments.get_mut(&batch.segment) {
@@ -194,11 +194,11 @@ impl Spool {
         self.complete_through_ms
     }
 
-    /// Records that all results up to `complete_through_ms` are on disk, as of a batch written at
-    /// `sealed_ms` (control plane time).
+    /// Records that all results up to `complete_through_ms` are on disk. `sealed_ms` is when the
+    /// batch was written, in control plane time.
     ///
-    /// The previous value is discarded if it is well after `sealed_ms`, because the clock must have
-    /// been stepped back.
+    /// If the previously recorded time is well after `sealed_ms`, the clock must have been set
+    /// back, so that time is discarded.
     pub fn handle_complete_through(&mut self, complete_through_ms: Option<i64>, sealed_ms: i64) {
         let Some(new_watermark_ms) = complete_through_ms else { return };
         let max_plausible_ms = sealed_ms.saturating_add(CLOCK_JUMP_THRESHOLD_MS);

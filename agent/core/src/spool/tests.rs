@@ -157,9 +157,12 @@ fn spool_adapts_to_sequence_number_expected_by_server() {
 }
 
 proptest! {
-    /// Sequence numbers are consecutive in each upload queue, byte counts are consistent, and a
-    /// segment is kept while it has an unacknowledged batch or results newer than the progress
-    /// watermark.
+    /// Checks these invariants:
+    ///
+    /// - Sequence numbers are consecutive in each upload queue.
+    /// - Byte counts are consistent.
+    /// - A segment file is kept while it has an unacknowledged batch.
+    /// - It is also kept while it has results after the time recorded as complete.
     #[test]
     fn spool_never_deletes_segment_with_unacknowledged_batches(
         steps in prop::collection::vec((0u8..3, any::<bool>(), 1u64..2_000_000), 1..200),

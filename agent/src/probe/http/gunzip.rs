@@ -19,9 +19,10 @@ pub(super) struct GzipDecoder<W: Write> {
     member: GzDecoder<W>,
     /// Number of members started so far.
     member_count: usize,
-    /// Whether `member` is complete and valid.
+    /// Whether the current gzip member (one of the concatenated streams) is complete and valid.
     is_member_complete: bool,
-    /// Bytes following a complete member, buffered until they can be compared with `MAGIC`.
+    /// Bytes received after the end of a gzip stream. They are buffered until there are enough to
+    /// compare with `MAGIC`, which shows whether another stream follows.
     lookahead: Vec<u8>,
 }
 
@@ -39,8 +40,10 @@ impl<W: Write> GzipDecoder<W> {
         self.member.get_mut()
     }
 
-    /// Decodes `chunk`. `placeholder` creates a temporary writer, which is needed to move the real
-    /// writer to the next member's decoder.
+    /// Decodes `chunk`.
+    ///
+    /// Each concatenated gzip stream needs a new decoder. `placeholder` creates a temporary writer
+    /// to leave in the old decoder when the real writer moves to the new one.
     pub(super) fn feed(&mut self, mut chunk: &[u8], placeholder: fn() -> W) -> io::Result<()> {
         while !chunk.is_empty() {
             if !self.is_member_complete {

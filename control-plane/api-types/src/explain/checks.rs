@@ -76,8 +76,8 @@ pub struct ExplainedCheck {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedBurst))]
 pub struct ConfirmationRound {
     pub id: Uuid,
-    /// The region whose failure triggered the confirmation checks. If `is_recheck` is set, any one
-    /// of the regions.
+    /// The region whose failure triggered the confirmation checks. If `is_recheck` is set, a timer
+    /// triggered them instead, and this is an arbitrary region of the monitor.
     pub region: String,
     /// Whether the checks re-tested an ongoing outage or intermittent failures, rather than
     /// confirming a new failure.

@@ -83,9 +83,11 @@ pub struct ExplainedGroup {
     pub state: OpenEnum<GroupState>,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
-    /// The incident's role in the group: `lead` (its notifications cover the group), `member` (it
-    /// was included in the group's notification) or `listed` (its notification is suppressed
-    /// because it depends on another monitor).
+    /// The incident's role in the group:
+    ///
+    /// - `lead`: its notifications cover the whole group.
+    /// - `member`: it was included in the group's notification.
+    /// - `listed`: its notification is suppressed, because it depends on another monitor.
     #[cfg_attr(feature = "openapi", schema(value_type = GroupRole))]
     pub role: OpenEnum<GroupRole>,
     /// When the incident joined the group.
@@ -97,10 +99,10 @@ pub struct ExplainedGroup {
     /// Whether users were notified of the group.
     pub paged: bool,
     pub member_count: u32,
-    /// The number of unresolved members.
+    /// The number of unresolved incidents in the group.
     pub unresolved_count: u32,
-    /// The first 20 members, ordered by the time of their first failure. Use
-    /// `GET /incidents?group=` to list all members.
+    /// The group's first 20 incidents, ordered by the time of their first failure. Use
+    /// `GET /incidents?group=` to list them all.
     pub members: Vec<GroupMember>,
 }
 

@@ -12,9 +12,9 @@ pub struct PlannedNotification {
     pub event: i64,
     /// `opened`, `widened` (escalated) or `resolved`.
     pub kind: String,
-    /// Whether the notification is low-priority, because no monitor is down in enough regions to
-    /// reach its quorum. The notification is still sent to the monitor's channels if the monitor is
-    /// degraded or has insufficient data.
+    /// Whether the notification is low-priority, meaning that no monitor is failing in enough
+    /// regions to count as down. A monitor that is degraded or has insufficient data still notifies
+    /// its channels.
     pub quiet: bool,
     pub due_at: Timestamp,
     /// The most recent reason that the notification was suppressed or delayed.
@@ -36,8 +36,8 @@ pub struct ExplainedDelivery {
     /// The sequence number of the event in the notifying incident's timeline.
     pub event: i64,
     pub kind: String,
-    /// Whether the notification was low-priority, because no monitor was down in enough regions to
-    /// reach its quorum.
+    /// Whether the notification was low-priority, meaning that no monitor was failing in enough
+    /// regions to count as down.
     pub quiet: bool,
     pub channel_id: Uuid,
     /// The name of the channel. Null if the channel has been deleted.

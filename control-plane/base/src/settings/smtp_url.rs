@@ -13,8 +13,8 @@ use lettre::transport::smtp::authentication::Credentials;
 use std::net::IpAddr;
 use url::{Host, Url};
 
-/// An error from parsing an SMTP URL. Each message is displayed after the setting's name, so it has
-/// no subject.
+/// An error from parsing an SMTP URL. Each message continues a sentence that starts with the
+/// setting's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SmtpUrlError {
     #[error("must be smtp://host:port or smtps://host:port")]

@@ -214,8 +214,8 @@ pub struct AssignmentEnd {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
     pub agent_id: String,
-    /// The assignment's last slot. This precedes the first slot if the assignment never took
-    /// effect.
+    /// The number of the last scheduled check in this assignment. If the assignment never took
+    /// effect, this is lower than the number of its first check.
     pub last_slot: i64,
     /// Whether the agent is distrusted, in which case the monitor is treated as never having been
     /// checked in this region.

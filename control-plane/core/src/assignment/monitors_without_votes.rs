@@ -11,12 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type MonitorRegionKey = (MonitorId, RegionId);
 
-/// Returns the enabled monitors that cannot be up once `plan` is applied, because the regions
-/// without a trusted agent could form a quorum.
+/// Returns the enabled monitors that may have too little data to be reported as up once `plan` is
+/// applied. There are two cases:
 ///
-/// Also returns monitors that `plan` leaves unassigned in a region, since their other regions may
-/// have no data either. This includes monitors that are missing from `input` because they could not
-/// be read.
+/// - The regions without a trusted agent are enough to form a quorum, so an outage can't be ruled
+///   out.
+/// - `plan` leaves the monitor unassigned in a region, and its other regions may have no data
+///   either. This includes monitors that are missing from `input` because they could not be read.
 pub fn monitors_without_votes(input: &PlannerInput, plan: &Plan) -> BTreeSet<MonitorId> {
     let assignments = PlannedAssignments::new(input, plan);
     let enabled_monitors = || input.monitors.iter().filter(|monitor| monitor.enabled);

@@ -8,8 +8,8 @@ use crate::ids::MonitorId;
 use hyperverge_protocol::limits::{MAX_SET_PART_BYTES, MAX_SET_PARTS};
 use std::ops::Range;
 
-/// Maximum size of one part of an agent's assignment list, while the list has few parts. Kept small
-/// because every change encodes and stores a whole part.
+/// An agent's assignment list is stored in parts. This is the maximum size of a part while there
+/// are only a few. It is small because every change encodes and stores a whole part.
 const SMALL_PART_BYTES: usize = 64 * 1024;
 /// Once an assignment list is split into this many parts, each part may grow to the protocol's size
 /// limit.
@@ -18,8 +18,8 @@ const MAX_SMALL_PARTS: usize = MAX_SET_PARTS / 2;
 /// The range of monitor IDs covered by each part of an assignment set.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Layout {
-    /// The lowest ID of each part. A part extends to the next higher bound, and the smallest bound
-    /// is the nil UUID.
+    /// The lowest monitor ID that each part covers. A part covers all IDs up to the next higher
+    /// bound. The smallest bound is the nil UUID.
     lower_bounds: Vec<MonitorId>,
 }
 

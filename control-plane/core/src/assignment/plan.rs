@@ -107,7 +107,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Finds a region that already runs the monitor's current revision, and returns its index in
-    /// `region_ids` and its slots.
+    /// `region_ids` and its check schedule.
     fn find_existing_slots(
         &self,
         monitor: &Monitor,
@@ -199,8 +199,9 @@ impl<'a> Planner<'a> {
             expedited_schedule.unwrap_or((assignment.first_slot, assignment.slots));
     }
 
-    /// Returns the first slot and the schedule for a region that has been without an agent. If the
-    /// monitor is unchanged, the previous schedule continues and no slot is assigned twice.
+    /// Resumes checks in a region that had no agent, returning the number of the first check and
+    /// the schedule. An unchanged monitor continues its previous schedule, without assigning any
+    /// check twice.
     fn resume_slots(
         &self,
         key: MonitorRegionKey,
@@ -235,13 +236,14 @@ impl<'a> Planner<'a> {
     }
 }
 
-/// Returns the first slot that leaves enough time to deliver a new assignment set to the agent.
+/// Returns the number of the first scheduled check that a new agent can take over, allowing time
+/// for the assignment to reach it.
 fn handover_slot(slots: Slots, now: Timestamp) -> i64 {
     slots.first_after(now + LEAD_TIME.min(slots.interval_ms))
 }
 
-/// Returns the earliest handover slot after `last_assigned`. A slot is only assigned twice if the
-/// clock moved backwards.
+/// Returns the number of the first check after `last_assigned` that a new agent can take over. If
+/// the clock moved backwards, this may instead be a check that was already assigned.
 fn handover_slot_after(slots: Slots, last_assigned: i64, now: Timestamp) -> i64 {
     let earliest_slot = handover_slot(slots, now);
     if is_too_far_ahead(slots, last_assigned + 1, now) {
@@ -259,8 +261,8 @@ fn is_too_far_ahead(slots: Slots, slot: i64, now: Timestamp) -> bool {
     slots.due_at(slot) > max_due_at
 }
 
-/// Returns the time up to which all results have arrived when a monitor changes agent, or `None` if
-/// the outgoing agent is considered unreliable.
+/// For a monitor that is moving to another agent, returns the time up to which all its results have
+/// arrived. Returns `None` if the previous agent is considered unreliable.
 fn results_complete_through(
     current: &CurrentAssignment,
     assignee: Option<&Agent>,

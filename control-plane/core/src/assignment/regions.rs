@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-/// Returns the names of a monitor's regions, all of which count towards the quorum even without
-/// data.
+/// Returns the names of a monitor's regions. The quorum is calculated from all of them, including
+/// those without data.
 ///
 /// The `*` wildcard expands to `public_regions`: the regions that have had an agent and are neither
 /// retired nor private.

@@ -45,8 +45,8 @@ pub struct Slots {
     pub anchor_ms: Timestamp,
     /// Time between checks. Always positive.
     pub interval_ms: TimeDelta,
-    /// When the first check is due, if it was brought forward. This overrides the regular due time
-    /// of the slot that contains it.
+    /// When the first check is due, if it was brought forward. It replaces the regular check of the
+    /// interval that contains this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_due_ms: Option<Timestamp>,
 }
@@ -67,7 +67,7 @@ pub(super) fn first_check_time(
 }
 
 impl Slots {
-    /// Creates a schedule in which every check is due at the start of its slot.
+    /// Creates a schedule in which every check is due at the start of its interval.
     pub const fn new(anchor: Timestamp, interval: TimeDelta) -> Self {
         Self { anchor_ms: anchor, interval_ms: interval, first_due_ms: None }
     }
@@ -91,8 +91,8 @@ impl Slots {
         Self::new(Timestamp::UNIX_EPOCH + (phase + step) % interval, interval)
     }
 
-    /// Brings the first check forward from `first_slot` to `first_due_at`, and returns the new
-    /// first slot and schedule. Returns `None` if this would save little time.
+    /// Moves the first check, numbered `first_slot`, to the earlier time `first_due_at`. Returns
+    /// the check's new number and the new schedule, or `None` if this would save little time.
     pub(super) fn expedite(self, first_slot: i64, first_due_at: Timestamp) -> Option<(i64, Self)> {
         let is_worthwhile = self.due_at(first_slot) - first_due_at > EXPEDITE_THRESHOLD;
         let slots = Self { first_due_ms: Some(first_due_at), ..self };

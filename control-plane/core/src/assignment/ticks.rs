@@ -7,7 +7,8 @@
 use super::Slots;
 use crate::time::{TimeDelta, Timestamp};
 
-/// Available tick lengths. Each divides a second evenly, so that later slots stay aligned.
+/// The time steps to which check start times can be rounded. Each divides a second evenly, so that
+/// later checks stay aligned.
 const TICK_LENGTHS: [TimeDelta; 5] = [
     TimeDelta::from_millis(50),
     TimeDelta::from_millis(25),
@@ -21,8 +22,8 @@ const MAX_CHECKS_PER_TICK: i64 = 8;
 const MIN_TICKS_PER_INTERVAL: i64 = 100;
 
 impl Slots {
-    /// Rounds the anchor up to the next tick, choosing the tick length from the organisation's
-    /// `monitor_count`. Has no effect if the count is 0.
+    /// Rounds the schedule's start time up to a multiple of a short time step (a tick). The
+    /// organisation's `monitor_count` determines the step. Has no effect if the count is 0.
     #[must_use]
     pub fn align_to_tick(self, monitor_count: usize) -> Self {
         let count = i64::try_from(monitor_count).unwrap_or(i64::MAX);

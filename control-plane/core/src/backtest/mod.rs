@@ -36,7 +36,7 @@ pub struct Outage {
     pub first_failed_at: Timestamp,
     /// The worst verdict during the outage.
     pub verdict: Verdict,
-    /// The widest scope reached while the verdict was at its worst.
+    /// How widely the failure spread across regions while the monitor was in its worst state.
     pub scope: Scope,
     pub cause: Option<String>,
     /// Names of the regions that failed at any point.

@@ -310,8 +310,8 @@ impl SimulatedIncident {
         };
 
         if announcement.is_low_priority {
-            // Backtests ignore notification routes, so nobody is notified if fewer regions fail
-            // than the quorum requires.
+            // Too few regions are failing to reach the quorum, so nobody is notified. Only a
+            // notification route could match such a failure, and backtests ignore routes.
             self.state.stays_warning |= self.state.verdict == Verdict::Degraded;
         } else {
             self.state.phase = OutagePhase::Announced;

@@ -18,8 +18,8 @@ use serde::{Deserialize, Serialize};
 
 /// The window over which confirmations are rate limited.
 pub const RATE_LIMIT_WINDOW: TimeDelta = TimeDelta::from_mins(1);
-/// Maximum number of confirmations per window triggered by one agent's failures. A dozen is enough
-/// to show whether the problem lies with the agent or its targets.
+/// Maximum number of times that one agent's failures can trigger confirmation checks per rate limit
+/// window. A dozen is enough to show whether the problem lies with the agent or its targets.
 pub const MAX_PER_AGENT: u32 = 12;
 /// Maximum number of confirmations per window for one target host.
 pub const MAX_PER_HOST: u32 = 6;
@@ -28,17 +28,17 @@ pub const MAX_PER_ORGANISATION: u32 = 240;
 /// Minimum time between two requests for confirmation checks of a monitor, so that a flapping
 /// region doesn't cause the target to be checked constantly.
 pub const COOLDOWN: TimeDelta = TimeDelta::from_secs(30);
-/// How long after a region's first failure its further failures may still trigger confirmation
-/// checks.
+/// How long a failing region may keep requesting confirmation checks, measured from its first
+/// failure.
 ///
-/// This allows for earlier confirmation checks, which block new requests while they run and during
-/// [`COOLDOWN`].
+/// Retries are needed because a request is skipped while earlier confirmation checks are running,
+/// and during [`COOLDOWN`].
 pub const RETRY_WINDOW: TimeDelta = TimeDelta::from_secs(90);
 
 /// Minimum time between rechecks (see `crate::evaluation::plan_recheck`).
 pub const MIN_RECHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(10);
-/// Placeholder for the triggering agent's ID, stored when extra checks are triggered by the recheck
-/// timer rather than by a failure.
+/// Stored in place of an agent ID when a timer triggers extra checks, because no agent's failure
+/// caused them.
 pub const RECHECK_ORIGIN: &str = "recheck";
 
 /// The state needed to decide whether to run confirmation checks when a region starts failing.
@@ -95,8 +95,8 @@ impl ConfirmationCounts {
         limits.into_iter().find_map(|(is_reached, limit)| is_reached.then_some(limit))
     }
 
-    /// Returns `true` if the rate limits allow a recheck. A third of each limit is reserved for
-    /// confirming new failures.
+    /// Returns `true` if the rate limits allow extra checks that are triggered by a timer. These
+    /// may only use two thirds of each limit, leaving the rest for confirming new failures.
     pub fn allows_recheck(self) -> bool {
         self.host_count < MAX_PER_HOST * 2 / 3
             && self.organisation_count < MAX_PER_ORGANISATION * 2 / 3
@@ -176,8 +176,9 @@ impl SkipReason {
         }
     }
 
-    /// Returns `true` if the reason should be explained to users, because it isn't evident from the
-    /// policy, the verdict or an existing confirmation.
+    /// Returns `true` if users should be told this reason for skipping confirmation checks. The
+    /// other reasons are obvious from the monitor's policy, its state or the checks already
+    /// requested.
     pub fn needs_explanation(self) -> bool {
         !matches!(
             self,
@@ -274,8 +275,8 @@ pub fn may_recheck(
     !last_confirmation.is_some_and(blocks_recheck) && recent_counts.allows_recheck()
 }
 
-/// Returns the maximum duration of a confirmation. This allows for its checks with a second between
-/// each, one check that is already running, and network delays.
+/// Returns the longest time that confirming a failure can take. This covers the confirmation
+/// checks, a one-second pause between them, one check that is already running, and network delays.
 pub fn max_duration(failures: u32, timeout: TimeDelta) -> TimeDelta {
     let check_count = i64::from(failures).saturating_add(1);
     timeout

@@ -52,8 +52,8 @@ impl ConfirmationDedup {
         }
     }
 
-    /// Adds the most recent check to the window. A check with a different confirmation ID resets
-    /// the window.
+    /// Records the most recent check, so that duplicates of it can be detected. If it belongs to a
+    /// different confirmation request, the earlier checks are forgotten.
     pub(super) fn record_latest(
         window: Option<Self>,
         check: Option<ConfirmationCheckId>,

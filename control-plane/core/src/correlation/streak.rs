@@ -33,8 +33,8 @@ const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_secs(10);
 pub struct StateRow {
     pub revision: i64,
     pub state: RegionState,
-    /// Start time of the first of the consecutive checks that led to `state`, or `None` if that
-    /// predates the stored data.
+    /// When the region's `state` began, taken from the start of the first check in the series that
+    /// caused it. `None` if that predates the stored data.
     pub since: Option<Timestamp>,
     pub failures: u32,
     pub successes: u32,
@@ -108,8 +108,8 @@ impl StateRow {
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckReport {
-    /// The check's position in the monitor's schedule. A confirmation check uses the latest slot
-    /// that was due when it started.
+    /// The check's sequence number in the monitor's schedule. A confirmation check isn't scheduled,
+    /// so it uses the number of the latest check that was due when it started.
     pub slot: i64,
     /// Identifies a confirmation check. `None` for a scheduled check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -130,12 +130,13 @@ pub enum SlotReport {
     /// A completed check. Serialised as `Sight` for compatibility with recorded histories.
     #[serde(rename = "Sight")]
     Check(CheckReport),
-    /// Slots that were due but not checked, with the reason.
+    /// Scheduled checks that were missed, with the reason.
     Missed { last_slot: i64, reason: String },
 }
 
 impl SlotReport {
-    /// Returns the check's slot, or the last slot of a missed range.
+    /// Returns the check's number in the schedule. For a range of missed checks, returns the last
+    /// number.
     pub fn slot(&self) -> i64 {
         match self {
             Self::Check(check) => check.slot,
@@ -145,8 +146,8 @@ impl SlotReport {
 
     /// Returns the key that sorts reports into processing order.
     ///
-    /// The key includes the start time, because a confirmation check may start after a scheduled
-    /// check is due but before it starts.
+    /// The key includes the start time, because a confirmation check can overtake a scheduled check
+    /// that is due but still waiting to start.
     pub fn sort_key(&self) -> (i64, Timestamp) {
         match self {
             Self::Check(check) => (check.slot, check.started_at),
@@ -180,7 +181,7 @@ impl SlotReport {
 /// The latest stored check for a region that has no state row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LatestCheck {
-    /// The latest slot with a stored scheduled check.
+    /// The sequence number of the latest scheduled check that was stored.
     pub slot: i64,
     /// Start time of the latest check, including confirmation checks.
     pub started_at: Timestamp,
@@ -400,8 +401,8 @@ impl StreakCounter {
         self.latest_check = Some(LatestCheck { slot, started_at: check.started_at });
     }
 
-    /// Returns the value of `latest_slot` after applying `check`. Confirmation checks don't advance
-    /// it, because the slot's scheduled check may still arrive.
+    /// Returns the number of the latest scheduled check after applying `check`. A confirmation
+    /// check doesn't advance it, because the scheduled check with the same number may still arrive.
     fn latest_slot_after(&self, check: &CheckReport) -> i64 {
         match check.confirmation {
             None => check.slot,
@@ -497,8 +498,8 @@ impl StreakCounter {
 
     fn apply_success(&self, mut row: StateRow, check: &CheckReport) -> Option<StateRow> {
         let threshold = match row.state {
-            // After failures that didn't change the state, keep the row for one more success, so
-            // that a missing row always means that the last two checks succeeded.
+            // A missing row must mean that the last two checks succeeded. If the region stayed up
+            // despite recent failures, keep its row until one more check succeeds.
             RegionState::Up => {
                 let had_failures = row.failures > 0;
                 (row.failures, row.successes, row.streak_started_at) = (0, 0, None);

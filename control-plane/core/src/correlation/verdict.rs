@@ -7,8 +7,8 @@ use hyperverge_protocol::outcome::Reason;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The cause reported with an `unknown` verdict when there are too few voting regions to reach the
-/// quorum.
+/// The cause reported when a monitor's state is `unknown` because it has fewer eligible regions
+/// than its quorum requires.
 pub const TOO_FEW_REGIONS: &str = "too_few_regions";
 
 /// A verdict and the region counts that it is based on.
@@ -17,8 +17,8 @@ pub struct Evaluation {
     pub verdict: Verdict,
     /// How widespread the failure is, or `None` if no region is failing.
     pub scope: Option<Scope>,
-    /// When the region that decided the verdict changed state, or `None` if that predates the
-    /// stored data.
+    /// When the verdict began, taken from the regional state change that caused it. `None` if that
+    /// predates the stored data.
     pub since: Option<Timestamp>,
     /// Number of regions that count towards the quorum.
     #[serde(rename = "seats")]
@@ -34,8 +34,8 @@ pub struct Evaluation {
     pub no_data: u32,
     /// The most common reason among the failing regions.
     pub cause: Option<String>,
-    /// The regions that count towards the quorum. If they are too few to reach it, the excluded
-    /// regions are appended.
+    /// The regions used to decide the monitor's state. If there are fewer than the quorum requires,
+    /// the regions that were excluded from the decision are listed after them.
     pub regions: Vec<RegionView>,
     /// Whether the verdict only persists because regions need more successes to recover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -73,16 +73,17 @@ impl Evaluation {
         self.is_failure_rate() || (self.verdict == Verdict::Degraded && some_addresses_fail)
     }
 
-    /// Returns when the first region went down. An incident that hasn't reached the quorum uses
-    /// this as its start time.
+    /// Returns when the first region went down. This is an incident's start time until enough
+    /// regions fail for the monitor to count as down.
     pub fn first_down_at(&self) -> Option<Timestamp> {
         self.regions_in(RegionState::Down).filter_map(|region| region.since).min()
     }
 
-    /// Returns `true` if fewer regions than the quorum are slow and none is down.
+    /// Returns `true` if some regions are slow, but too few to make the monitor degraded, and none
+    /// is down.
     ///
-    /// A region must have been slow after the others recovered, so that the tail end of a wider
-    /// slowdown doesn't count.
+    /// The tail end of a wider slowdown doesn't count: a region must have been slow after the
+    /// others recovered.
     pub fn is_locally_slow(&self) -> bool {
         self.down == 0 && self.last_slow_at > self.verdict_ended_at(Verdict::Degraded)
     }
@@ -223,10 +224,10 @@ fn nth_transition_time(
     times.get(nth.saturating_sub(1) as usize).copied().flatten()
 }
 
-/// Returns the most common reason among the failing regions.
+/// Returns the most common failure reason among the failing regions.
 ///
-/// A `degraded` verdict prefers the reasons of degraded regions, because too few regions are down
-/// to explain it.
+/// If the monitor is `degraded`, reasons from degraded regions take priority. The regions that are
+/// down are too few to have caused that state.
 fn most_common_cause(regions: &[RegionView], verdict: Verdict) -> Option<String> {
     let states = match verdict {
         Verdict::Degraded => [RegionState::Degraded, RegionState::Down],

@@ -55,8 +55,8 @@ pub enum RegionFailureRate {
         #[serde(default)]
         percent: u32,
     },
-    /// Other regions have an elevated failure rate, and this region is too new to have enough
-    /// checks to count as up.
+    /// The region is new and has run too few checks to rule out the intermittent failures that
+    /// other regions see.
     Undecided,
     Ended {
         at: Timestamp,
@@ -251,8 +251,8 @@ pub fn last_observation(
     let Some(row) = region.row.as_ref().filter(|row| row.revision == assignment.revision) else {
         let latest_due_at =
             assignment.slots.due_at(assignment.slots.first_after(complete_through) - 1);
-        // An agent this far behind is sending a backlog. Results may then arrive out of order, so a
-        // missing row doesn't prove that the intervening slots succeeded.
+        // An agent this far behind is uploading a backlog, so its results may arrive out of order.
+        // Having no stored failure state then doesn't prove that the checks in between succeeded.
         if now - complete_through > MAX_REPORTING_LAG {
             return None;
         }

@@ -75,8 +75,8 @@ impl ComparedRegion {
 impl ComparedMonitor {
     /// Returns `true` if at least two regions are responding and all of them are slow.
     ///
-    /// Regions check at different times, so a single slow check is enough shortly after a slowdown
-    /// starts in another region.
+    /// Just after one region slows down, the others count as slow after a single slow check,
+    /// because regions run their checks at different times.
     pub(super) fn is_slow_everywhere(&self) -> bool {
         let latest_start = self
             .regions

@@ -97,8 +97,8 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
     changes
 }
 
-/// Returns the unsuppressed findings keyed by subject ID, and the IDs of all subjects that are
-/// still slow.
+/// Returns the slowdowns that aren't suppressed, keyed by the ID of their incident's subject. Also
+/// returns the IDs of all subjects that are still slow.
 fn collect_slow_subjects<'a>(
     input: &Input<'a>,
 ) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {

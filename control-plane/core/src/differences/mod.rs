@@ -68,8 +68,9 @@ string_enum!(
 /// A group of findings that share a region and cause.
 #[derive(Debug, Clone)]
 pub struct Difference<'a> {
-    /// The finding with the median magnitude, adjusted to have the group's earliest start time and
-    /// worst `other_regions` status.
+    /// The finding that represents the group, which is the one with the median magnitude. Its start
+    /// time is replaced by the group's earliest, and its `other_regions` status by the group's
+    /// worst.
     pub representative: Finding<'a>,
     /// All findings in the group, sorted by monitor name.
     pub findings: Vec<Finding<'a>>,

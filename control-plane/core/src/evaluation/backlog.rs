@@ -8,10 +8,11 @@ use crate::time::{TimeDelta, Timestamp};
 /// A backlog is considered to still be arriving for this long after its latest batch.
 pub const BACKLOG_IDLE_TIMEOUT: TimeDelta = TimeDelta::from_secs(10);
 
-/// Returns `true` if a monitor would go from `unknown` to `up` based only on a backlog that is
-/// still arriving.
+/// Returns `true` if a monitor would go from `unknown` to `up` based only on old results that an
+/// agent is still uploading.
 ///
-/// Outages are exempt, because their recovery notification already waits for the verdict history.
+/// Returns `false` for outages, because their recovery notification already waits until the
+/// monitor's history has been recalculated.
 pub(super) fn is_catching_up(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,

@@ -60,7 +60,7 @@ pub struct NewConfirmation {
     pub expires_at: Timestamp,
 }
 
-/// A confirmation and the `(region ID, agent ID)` pairs that will run it.
+/// A request for confirmation checks, and the `(region ID, agent ID)` pairs that will run them.
 type ConfirmationRound = (NewConfirmation, Vec<(RegionId, String)>);
 
 /// A failure for which no confirmation was requested.
@@ -223,8 +223,8 @@ impl ConfirmationBudget {
 
     fn last_confirmation(&self, monitor: &MonitorWithRegions) -> Option<LastConfirmation> {
         let (revision, last) = self.latest_by_monitor.get(&monitor.monitor_id)?;
-        // A confirmation for another revision says nothing about this revision, so don't treat it
-        // as active.
+        // Ignore running confirmation checks for another revision of the monitor, because their
+        // results don't apply to its current settings.
         Some(LastConfirmation { active: last.active && *revision == monitor.revision, ..*last })
     }
 

@@ -15,8 +15,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub struct RegionUpdate {
     /// The new state row, or `None` if the region is steadily up or has no data yet.
     pub row: Option<StateRow>,
-    /// When the region started failing, if any report should trigger confirmation checks. `None` if
-    /// the last report ended the failures.
+    /// When the region started failing. Only set if a report should trigger confirmation checks,
+    /// and the region is still failing after the last report.
     pub streak_started_at: Option<Timestamp>,
     /// The state row at the time of recovery, if a later success has already deleted the row.
     pub recovery_row: Option<StateRow>,
@@ -59,8 +59,8 @@ pub fn count_reports(
             recovered_row = (row.state == RegionState::Up).then(|| row.clone());
         }
 
-        // Scheduled checks normally arrive in consecutive slots. A gap means that new results were
-        // sent ahead of a backlog.
+        // Scheduled checks normally arrive with consecutive numbers. A gap means that the agent
+        // sent new results before older ones.
         let is_consecutive = |slot: i64| slot == i64::MIN || (0..=1).contains(&(check.slot - slot));
         if check.confirmation.is_none() && !latest_slot.is_none_or(is_consecutive) {
             let from = latest_check_at.map_or(check.started_at, |at| at.min(check.started_at));

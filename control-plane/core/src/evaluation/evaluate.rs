@@ -52,8 +52,8 @@ pub(super) fn evaluate_with_override(
     let evaluation = monitor.compute_verdict(now, state.verdict);
     let mut new_state = next_state(snapshot, &evaluation, now);
 
-    // Require the previous verdict to be unknown too, because a new verdict's start time may be
-    // backdated.
+    // Require both the new and the previous verdict to be unknown. A new verdict's start time may
+    // be backdated, which makes it look older than it is.
     let is_still_unknown =
         (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
     let missing_since =
@@ -96,8 +96,8 @@ pub(super) fn evaluate_with_override(
         change.is_none() && open_incident.recovery_proof(&input.evaluation).is_none()
     };
     if new_state.verdict == Verdict::Up && incident.as_ref().is_some_and(lacks_recovery_proof) {
-        // Set a scope so that the monitor keeps being evaluated until the failed regions report
-        // again or are removed.
+        // Monitors are re-evaluated periodically while `scope` is set. Keep it set until the failed
+        // regions report again or are removed.
         new_state.scope.get_or_insert(Scope::Local);
     }
 
@@ -150,8 +150,8 @@ fn invalidate_history(
             OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
     }
 
-    // Results that were already stale on arrival don't set a recovery time, so it has to come from
-    // the verdict history.
+    // If results were already stale when they arrived, they don't tell us when the monitor
+    // recovered. That time must come from its recalculated history instead.
     let is_estimated = state.verdict == Verdict::Unknown
         && [new_state.recovered_at, changes.recovered_at].contains(&Some(now))
         && !was_recently_edited(monitor, now);
@@ -165,8 +165,8 @@ fn invalidate_history(
     }
 }
 
-/// Returns `true` if a new, unannounced incident would resolve just as another region starts to
-/// fail.
+/// Returns `true` if an incident would resolve just as another region starts to fail. Only applies
+/// to new incidents that haven't triggered a notification.
 ///
 /// Regions notice a brief outage one after another, but it should result in a single incident.
 fn is_failure_spreading(

@@ -93,8 +93,9 @@ pub struct MonitorSnapshot {
     pub state: MonitorState,
     /// The open incident that tracks the monitor's verdict, if any.
     pub incident: Option<OpenIncident>,
-    /// The time until which results were delayed: the end of control plane downtime, or the arrival
-    /// of the latest backlog batch. The timeout for missing data doesn't start before this time.
+    /// The timeout for missing data doesn't start before this time, because results were delayed
+    /// until then. It is either when control plane downtime ended, or when the latest batch of old
+    /// results arrived.
     pub results_delayed_until: Option<Timestamp>,
 }
 
@@ -122,8 +123,8 @@ pub struct MonitorChanges {
     pub change: Option<Change>,
     /// When the failure ended, if `change` resolves the incident.
     pub recovered_at: Option<Timestamp>,
-    /// Whether an edit or a backlog may have obscured the recovery time. If so, the recovery
-    /// notification waits for the verdict history to be recalculated.
+    /// Whether the recovery time may be wrong because of a monitor edit or delayed results. If so,
+    /// the recovery notification waits until the monitor's history has been recalculated.
     pub is_recovery_uncertain: bool,
     /// Whether the monitor must be evaluated again, because its outage has ended but a warning is
     /// still open or due.

@@ -29,7 +29,7 @@ pub struct Recheck {
     pub delay: TimeDelta,
 }
 
-/// Whether the confirmation rate limits allow a monitor to be rechecked.
+/// Whether a monitor can be rechecked without exceeding the rate limits on confirmation checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RecheckAvailability {
     Available,
@@ -126,8 +126,8 @@ fn choose_backoff(
         return Some(RecheckBackoff::Fixed(FAILURE_RATE_RECHECK_INTERVAL));
     }
 
-    // Monitors with short intervals need no recheck, because their next failure retries the
-    // confirmation.
+    // Only schedule an extra check if the interval is long. With a short interval, the next failed
+    // check requests confirmation checks again anyway.
     let needs_recheck =
         interval > RETRY_WINDOW && monitor.regions.iter().any(has_unconfirmed_failure);
     needs_recheck.then_some(RecheckBackoff::Exponential)

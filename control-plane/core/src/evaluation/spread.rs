@@ -1,8 +1,8 @@
 //! Defers work while a failure or recovery spreads across a monitor's regions.
 //!
-//! In a large outage most confirmations are rate limited, so regions change state over a whole
-//! interval. Without a delay, warnings and verdict history would be redone after each region
-//! changes.
+//! In a large outage, rate limits block most confirmation checks. Regions then notice the change
+//! one by one, over a whole check interval. Waiting avoids recomputing warnings and history after
+//! each region.
 
 use super::evaluate::is_starting_to_fail;
 use super::vote::is_region_recovering;
@@ -14,11 +14,11 @@ use crate::time::{TimeDelta, Timestamp};
 /// Maximum time to wait for the remaining regions to change state.
 const MAX_REGION_WAIT: TimeDelta = TimeDelta::from_mins(5);
 
-/// Returns the time by which the other regions should have changed state, if a failure or recovery
-/// is spreading.
+/// If only some regions have seen a failure or recovery, returns the time by which the others
+/// should see it too.
 ///
-/// Also delays the notification for a new incident below the quorum until that time. Outage
-/// notifications are never delayed.
+/// If a new incident affects too few regions to be an outage, its notification is delayed until
+/// that time. Outage notifications are never delayed.
 pub fn wait_for_regions(
     monitor: &MonitorWithRegions,
     changes: &mut MonitorChanges,

@@ -45,15 +45,15 @@ fn verdict_since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) 
     if evaluation.verdict.severity_rank() > state.verdict.severity_rank() {
         return evaluation.since.unwrap_or(now).max(state.since);
     }
-    // When the verdict improves, never backdate it into the period covered by the worse verdict.
+    // When the monitor's state improves, the new state must not start before the worse state ended.
     let since = evaluation.since.max(evaluation.verdict_ended_at(state.verdict));
     since.filter(|since| *since > state.since).unwrap_or(now.max(state.since))
 }
 
 /// Returns when the first of the down regions recovered.
 ///
-/// Returns `None` if the outage may be ongoing, because regions that were down and now lack data
-/// could still complete a quorum.
+/// Returns `None` if the outage may be ongoing. Regions that stopped reporting while down may still
+/// be failing, which could be enough to keep the monitor down.
 fn first_recovery_time(
     open_incident: &OpenIncident,
     evaluation: &Evaluation,

@@ -31,8 +31,8 @@ pub fn unchanged_until(
 ) -> Option<Timestamp> {
     let monitor = &snapshot.monitor;
     let state = changes.state.as_ref().unwrap_or(&snapshot.state);
-    // Heartbeat monitors can't be predicted, because their region state is computed for the time at
-    // which it is loaded.
+    // Don't predict how long a heartbeat monitor stays unchanged. Its state is computed when it is
+    // loaded, and only applies to that moment.
     let is_heartbeat = monitor.spec.kind == Kind::Heartbeat;
     if is_heartbeat
         || state.verdict == Verdict::Unknown

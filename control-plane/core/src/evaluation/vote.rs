@@ -26,8 +26,8 @@ impl MonitorWithRegions {
         }
     }
 
-    /// Returns the latest time since which enough regions to form a quorum have each started a
-    /// check that failed.
+    /// Returns when checks last confirmed the outage. At or after this time, enough regions to
+    /// reach the quorum each started a check that failed.
     ///
     /// Returns `None` if the monitor is failing intermittently, because its latest checks may have
     /// passed.
@@ -62,10 +62,10 @@ impl MonitorWithRegions {
     }
 }
 
-/// Computes the verdict for `regions`.
+/// Computes the monitor's overall state from `regions`.
 ///
-/// A region counts as down until it passes `recover_after` checks. This can prolong
-/// `previous_verdict`, but never causes a worse verdict.
+/// A recovering region counts as down until it passes `recover_after` checks. Such a region can
+/// keep the monitor in `previous_verdict`, but can't make its state worse.
 pub fn compute_verdict(
     regions: &[MonitorRegion],
     spec: &MonitorSpec,
@@ -107,8 +107,8 @@ fn last_slow_at(
         regions.iter().find(|region| region.region == view.region)?.row.as_ref()
     });
     let slow_rows = rows.filter(|row| (row.successes, row.failures) == (0, 0));
-    // Ignore a single slow check after a gap in the data. It decides the region's state on its own,
-    // but first checks are often slow.
+    // After a gap in the data, one slow check is enough to mark a region as slow. Ignore those
+    // regions, because first checks are often slow.
     let confirmed_slow_rows =
         slow_rows.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
     confirmed_slow_rows

@@ -32,7 +32,8 @@ pub struct NoticeStatus<'a> {
     /// The name of the group's primary incident, if this incident was included in a grouped
     /// notification.
     pub group_lead: Option<&'a str>,
-    /// Whether the notification was low priority, because fewer regions than the quorum were down.
+    /// Whether the notification was low priority, because too few regions were failing for the
+    /// monitor to count as down.
     pub is_low_priority: bool,
 }
 

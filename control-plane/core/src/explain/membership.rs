@@ -7,7 +7,7 @@ use crate::words::string_enum;
 pub enum Role {
     /// The incident whose notifications cover the whole group.
     Lead,
-    /// The incident was announced as part of the group.
+    /// The incident was included in the group's notification.
     Member,
     /// The incident's own notification is suppressed, because it depends on a monitor that is down.
     Listed,

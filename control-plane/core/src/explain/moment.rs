@@ -28,10 +28,11 @@ pub enum NotificationState<'a> {
     Notified { at: &'a str },
     /// An incident was open, but its notification was being delayed.
     Delayed { reason: &'a str },
-    /// An incident was open, but only low-priority notifications had been sent.
+    /// An incident was open, but only low-priority notifications had been sent. Their recipients
+    /// depend on the problem:
     ///
-    /// For failures below the quorum, these only go to routes that list the scope. If the monitor
-    /// is degraded or lacks data, they go to the monitor's channels.
+    /// - Too few regions failed for an outage: only routes that list the incident's scope.
+    /// - The monitor is degraded or lacks data: the monitor's channels.
     LowPriority { at: &'a str },
     /// An incident was open, but no notification was sent.
     NotNotified { reason: &'a str },
@@ -48,8 +49,8 @@ pub fn explain_notification_state(monitor: &MonitorAtTime<'_>) -> String {
     };
 
     let observations = describe_observations(name, spec, evaluation, monitor.regions);
-    // While the verdict is up, only routes can be notified. For other verdicts, the monitor's
-    // channels are notified.
+    // While the monitor is up overall, notifications only go to matching routes. In any other
+    // state, the monitor's own channels are notified.
     let is_up = evaluation.verdict == Verdict::Up;
     match monitor.notification_state {
         NotificationState::LowPriority { at } if is_up => {

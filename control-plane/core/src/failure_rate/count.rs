@@ -8,8 +8,8 @@ use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 
-/// Number of consecutive failures that indicate an outage in a previously healthy region, when no
-/// failure rate is active.
+/// Number of consecutive failures that indicate an outage in a previously healthy region. Only
+/// applies while the monitor isn't known to be failing intermittently.
 const MIN_OUTAGE_FAILURES: u32 = 4;
 const MIN_HEALTHY_CHECKS: u32 = 3;
 /// An outage is assumed if every region passes this many consecutive checks and then fails this
@@ -61,8 +61,8 @@ impl RecentChecks {
         }
     }
 
-    /// Discards non-voting regions and any state that is too old or in the future. Discards
-    /// everything if `rule` is `None`.
+    /// Discards state that is too old, is dated in the future, or belongs to a region that is
+    /// excluded from the quorum. Discards everything if `rule` is `None`.
     pub fn expire(&mut self, rule: Option<&FailureRateRule>, now: Timestamp) {
         let Some(rule) = rule else { return *self = Self::default() };
         // Keep the state if no region counts towards the quorum, which happens briefly after the

@@ -17,21 +17,23 @@ use crate::ids::RegionId;
 use crate::time::Timestamp;
 
 const MIN_EPISODES: usize = 6;
-/// The weight of a failure in the likelihood test, where a success weighs the policy's threshold
-/// percentage. The two weights are in the ratio of their log-likelihoods.
+/// The weight of a failed check in the statistical test for intermittent failures. A successful
+/// check's weight is the policy's threshold percentage. The ratio of the two weights matches the
+/// ratio of their log-likelihoods.
 const FAILURE_WEIGHT: i64 = 150;
 /// The net weight of evidence at which a failure rate is detected, in the units of
 /// `FAILURE_WEIGHT`.
 const DETECTION_THRESHOLD: i64 = 700;
-/// Lower and upper bounds on the consecutive successes that end a failure rate. Within these
-/// bounds, the requirement is the number of checks expected to contain ten failures.
+/// Minimum and maximum number of consecutive successes needed to recover from intermittent
+/// failures. Within these bounds, the monitor must pass as many checks as would be expected to
+/// contain ten failures.
 const RECOVERY_SUCCESS_BOUNDS: (u32, u32) = (40, 90);
 /// Consecutive successes required in each affected region to end a failure rate.
 const MIN_SUCCESSES_PER_REGION: u32 = 8;
 
 impl RecentChecks {
-    /// Returns the failure rate shown by the checks up to `at`, if any, and limits each window's
-    /// sample to the checks since the rate started.
+    /// Returns the elevated failure rate, if the checks up to `at` show one. Also limits each
+    /// region's sample to the checks made since the rate rose.
     pub(super) fn detect_rate(
         &mut self,
         at: Timestamp,

@@ -35,8 +35,8 @@ pub use window::WINDOW_SIZE;
 
 /// Number of consecutive successes, across all regions, that rule out a suspected failure rate.
 const SUCCESSES_TO_CLEAR_SUSPICION: u32 = 16;
-/// Extra checks run to speed up detection while the number of separate failure episodes is in this
-/// range. Beyond it, they have evidently not helped.
+/// Extra checks run to detect intermittent failures sooner, as long as the number of separate
+/// failure episodes is in this range. Above it they stop, because they have evidently not helped.
 const RECHECK_EPISODE_RANGE: std::ops::Range<usize> = 3..12;
 
 /// A monitor's recent check outcomes, used to detect failure rates. Empty until a check fails.
@@ -58,7 +58,7 @@ pub struct RecentChecks {
     rate: Option<ActiveRate>,
     /// When the last period of intermittent failures ended. Cleared by the next failure.
     ended_at: Option<Timestamp>,
-    /// The monitor's quorum when a failure last contributed to the failure rate.
+    /// How many failing regions the monitor's quorum required when a failure was last counted.
     #[serde(rename = "needed")]
     quorum: usize,
 }
@@ -103,8 +103,8 @@ impl RecentChecks {
         self.rate.is_some() || self.episodes.len() >= 2
     }
 
-    /// Returns `true` if failures have been intermittent and too few checks have passed since to
-    /// rule out a failure rate. A single region with a bad network isn't enough.
+    /// Returns `true` if the failure rate may be elevated: checks have failed intermittently, and
+    /// too few have passed since to rule it out. A single region with a bad network isn't enough.
     pub fn is_rate_suspected(&self) -> bool {
         let failed_recently = |window: &&Window| {
             window.with_ongoing_run().consecutive_successes() < SUCCESSES_TO_CLEAR_SUSPICION
@@ -129,8 +129,8 @@ impl RecentChecks {
         }
     }
 
-    /// Returns how many consecutive failures indicate an outage despite the active failure rate, or
-    /// `None` if no rate is active.
+    /// For a monitor that is failing intermittently, returns how many consecutive failures indicate
+    /// a full outage. Returns `None` for other monitors.
     pub fn outage_threshold(&self, rule: &FailureRateRule) -> Option<u32> {
         self.rate.as_ref().map(|rate| rule.outage_threshold(rate.percent))
     }
@@ -150,8 +150,8 @@ impl RecentChecks {
         self.ended_at
     }
 
-    /// Returns when the region's outage started, if it has more consecutive failures than a failure
-    /// rate could explain.
+    /// Returns when the region's outage started. Returns `None` unless it has failed too many
+    /// checks in a row for the failures to be intermittent.
     pub fn outage_since(&self, region_id: RegionId) -> Option<Timestamp> {
         self.regions.get(&region_id)?.run.filter(|run| run.is_outage).map(|run| run.started_at)
     }
@@ -187,8 +187,9 @@ impl RecentChecks {
         Some((&rate.regions, state, rate.state_since))
     }
 
-    /// Returns the regions that joined the quorum after the intermittent failures started, and have
-    /// run too few checks to classify.
+    /// Returns the new regions that have run too few checks to tell whether they fail
+    /// intermittently too. A region is new if it only became eligible for the quorum after the
+    /// failures started.
     pub fn undecided_regions(&self) -> BTreeSet<RegionId> {
         self.rate.as_ref().map(|rate| rate.undecided_regions.clone()).unwrap_or_default()
     }

@@ -15,8 +15,8 @@ const MIN_ROTATING_RUN_LENGTH: u32 = 3;
 const MIN_NEW_REGION_CHECKS: u32 = WINDOW_SIZE / 2;
 
 impl RecentChecks {
-    /// Updates the elevated failure rate after regions join or leave the quorum. It is only cleared
-    /// if no affected region remains.
+    /// Updates the elevated failure rate when the regions that decide the monitor's state change.
+    /// The rate is only cleared if none of the affected regions remains.
     pub(super) fn sync_voters(&mut self, rule: &FailureRateRule) {
         let Some(rate) = &mut self.rate else { return };
         rate.regions.retain(|region_id| rule.voters.contains(region_id));
@@ -43,8 +43,10 @@ impl RecentChecks {
         self.episodes.iter().map(|episode| u32::from(episode.region_id == region_id)).sum()
     }
 
-    /// Returns the regions that fail at least roughly as often as the quorum does, and the windows
-    /// to measure the rate from. The windows exclude outliers that fail far more often.
+    /// Returns the failing regions, and the recent results from which to measure the failure rate.
+    ///
+    /// A region counts as failing if its failure count is close to or above the count that `quorum`
+    /// regions reach. Results from regions that fail far more often are left out as outliers.
     pub(super) fn failing_regions(&self, quorum: usize) -> (BTreeSet<RegionId>, Vec<Window>) {
         let mut counts: Vec<u32> =
             self.regions.values().map(|window| window.failure_count()).collect();
@@ -66,9 +68,11 @@ impl RecentChecks {
         (affected_regions().map(|(region_id, _)| *region_id).collect(), sample_windows)
     }
 
-    /// Returns every region's recent results if regions take turns to fail for long stretches, and
-    /// rarely enough at once to reach the quorum. Such a failure rate can only be measured across
-    /// all regions over the same period.
+    /// Returns every region's recent results if failures move from region to region.
+    ///
+    /// In this pattern, each region fails for a long stretch, but `quorum` regions rarely fail at
+    /// the same time. The failure rate can then only be measured across all regions over the same
+    /// period.
     fn rotating_failure_windows(&self, quorum: usize) -> Option<Vec<Window>> {
         let windows = Vec::from_iter(self.regions.values().map(|window| window.with_ongoing_run()));
         let sum = |metric: fn(Window) -> u32| windows.iter().copied().map(metric).sum::<u32>();

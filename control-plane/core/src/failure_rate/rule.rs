@@ -6,8 +6,8 @@ use crate::time::TimeDelta;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::time::Duration;
 
-/// Failures count as separate episodes if they are one check interval apart, clamped to this
-/// minimum and maximum.
+/// Minimum and maximum for the gap that separates two episodes of failures. Within these bounds,
+/// the gap is one check interval.
 const EPISODE_GAP_BOUNDS: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(4), TimeDelta::from_secs(25));
 /// A longer run of failures is always an outage, however high the failure rate.
@@ -31,8 +31,9 @@ pub struct FailureRateRule {
 }
 
 impl FailureRateRule {
-    /// Creates the rule, or returns `None` if detection is disabled. `voters` has an entry for each
-    /// voting region, containing its ID if it has one.
+    /// Creates the rule, or returns `None` if failure rate detection is disabled. `voters` lists
+    /// the IDs of the regions that count towards the quorum, with `None` for a region without an
+    /// ID.
     pub fn new(spec: &MonitorSpec, voters: &[Option<RegionId>]) -> Option<Self> {
         let percentages = spec.policy.failure_rate.0.filter(|_| spec.kind != Kind::Heartbeat)?;
         let to_positive_delta =
@@ -59,8 +60,11 @@ impl FailureRateRule {
         self.interval.clamp(EPISODE_GAP_BOUNDS.0, EPISODE_GAP_BOUNDS.1)
     }
 
-    /// Returns how many consecutive failures in a quorum of regions are too unlikely to result from
-    /// a failure rate of `percent`. Allows for the true rate being 10 percentage points higher than
+    /// Returns how many checks in a row must fail, in a quorum of regions, to indicate a full
+    /// outage.
+    ///
+    /// That many failures are too unlikely to happen by chance when `percent` per cent of checks
+    /// fail. The calculation allows for the true rate being 10 percentage points higher than
     /// measured.
     pub(super) fn outage_threshold(&self, percent: u32) -> u32 {
         let probability = f64::from(percent + 10) / 100.0;

@@ -29,10 +29,10 @@ pub(super) struct FailureRun {
     pub(super) failures: u32,
     /// Whether there are too many consecutive failures for the problem to be intermittent.
     pub(super) is_outage: bool,
-    /// Whether a quorum of regions shares the outage, in which case the run isn't evidence of a
-    /// failure rate.
+    /// Whether these consecutive failures are part of an outage in enough regions to take the
+    /// monitor down. If so, they don't count as intermittent failures.
     ///
-    /// Outages in fewer regions still count, because a round-robin load balancer can direct all
+    /// Outages in fewer regions do count, because a round-robin load balancer can direct all
     /// failures to one region at a time.
     #[serde(rename = "is_shared")]
     pub(super) is_quorum_outage: bool,
@@ -61,8 +61,8 @@ impl Window {
         self.failure_bits |= recent_mask(count);
     }
 
-    /// Returns a copy that includes the ongoing failure run, so that it lines up in time with other
-    /// regions' windows.
+    /// Returns a copy that includes the region's current consecutive failures, so that it covers
+    /// the same period as other regions' results.
     pub(super) fn with_ongoing_run(mut self) -> Self {
         if let Some(run) = self.run.filter(|run| !run.is_quorum_outage) {
             self.add_failures(run.failures);

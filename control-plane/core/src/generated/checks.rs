@@ -33,7 +33,8 @@ pub struct Period {
 }
 
 impl Period {
-    /// Returns the slots that are due within both this period and `range`.
+    /// Returns the numbers of the scheduled checks that are due within both this period and
+    /// `range`.
     pub fn slots_within(&self, range: &Range<Timestamp>) -> Range<i64> {
         let first_slot_from = |at: Timestamp| self.slots.first_after(at - TimeDelta::MILLISECOND);
         first_slot_from(range.start.max(self.range.start))

@@ -80,8 +80,10 @@ impl PingHistory {
         });
     }
 
-    /// Returns the state preserved from before an edit, pause or start ping, unless a job run has
-    /// ended since. Older versions don't clear that state when a run ends.
+    /// Returns the job state that was saved before an edit, a pause or a start ping.
+    ///
+    /// Returns `None` if a run has ended since then. This is checked here because older versions
+    /// don't clear the saved state when a run ends.
     pub(super) fn carryover(&self) -> Option<&Carryover> {
         self.carryover.as_ref().filter(|carryover| {
             self.ended_at.is_none_or(|ended_at| ended_at <= carryover.created_at)

@@ -11,8 +11,9 @@ use hyperverge_protocol::monitor::MonitorSpec;
 /// Reason code for a job whose ping may have been lost.
 pub const REPORT_LOST: &str = "report_lost";
 
-/// Returns the ping history as if a success had arrived at the end of each downtime that could have
-/// hidden a ping. Returns `None` if there was no such downtime.
+/// Returns the ping history, adjusted for pings that may have been lost while the control plane was
+/// down. A successful ping is assumed at the end of each such downtime. Returns `None` if no ping
+/// could have been lost.
 pub(super) fn assume_lost_pings(
     spec: &MonitorSpec,
     pings: &PingHistory,

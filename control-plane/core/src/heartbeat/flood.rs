@@ -25,7 +25,8 @@ pub struct RecoveryLimiter {
     pub refilled_at: Timestamp,
     /// When the most recent delayed recovery takes effect.
     pub settles_at: Option<Timestamp>,
-    /// The fault that remains in effect until `settles_at`.
+    /// The job's failure, which still applies until its delayed recovery takes effect at
+    /// `settles_at`.
     pub fault: Option<StoredFault>,
 }
 

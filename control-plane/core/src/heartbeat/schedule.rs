@@ -48,8 +48,8 @@ fn next_run(cron: &Crontab, started_at: Timestamp, ended_at: Timestamp) -> Optio
     else {
         return Some(next_run_at);
     };
-    // Scale the tolerance to the schedule: a job that runs every minute is more likely to be slow
-    // than 30 seconds early.
+    // Scale how early a run may start to the time between runs. A job that runs every minute is
+    // more likely to be slow than 30 seconds early.
     Some(if next_run_at - started_at <= (subsequent_run_at - next_run_at) / 6 {
         subsequent_run_at
     } else {

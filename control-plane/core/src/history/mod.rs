@@ -36,8 +36,8 @@ pub struct History {
     pub assignments: Vec<PastAssignment>,
     /// The reports from all regions, sorted by `received_at`.
     pub arrivals: Vec<ReceivedReport>,
-    /// The times up to which each agent had delivered all its results, besides those included in
-    /// this monitor's reports.
+    /// The times up to which each agent had delivered all its results. Omits the times that this
+    /// monitor's reports already contain.
     #[serde(rename = "marks")]
     pub watermarks: Vec<AgentWatermark>,
     /// The periods during which an agent's results were ignored as unreliable.
@@ -52,7 +52,7 @@ pub struct History {
     pub successes: Vec<CountedSuccesses>,
 }
 
-/// A range of slots whose checks succeeded, but whose results the agent discarded to save space.
+/// A range of scheduled checks that succeeded, but whose results the agent discarded to save space.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CountedSuccesses {
     pub region_id: RegionId,

@@ -182,8 +182,8 @@ impl<'a> Replay<'a> {
         })
     }
 
-    /// Resets the region states reported by unreliable agents that are trusted again, so that their
-    /// earlier results are ignored.
+    /// When an unreliable agent is trusted again, resets the region state that it reported, so that
+    /// its earlier results are ignored.
     fn reset_after_distrust(&mut self, since: Timestamp) {
         let history = self.history;
         let now = self.now;
@@ -339,8 +339,8 @@ impl<'a> Replay<'a> {
 
     fn update_latest_check(&mut self, arrival: &ReceivedReport) {
         let SlotReport::Check(check) = &arrival.report else { return };
-        // Only scheduled checks advance the latest slot, because a slot's scheduled check may
-        // arrive after a confirmation check.
+        // Only scheduled checks advance the latest check number. A confirmation check may arrive
+        // before the scheduled check that has the same number.
         let scheduled_slot = check.confirmation.is_none().then_some(check.slot);
         let new_check = LatestCheck {
             slot: scheduled_slot.unwrap_or(check.slot - 1),

@@ -14,8 +14,8 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    /// Creates an announcement for an incident whose problem is `current_finding`. It is recorded
-    /// as an outage unless it is low priority.
+    /// Records that an incident's alert is ready to send. A low-priority alert is recorded with
+    /// `current_finding` as its problem, and any other alert as an outage.
     pub fn new(is_low_priority: bool, current_finding: Finding, at: Timestamp) -> Self {
         let finding =
             if is_low_priority { current_finding.min(Finding::Unconfirmed) } else { Finding::Down };
@@ -32,13 +32,14 @@ pub enum OutagePhase {
     /// The announcement is due, but is suppressed by a silence, a maintenance window, a failing
     /// dependency or stale results.
     Suppressed,
-    /// The announcement is waiting to be grouped with related incidents.
+    /// The alert is waiting to be grouped with those of related incidents.
     Due,
     Announced,
 }
 
 impl OutagePhase {
-    /// Derives the phase. `pending` is `Some(is_suppressed)` while an announcement is pending.
+    /// Determines how far the incident's outage alert has progressed. `pending` is `None` if no
+    /// alert is waiting. Otherwise, it says whether the waiting alert is suppressed.
     pub fn new(is_announced: bool, pending: Option<bool>) -> Self {
         match (is_announced, pending) {
             (true, _) => Self::Announced,

@@ -85,7 +85,8 @@ pub fn is_applicable(spec: &MonitorSpec) -> bool {
 /// Plans the monitor's certificate warning at `now`.
 pub fn plan(input: &Input<'_>, now: Timestamp) -> Plan {
     let (condition, warning_state) = certificate_condition(input, now);
-    // Fill in the incident's stage from the warning count, which is stored with the monitor.
+    // The incident's `stage` is the number of expiry warnings so far. Copy it from the monitor,
+    // where that count is stored.
     let stage = Details { stage: input.warning_state.count, ..Details::default() };
     let open = input.open_incident.map(|open| OpenIncident { details: stage, ..open.clone() });
     Plan { change: reconcile(open.as_ref(), condition, now), warning_state }
@@ -166,8 +167,8 @@ fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -
     let regions = region_views(input, |cert| cert.warnings_due(now) > 0, &expiry, now);
     let is_global = regions.iter().all(|region| region.state == RegionState::Degraded);
 
-    // Never narrow the scope, so that the second warning counts as worse than the first even if
-    // fewer regions see it.
+    // Keep the widest scope so far. The second expiry warning must rank as worse than the first,
+    // even if fewer regions now see the certificate.
     let scope = if is_global { Scope::Global } else { Scope::Regional };
     let scope = input.open_incident.map_or(scope, |incident| incident.scope.max(scope));
 

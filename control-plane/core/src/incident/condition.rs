@@ -10,12 +10,13 @@ use crate::recovery::{IncidentCloseReason, Proof, ResolutionOutcome};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 
-/// The result of evaluating a subject's health.
+/// The result of evaluating the health of something that can have an incident, such as a monitor or
+/// an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Condition {
     /// Opens an incident, or updates the open incident if the failure has changed.
     Failing(Box<Failure>),
-    /// The subject is healthy but has been flapping, so its incident stays open until it is stable.
+    /// Healthy now, but recently flapping. The incident stays open until the recovery is stable.
     Settling(Proof, Resolution),
     /// Resolves the open incident, if any, and records whether the subject actually recovered.
     Resolved(ResolutionOutcome, Resolution),
@@ -36,10 +37,10 @@ pub struct Failure {
     /// One-sentence description shown to users.
     pub summary: String,
     pub started_at: Timestamp,
-    /// Whether `started_at` replaces the start time of an open incident when it is updated.
+    /// Whether `started_at` replaces the start time of an incident that is already open.
     ///
-    /// Monitors set this because an outage starts when a quorum of regions is failing, which can be
-    /// later than the regional failure that opened the incident.
+    /// Monitors set this because their incident opens when the first region fails, but the outage
+    /// only starts once enough regions are failing to reach the quorum.
     pub overrides_start: bool,
     pub regions: Vec<RegionView>,
     pub details: Details,

@@ -11,11 +11,15 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Details {
-    /// Ranks failures that have the same verdict and scope. Higher is worse.
+    /// Breaks ties in severity between failures with the same verdict and regional extent. Higher
+    /// is worse.
     #[serde(skip_serializing_if = "is_default")]
     pub stage: i64,
-    /// Number of times that the incident got worse again: a quorum of regions failed again, or
-    /// intermittent failures started or became a full outage.
+    /// Number of times that the incident got worse again. Each of these counts:
+    ///
+    /// - Enough regions failed to take the monitor down again.
+    /// - Intermittent failures started.
+    /// - Intermittent failures became a full outage.
     #[serde(skip_serializing_if = "is_default")]
     pub relapses: u32,
     /// Channels that aren't notified of an SLO incident, because they already know about the
@@ -26,8 +30,8 @@ pub struct Details {
     /// The items listed in the summary. The incident is updated whenever this set changes.
     #[serde(skip_serializing_if = "is_default")]
     pub members: BTreeSet<String>,
-    /// The SLO settings that define downtime. Stored so that an incident that ends because of an
-    /// edit isn't treated as a recovery.
+    /// The SLO settings that define downtime. Editing them can end the incident, so they are stored
+    /// to tell an edit apart from a real recovery.
     #[serde(skip_serializing_if = "is_default")]
     pub definition: Option<String>,
     /// Percentage of failed checks, for a failure rate incident.
@@ -79,7 +83,7 @@ pub struct RecoveryText {
     pub no_data_note: Option<String>,
     #[serde(rename = "rest")]
     pub suffix: String,
-    /// Whether the failure was an inverted check, where the target responded although it shouldn't.
+    /// Whether the monitor failed because a target that should be unreachable responded.
     #[serde(default, skip_serializing_if = "is_default")]
     pub was_inverted: bool,
 }

@@ -180,10 +180,10 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
         .unwrap_or(now)
 }
 
-/// Returns the recovery time of a failure below the quorum that ended well before its incident
-/// opened.
+/// Returns the recovery time if the failure ended well before its incident opened. Only applies if
+/// too few regions failed to take the monitor down.
 ///
-/// This happens when regions deliver their backlogs one after another following downtime, and
+/// This happens after downtime, when regions upload their old results one after another. It
 /// shouldn't count as flapping.
 pub(super) fn recovery_before_opening(
     open_incident: &OpenIncident,

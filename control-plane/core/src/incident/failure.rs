@@ -37,8 +37,8 @@ pub(super) fn updated_failure(
 ) -> Failure {
     let evaluation = &input.evaluation;
     let reached_quorum = reaches_quorum(open_incident, evaluation);
-    // Compare failing regions rather than scopes, because a region that only lost its data isn't
-    // failing.
+    // Count the failing regions to tell whether the failure has spread. The incident's scope can't
+    // show this, because it can also change when a region just stops reporting.
     let more_regions_failing = failing_regions(&evaluation.regions).count()
         > failing_regions(&open_incident.regions).count();
     let became_global = evaluation.scope == Some(Scope::Global) && more_regions_failing;
@@ -76,8 +76,8 @@ pub(super) fn updated_failure(
         _ if reached_quorum && is_flapping() => {
             (None, "it fails and recovers too often to notify people each time")
         }
-        // After reaching the quorum again, wait so that one notification also covers the regions
-        // that fail moments later.
+        // The monitor is down again. Delay the notification, so that it also covers regions that
+        // fail moments later.
         _ => (
             schedule_notification(
                 NoticeKind::Widened,
@@ -111,7 +111,7 @@ pub(super) fn updated_failure(
     failure
 }
 
-/// Returns `true` if an incident that was below the quorum has now reached it.
+/// Returns `true` if the monitor is now down, but its incident doesn't show it as down yet.
 pub(super) fn reaches_quorum(open_incident: &OpenIncident, evaluation: &Evaluation) -> bool {
     open_incident.verdict != Verdict::Down && evaluation.verdict == Verdict::Down
 }
@@ -187,8 +187,9 @@ fn explain_notification_decision(
     }
 }
 
-/// Returns the most common cause, keeping the incident's current cause in a tie. An outage never
-/// adopts the cause of a failure below the quorum.
+/// Returns the most common cause of failure. In a tie, the incident keeps its current cause.
+///
+/// An outage also keeps its cause once too few regions are failing for the monitor to be down.
 fn choose_cause(open_incident: Option<&OpenIncident>, evaluation: &Evaluation) -> Option<String> {
     let previous_cause = open_incident.and_then(|incident| incident.cause.clone());
     let count_regions_with = |cause: &Option<String>| {

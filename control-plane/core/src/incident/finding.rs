@@ -8,8 +8,8 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
 use std::collections::BTreeMap;
 
-/// How long to wait before notifying users of a failure that only misses the quorum because some
-/// regions have no data.
+/// How long to wait before notifying users of a possible outage. In this state, too few regions are
+/// failing to confirm an outage, but the regions without data could make up the difference.
 pub const UNCONFIRMED_AFTER: TimeDelta = TimeDelta::from_mins(2);
 /// How long a monitor may have no data before users are notified.
 pub const NO_DATA_AFTER: TimeDelta = TimeDelta::from_mins(5);
@@ -26,7 +26,8 @@ pub enum Finding {
     NoData,
     /// A quorum of regions is degraded.
     Degraded,
-    /// Some regions are failing, and the regions without data could complete the quorum.
+    /// A possible outage: some regions are failing, and the monitor would be down if the regions
+    /// without data were failing too.
     Unconfirmed,
     /// A quorum of regions is down.
     Down,
@@ -42,8 +43,8 @@ string_enum!(
 );
 
 impl Finding {
-    /// Classifies `evaluation` at `now`. `unknown_since` is when the verdict became unknown while
-    /// results were expected.
+    /// Determines which kind of problem `evaluation` shows at `now`. `unknown_since` is when the
+    /// monitor's state became unknown, counting only time in which results were expected.
     pub(super) fn from_evaluation(
         evaluation: &Evaluation,
         unknown_since: Option<Timestamp>,
@@ -65,7 +66,7 @@ impl Finding {
         }
     }
 
-    /// Derives the finding from a stored incident's verdict and scope.
+    /// Determines the kind of problem from a stored incident's `verdict` and `scope`.
     pub fn from_stored(verdict: Verdict, scope: Scope) -> Self {
         match (verdict, scope) {
             (Verdict::Down, _) => Self::Down,
@@ -82,7 +83,8 @@ impl Finding {
         self >= Self::Unconfirmed
     }
 
-    /// Returns the regions whose successful checks can prove a recovery from this finding.
+    /// Returns the regions affected by this problem. Successful checks from these regions can prove
+    /// that it has ended.
     pub(super) fn failed_regions(self, regions: &[RegionView]) -> Vec<FailedRegion> {
         FailedRegion::filter_by_state(regions, self.failed_states())
     }
@@ -96,7 +98,7 @@ impl Finding {
         }
     }
 
-    /// Returns the scope to store for this finding.
+    /// Returns how widespread the problem is, for storing with the incident.
     pub(super) fn scope(self, evaluation: &Evaluation) -> Scope {
         match self {
             Self::Local | Self::Unconfirmed => Scope::Local,

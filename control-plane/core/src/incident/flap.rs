@@ -20,11 +20,13 @@ use serde::{Deserialize, Serialize};
 /// Maximum number of transitions stored, which also caps the limit that a policy can set.
 pub const MAX_TRANSITIONS: usize = 32;
 
-/// A point at which an incident opened, resolved or reached the quorum again.
+/// A state change that counts towards flapping: an incident opened or resolved, or its monitor went
+/// down again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transition {
     pub at: Timestamp,
-    /// Whether the quorum was reached, so that a notification was sent or scheduled.
+    /// Whether enough regions failed to count as an outage, so that a notification was sent or
+    /// scheduled.
     #[serde(rename = "loud")]
     pub is_outage: bool,
 }

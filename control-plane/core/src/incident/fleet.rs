@@ -151,8 +151,8 @@ pub fn resolve_offline_region(
     resolution(summary, "an agent of the region is online").resolve_if_recovered(proof)
 }
 
-/// Returns proof of recovery if a heartbeat arrived strictly after the incident's start, which is
-/// itself the time of a heartbeat.
+/// Returns proof of recovery if a heartbeat arrived after the incident started. An equal time
+/// doesn't count, because the incident's start time is itself taken from a heartbeat.
 fn heartbeat_proof(
     last_heartbeat_at: Option<Timestamp>,
     open_incident: &OpenIncident,

@@ -44,8 +44,8 @@ pub struct MissedOutage<'a> {
     pub spec: &'a MonitorSpec,
     pub span: Range<Timestamp>,
     pub worst_evaluation: &'a Evaluation,
-    /// Why the outage was detected late, or `None` if its results arrived on time but it was too
-    /// short to affect the live verdict.
+    /// Why the outage was detected late. `None` if the results arrived on time, but the outage was
+    /// too short to change the monitor's state when it happened.
     pub delay: Option<DetectionDelay>,
     pub outcome: ResolutionOutcome,
 }

@@ -24,8 +24,8 @@ pub struct Change {
     pub cause: Option<String>,
     /// One-sentence description shown to users.
     pub summary: String,
-    /// When the quorum was reached or, for incidents below the quorum, when the first region
-    /// failed.
+    /// When enough regions were failing to reach the quorum. If too few have failed, this is when
+    /// the first region failed.
     pub started_at: Timestamp,
     pub regions: Vec<RegionView>,
     pub intent: Option<NotificationRequest>,
@@ -49,8 +49,8 @@ impl Change {
     /// Returns `true` if the incident is marked as flapping after this change, which delays its
     /// resolution.
     ///
-    /// A new outage clears the flag, so that earlier flapping in fewer regions than the quorum
-    /// doesn't delay the outage's resolution.
+    /// A new outage clears the flag. Any earlier flapping affected too few regions to be an outage,
+    /// so it shouldn't delay this outage's resolution.
     pub fn is_flapping_after(&self, was_flapping: bool) -> bool {
         self.kind == EventKind::Delayed || (was_flapping && !self.opens_outage())
     }
@@ -63,7 +63,8 @@ impl Change {
     }
 }
 
-/// Returns the change, if any, that brings a subject's open incident in line with its `condition`.
+/// Returns the change, if any, that opens, updates or resolves an incident to match the health
+/// reported in `condition`.
 pub fn reconcile(
     open_incident: Option<&OpenIncident>,
     condition: Condition,
@@ -128,8 +129,8 @@ fn has_changed(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) 
         || !failing_regions(&open_incident.regions).eq(failing_regions(&failure.regions))
 }
 
-/// Builds the change for an ongoing failure. `adds_channels` is set if a previously exempt channel
-/// is now affected.
+/// Builds the incident update for an ongoing failure. `adds_channels` is set if the incident now
+/// applies to a notification channel that was previously skipped.
 fn failure_change(
     kind: EventKind,
     adds_channels: bool,

@@ -24,7 +24,8 @@ pub struct OpenIncident {
     #[serde(default)]
     #[serde(rename = "flaps")]
     pub is_flapping: bool,
-    /// The widest scope reached while the verdict was down, if it ever was.
+    /// How widely the failure spread across regions while the monitor was down. `None` if it was
+    /// never down.
     #[serde(rename = "widest_down")]
     pub max_down_scope: Option<Scope>,
     /// Whether this incident must remain a warning, so that an outage opens a separate incident
@@ -95,12 +96,12 @@ impl OpenIncident {
         max_down_scope.map_or((self.verdict, self.scope), |scope| (Verdict::Down, scope))
     }
 
-    /// Returns `true` if the incident has been announced as an outage.
+    /// Returns `true` if the incident has triggered an outage alert.
     pub fn is_announced(&self) -> bool {
         self.phase == OutagePhase::Announced
     }
 
-    /// Returns `true` if the incident has been, or is about to be, announced as an outage.
+    /// Returns `true` if the incident has triggered an outage alert, or is about to.
     pub(super) fn is_alerting(&self) -> bool {
         self.phase >= OutagePhase::Due
     }

@@ -36,11 +36,13 @@ string_enum!(
 );
 
 impl OpenIncident {
-    /// Returns `true` if a quorum of regions was down, or could have been if the regions without
-    /// data were failing too.
+    /// Returns `true` if the incident counts as an outage, in either of these cases:
     ///
-    /// An outage that turned out to be intermittent failures only counts if users were notified of
-    /// it.
+    /// - Enough regions were down to reach the quorum.
+    /// - The failing regions and the regions without data were together enough to reach it.
+    ///
+    /// If the failures turned out to be intermittent, the incident only counts if users were
+    /// notified of an outage.
     pub fn is_outage(&self) -> bool {
         (self.max_down_scope.is_some() && (self.is_announced() || !self.is_failure_rate()))
             || Finding::from_stored(self.verdict, self.scope).is_outage()
@@ -61,7 +63,8 @@ pub fn recovery_window(spec: &MonitorSpec) -> TimeDelta {
         + RESULT_DELIVERY
 }
 
-/// Returns `true` if `finding` needs its own incident alongside the open warning.
+/// Returns `true` if `finding` is an outage that needs a new incident, because the open incident
+/// must remain a warning.
 pub(super) fn needs_separate_incident(open_incident: &OpenIncident, finding: Finding) -> bool {
     finding.is_outage() && open_incident.stays_warning && !open_incident.is_outage()
 }
@@ -76,13 +79,14 @@ pub(super) fn has_ended(input: &Input, open_incident: &OpenIncident, now: Timest
         return false;
     }
     if evaluation.is_failure_rate() {
-        // Don't resolve the outage while checks still fail intermittently, unless an open warning
-        // incident continues to report them.
+        // Checks still fail intermittently. Only resolve the outage if a separate warning incident
+        // is open to keep reporting those failures.
         return open_incident.has_open_warning;
     }
 
-    // Without an open warning, require a much older failure, so that the last region to recover
-    // doesn't get a new incident.
+    // If no warning incident is open, ending the outage would open one for any region that still
+    // fails. Require a much older failure in that case, because the region may just be the last to
+    // recover.
     let min_age = if open_incident.has_open_warning {
         recovery_timeout
     } else {

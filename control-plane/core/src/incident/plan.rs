@@ -216,8 +216,8 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
         (None, _) if change.verdict == Verdict::Up && just_transitioned => {
             input.transitions.clone()
         }
-        // Reaching the quorum counts towards flapping even if the incident was already open.
-        // Another low-priority notification for an open incident doesn't.
+        // A monitor going down counts towards flapping, even if its incident was already open.
+        // Another low-priority notification for an open incident doesn't count.
         (open_incident, _) => {
             match change.intent.filter(|notification| notification.kind == NoticeKind::Opened) {
                 Some(opening) if !opening.is_low_priority || open_incident.is_none() => {
@@ -229,10 +229,11 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
     }
 }
 
-/// Returns `true` if a resolving incident should be ignored by flap detection.
+/// Returns `true` if flap detection should ignore an incident that is resolving. This prevents two
+/// problems:
 ///
-/// This stops an unannounced outage from keeping a warning open, and brief failures from adding up
-/// to `notify_after`.
+/// - An outage that never triggered an alert could keep a warning open.
+/// - Several brief failures could add up to the `notify_after` delay.
 fn is_exempt_from_flapping(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> bool {
     let duration = || recovered_at(input, now) - open_incident.started_at;
     let is_too_short = input.notify_after.is_some_and(|min_duration| duration() < min_duration);

@@ -9,9 +9,11 @@ pub const SEVERITY_LABEL: &str = "severity";
 
 /// Returns the severity of an incident.
 ///
-/// An outage is critical, even if it only misses the quorum because some regions have no data.
-/// Everything else is a warning. The [`SEVERITY_LABEL`] label can lower the severity but never
-/// raise it, and unrecognised values are ignored.
+/// An outage is critical. So is a failure that would be an outage if the regions without data were
+/// failing too. Everything else is a warning.
+///
+/// The [`SEVERITY_LABEL`] label can lower the severity but never raise it. Unrecognised values are
+/// ignored.
 pub fn severity(verdict: Verdict, scope: Scope, labels: &BTreeMap<String, String>) -> Severity {
     let base_severity = match (verdict, scope) {
         (Verdict::Down, Scope::Regional | Scope::Global) | (Verdict::Unknown, Scope::Local) => {

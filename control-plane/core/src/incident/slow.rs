@@ -1,7 +1,8 @@
-//! Decides when to open an incident for regions that exceed `warn.latency` but don't form a quorum.
+//! Decides when to open an incident if some regions exceed `warn.latency`, but too few to make the
+//! monitor degraded.
 //!
-//! These incidents never continue a failure or a wider warning. The earlier incident resolves
-//! first, so that its recovery notification is sent promptly and states the right cause.
+//! An existing incident for a failure or a more widespread warning is never reused for this. It
+//! resolves first, so that its recovery notification is sent promptly and states the right cause.
 
 use super::{Finding, OpenIncident};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};

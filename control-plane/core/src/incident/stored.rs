@@ -30,8 +30,8 @@ pub struct Incident {
     pub summary: String,
     pub regions: Vec<NoticeRegion>,
     pub group_id: Option<GroupId>,
-    /// When the quorum was reached or, for incidents below the quorum, when the first region
-    /// failed.
+    /// When enough regions were failing to reach the quorum. If too few have failed, this is when
+    /// the first region failed.
     pub started_at: Timestamp,
     /// When the incident opened, which may be before the quorum was reached.
     pub opened_at: Timestamp,
@@ -44,10 +44,10 @@ pub struct Incident {
     pub acknowledged_as: Option<String>,
     /// Sequence number of the latest timeline event.
     pub last_event: i64,
-    /// The latest announcement. `None` if the incident is unannounced or was announced by an older
-    /// version.
+    /// The latest decision to alert users about this incident. `None` if there has been none, or if
+    /// an older version made it.
     pub announcement: Option<Announcement>,
-    /// Whether the incident was announced as an outage.
+    /// Whether the incident triggered an outage alert.
     pub paged: bool,
     /// Whether the incident has already alerted as a warning, so that an outage must open a
     /// separate incident.
@@ -64,13 +64,13 @@ impl Incident {
         is_monitor.then(|| self.subject_id.parse().ok()).flatten()
     }
 
-    /// Returns `true` if an older version announced the incident, in which case only its deliveries
-    /// show which channels were alerted.
+    /// Returns `true` if the incident's alert was triggered by an older software version. In that
+    /// case, only the delivery records show which channels were alerted.
     pub fn has_legacy_announcement(&self) -> bool {
         self.announcement.is_none() && (self.paged || self.stays_warning)
     }
 
-    /// Returns `true` if the incident was announced, as either an outage or a warning.
+    /// Returns `true` if the incident has triggered an alert, for either an outage or a warning.
     pub fn is_announced(&self) -> bool {
         self.announcement.is_some() || self.has_legacy_announcement()
     }
@@ -100,7 +100,7 @@ impl Incident {
         Proof::from_regions(&self.failed_regions(), &evaluation.regions)
     }
 
-    /// Returns the regions that were failing when the incident last had a quorum.
+    /// Returns the regions that were failing the last time that enough failed to reach the quorum.
     fn failed_regions(&self) -> Vec<FailedRegion> {
         self.details
             .quorum_failure

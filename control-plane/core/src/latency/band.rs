@@ -3,8 +3,8 @@
 use super::{DetectorConfig, Sample};
 use prost::Message;
 
-/// The upper limit exceeds the median by at least this multiple of the gap between the median and
-/// the 90th percentile.
+/// The upper limit for normal response times is at least `median + SPREAD_FACTOR * (p90 - median)`,
+/// where `p90` is the 90th percentile.
 const SPREAD_FACTOR: f64 = 1.5;
 
 /// The normal response times of a series, in microseconds.

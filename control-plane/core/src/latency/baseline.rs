@@ -7,8 +7,8 @@ use super::{Detector, DetectorConfig, Sample, Slowdown};
 use crate::results::NewResult;
 use crate::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 
-/// Time between updates for a series that behaves normally. This is short enough that its checks
-/// haven't been compacted yet.
+/// Time between baseline updates while response times are normal. This is short enough to read the
+/// results before they are compacted.
 const UPDATE_INTERVAL: TimeDelta = TimeDelta::from_mins(30);
 /// Minimum time between updates for a series that is slow or still learning its baseline.
 const MIN_UPDATE_INTERVAL: TimeDelta = TimeDelta::from_secs(2);

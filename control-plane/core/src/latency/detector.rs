@@ -44,8 +44,10 @@ impl Detector {
         self.band.as_ref()
     }
 
-    /// Returns the number of checks after which the detector needs updating even if none is slow,
-    /// because a baseline from few samples may be too lenient, or a slowdown may end.
+    /// Returns how many checks may run before the detector must be updated, even if none is slow.
+    ///
+    /// Normal checks matter in two cases: a baseline built from few samples may be too lenient, and
+    /// an ongoing slowdown may end.
     pub(super) fn checks_until_update(&self, config: &DetectorConfig) -> Option<usize> {
         match self.window.len() {
             _ if self.slow_since.is_some() => Some(1),
@@ -154,8 +156,8 @@ impl Detector {
         ended_slowdown
     }
 
-    /// If the latest checks are slow in a different request phase (such as DNS or TLS) from the
-    /// current slowdown, returns the index of the first such check.
+    /// Detects when the slowdown has moved to another request phase, for example from DNS to TLS.
+    /// Returns the index of the first check that is slow in the new phase.
     fn find_phase_change(&self, config: &DetectorConfig) -> Option<usize> {
         let start_index = self.slow.len().checked_sub(config.slow_checks)?;
         let band = self.band()?;

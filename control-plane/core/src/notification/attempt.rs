@@ -57,8 +57,9 @@ pub enum NextStep {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeliveryUpdate {
     pub next_step: NextStep,
-    /// Whether this or an earlier attempt may have been received without confirmation. If so, the
-    /// delivery is never merged into a later one until it has been accepted.
+    /// Whether the message may have reached the recipient on this or an earlier attempt, although
+    /// no confirmation came back. If so, it isn't merged into a later message until it has been
+    /// accepted.
     pub outcome_unknown: bool,
     /// The error shown to users, or `None` if the message was accepted.
     pub error: Option<String>,

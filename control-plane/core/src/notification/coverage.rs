@@ -27,8 +27,8 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Splits the `times` within `range` at which a silence or maintenance window was active,
-    /// wherever its list of monitor names changed.
+    /// Builds the periods in which a silence or maintenance window was active, from the `times`
+    /// within `range`. A new period starts whenever its list of monitor names changed.
     pub fn from_suppression(
         current_matchers: &Matchers,
         changes: &NameChanges,

@@ -10,7 +10,7 @@ use crate::correlation::AGENT_OFFLINE;
 use crate::heartbeat::JOB_REGION_NAME;
 use crate::time_text::format_elapsed;
 
-/// Maximum number of group members listed in a headline.
+/// Maximum number of names listed in the headline for a group of incidents.
 const MAX_LISTED_MEMBERS: usize = 3;
 
 /// Builds the headline for `notice`. `opening` is the notification that first told this recipient
@@ -21,8 +21,8 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
         None => topic(failure_notice(notice, opening)),
     };
     let reminder_prefix = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
-    // All resolutions use the same tag, because email integrations rely on it to close alerts. Put
-    // the reason after the tag instead.
+    // Use the same headline tag however the incident ended, because email integrations rely on that
+    // tag to close alerts. The reason goes after the tag.
     let resolution = notice.resolution().filter(|resolution| !resolution.is_recovery());
     let resolution_prefix =
         resolution.map(|end| format!("{}: ", sanitise_line(&end.kind_label()))).unwrap_or_default();
@@ -41,10 +41,10 @@ pub(super) fn failure_notice<'a>(notice: &'a Notice, opening: Option<&'a Notice>
     }
 }
 
-/// Returns the group's title and its first few failing members, such as
+/// Returns the group's title and its first few failing monitors, such as
 /// `35 monitors on the host edge: cart, login, shop and 32 more`.
 ///
-/// Only lists members whose resolution will be sent to this channel.
+/// A monitor is only listed if this channel will also be notified when its incident resolves.
 fn group_topic(group: &NoticeGroup) -> String {
     let failing_members = group
         .details
@@ -53,7 +53,8 @@ fn group_topic(group: &NoticeGroup) -> String {
     let mut names: Vec<&String> = failing_members.map(|member| &member.name).collect();
     let title = sanitise_line(&group.title);
     let count = group.failing_count.unwrap_or(0);
-    // A dependency group needs no member list, because its title already names the failing parent.
+    // Don't list monitors that are grouped by a failing dependency, because the title already names
+    // that dependency.
     if names.is_empty()
         || count == 0
         || group

@@ -142,8 +142,8 @@ fn should_include_opening(
     rows: &[DeliveryQueueEntry],
     superseded: &[DeliveryId],
 ) -> bool {
-    // Treat a reminder like the initial alert, because after many reminders that alert is no longer
-    // among the loaded rows.
+    // A reminder also tells the recipient about the incident, so count it as an initial alert.
+    // After many reminders, the real initial alert is no longer in `rows`.
     let mut alert_rows =
         rows.iter().filter(|row| matches!(row.kind, NoticeKind::Opened | NoticeKind::Reminder));
     next.kind == NoticeKind::Resolved

@@ -203,7 +203,7 @@ fn lead_sentence(notice: &Notice) -> String {
     }
 }
 
-/// Describes the members that joined a group since its last notification, for example
+/// Describes the incidents added to a group since its last notification, for example
 /// `checkout is down too`.
 fn describe_new_members(notice: &Notice, group: &NoticeGroup) -> Option<String> {
     let first_name = sanitise_line(group.new_members.first()?);
@@ -354,8 +354,8 @@ fn describe_target(notice: &Notice) -> String {
     }
 }
 
-/// Returns the outage's start time and, for resolution notices, its end time. A group spans from
-/// its first member's failure to its last member's recovery.
+/// Returns the outage's start time, and its end time if the notification reports a resolution. For
+/// a group of incidents, these are the earliest failure and the latest recovery.
 pub(super) fn outage_span(notice: &Notice) -> (Timestamp, Option<Timestamp>) {
     let group = notice.group.as_ref();
     let since = group.and_then(|group| group.started_at).unwrap_or(notice.started_at);

@@ -45,7 +45,7 @@ impl Notice {
 }
 
 impl NoticeGroup {
-    /// Returns the number of members that are omitted from `members`.
+    /// Returns how many of the group's incidents aren't listed in `members`.
     pub fn omitted_count(&self) -> usize {
         self.count.saturating_sub(self.members.len())
     }
@@ -278,7 +278,7 @@ pub struct NoticeGroup {
     pub summary: String,
     /// Member names, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub members: Vec<String>,
-    /// Total number of members.
+    /// Total number of incidents in the group.
     pub count: usize,
     /// Details of each monitor in `members`, including its error. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -295,10 +295,10 @@ pub struct NoticeGroup {
     /// Number of members that are currently failing. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_count: Option<usize>,
-    /// Number of members that were deleted or disabled while failing.
+    /// Number of monitors in the group that were deleted or disabled while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub stopped_count: usize,
-    /// Set if any member was closed without recovering, and describes the first such member.
+    /// Describes the first incident in the group that was closed without recovering, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unrecovered: Option<NoticeEnd>,
     /// When the first member started failing. Not stored by older versions.

@@ -14,8 +14,8 @@ pub struct OutgoingMessage {
     /// The delivery ID, which is stable across retries. Sent as `webhook-id` or `Message-ID`.
     pub id: DeliveryId,
     pub channel_name: String,
-    /// The channel's ID. `None` if there is no channel, or if an older version opened the alert
-    /// with a key that doesn't include the ID.
+    /// The channel's ID, or `None` if there is no channel. Also `None` for an alert that an older
+    /// version opened without the channel ID in the alert's key.
     pub channel_id: Option<ChannelId>,
     /// The recipient, as returned by `Channel::recipients`.
     pub recipient: String,

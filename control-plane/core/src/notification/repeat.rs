@@ -129,11 +129,11 @@ impl Recurrence {
         self.try_occurrences(first_occurrence, range).unwrap_or_default()
     }
 
-    /// Returns the time range to store for a window created at `now`, which is its first occurrence
-    /// that hasn't ended.
+    /// Returns the time range to store for a recurring maintenance window created at `now`. This is
+    /// normally the first occurrence that hasn't ended.
     ///
-    /// If a clock change shifts that occurrence, returns `requested` instead, because the stored
-    /// range sets the local time of all later occurrences.
+    /// All later occurrences take their local time from the stored range. If a clock change shifts
+    /// that first occurrence, `requested` is returned instead, so that they don't all shift too.
     pub fn first_occurrence(
         &self,
         requested: &Range<Timestamp>,

@@ -31,19 +31,23 @@ pub struct IncidentAttributes {
     /// The monitor's labels.
     pub labels: Labels,
     pub severity: Severity,
-    /// The incident's verdict. `unknown` means that there is no data or, with `local` scope, that a
-    /// failure only misses the quorum because some regions have no data.
+    /// The state that the incident reports. The meaning of `unknown` depends on `scope`:
+    ///
+    /// - With `local`, some regions are failing, and the monitor would be down if the regions
+    ///   without data were failing too.
+    /// - Otherwise, there is no data.
     pub verdict: Verdict,
     pub scope: Scope,
 }
 
 impl IncidentAttributes {
-    /// Returns `true` if the incident only goes to routes that explicitly list its scope or
-    /// subject.
+    /// Returns `true` if notification routes must opt in to this incident, by listing it in their
+    /// `scope` or `subject` filter.
     pub fn is_low_priority(&self) -> bool {
         match self.subject {
             SubjectKind::Monitor => self.scope == Scope::Local && self.verdict != Verdict::Unknown,
-            // Agents and regions escalate to `global` scope after several minutes offline.
+            // The incident for an offline agent or region is raised to `global` after several
+            // minutes.
             SubjectKind::Agent
             | SubjectKind::Region
             | SubjectKind::Database
@@ -87,7 +91,8 @@ pub struct RouteMatcher {
     /// The scopes to match. An empty list matches `regional` and `global` for monitors, and every
     /// scope for agents and regions.
     pub scope: Vec<Scope>,
-    /// The kinds of subject to match. An empty list matches monitors only.
+    /// What the incident must be about, such as a monitor, agent or region. An empty list matches
+    /// monitors only.
     pub subject: Vec<SubjectKind>,
 }
 
@@ -122,11 +127,12 @@ impl RouteMatcher {
         }
 
         let scope_matches = match self.scope.as_slice() {
-            // For subjects other than monitors, listing the subject is enough to match every scope.
+            // A route without a `scope` filter only excludes low-priority monitor incidents. For
+            // other kinds of incident, matching the `subject` filter is enough.
             [] => incident.subject != SubjectKind::Monitor || !incident.is_low_priority(),
             scopes => {
-                // Treat a failure as `regional` if it only misses the quorum because some regions
-                // have no data.
+                // Routes for `regional` outages also match possible outages, where the monitor
+                // would be down if the regions without data were failing too.
                 let counts_as_regional =
                     incident.is_unconfirmed() && scopes.contains(&Scope::Regional);
                 scopes.contains(&incident.scope) || counts_as_regional

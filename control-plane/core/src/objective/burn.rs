@@ -13,8 +13,8 @@ use crate::uptime::{State, Timeline};
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
 /// The longest window used by any burn rate rule.
 pub const MAX_BURN_WINDOW: TimeDelta = TimeDelta::from_hours(72);
-/// Isolated slow checks are treated as noise, and don't alert, unless a rule's window contains at
-/// least this many.
+/// Minimum number of isolated slow checks in an alert rule's time window before they can trigger an
+/// alert. Fewer are treated as noise.
 const MIN_ISOLATED_SLOW_CHECKS: usize = 10;
 
 /// A rule that fires when the burn rate over a window exceeds a threshold.
@@ -26,8 +26,8 @@ pub struct BurnRule {
 }
 
 impl BurnRule {
-    /// Returns the short window, which must also exceed the threshold so that the alert clears soon
-    /// after the problem ends.
+    /// Returns the shorter of the rule's two time windows. The burn rate must exceed the threshold
+    /// in both, so that the alert clears soon after the problem ends.
     fn short_window(self) -> TimeDelta {
         self.window / 12
     }

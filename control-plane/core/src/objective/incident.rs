@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 pub const CAUSE: &str = "budget_burn";
 const REASON: &str = "burn rates count the time that was bad by the quorum";
 
-/// Decides whether to open, update or resolve an SLO's incident. `exempt_channels` have already
-/// been notified of all of its downtime as outages.
+/// Decides whether to open, update or resolve an SLO's incident. `exempt_channels` lists the
+/// channels that already received outage alerts for all of the SLO's downtime.
 pub fn condition(
     spec: &ObjectiveSpec,
     budget: &Budget,

@@ -16,8 +16,8 @@ const MAX_MARGIN: TimeDelta = TimeDelta::from_days(7);
 /// Regions are ranked by their time spent in isolated slow checks, separately for each period of
 /// this length.
 const RANKING_PERIOD: TimeDelta = TimeDelta::from_hours(6);
-/// This many consecutive slow checks are a sustained slowdown, which only counts against the SLO
-/// while a quorum of regions is slow.
+/// Number of consecutive slow checks that make a slowdown sustained. A sustained slowdown only
+/// counts against the SLO while enough regions are slow to reach the monitor's quorum.
 const MIN_SUSTAINED_CHECKS: i64 = 8;
 
 /// The policy settings that a monitor had from a given time onwards.
@@ -129,8 +129,8 @@ impl SlowRule {
 
     /// Returns the periods within `block` in which isolated slow checks count against the SLO.
     ///
-    /// Such checks rarely coincide in a quorum of regions. Instead, for a quorum of `n`, the checks
-    /// of the `n`th slowest region are used.
+    /// Such checks rarely happen in several regions at once. If the monitor requires `n` regions to
+    /// agree, this therefore uses the checks of the `n`th slowest region.
     fn isolated_slow_periods(
         &self,
         regions: &[Timeline],

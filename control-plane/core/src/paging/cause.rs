@@ -29,8 +29,8 @@ pub enum CauseKind {
     Network,
     /// The monitors are down in the same regions, and healthy in the other regions.
     Region,
-    /// The monitors were already degraded or without data before an upgrade from a version that
-    /// sent no notifications for those states.
+    /// An upgrade introduced notifications for degraded monitors and missing data, and these
+    /// monitors were already in one of those states.
     Upgrade,
 }
 string_enum!(
@@ -60,9 +60,9 @@ impl Cause {
 
     /// Returns the number of incidents that must share this cause to form a group.
     ///
-    /// A region needs three, because two monitors failing in one region may be a coincidence. A
-    /// token server needs one, because the first failure identifies the cause and later incidents
-    /// join its alert.
+    /// If the cause is a region, the minimum is three, because two failures there may be a
+    /// coincidence. If it is a token server, the first failure already identifies the cause, so the
+    /// minimum is one. Later incidents join that alert.
     pub(super) fn min_group_size(&self) -> usize {
         match self.kind {
             CauseKind::TokenServer => 1,
@@ -96,8 +96,8 @@ impl Cause {
     }
 
     /// Describes an ongoing failure, for example
-    /// `42 monitors on the host edge.example.com are down`. Pass a `verdict` of `Up` for failures
-    /// below the quorum.
+    /// `42 monitors on the host edge.example.com are down`. Pass `Up` as the `verdict` if too few
+    /// regions are failing for the monitors to count as down.
     pub fn summary(&self, member_count: usize, verdict: Verdict) -> String {
         let state = match verdict {
             Verdict::Down => "are down",
@@ -168,13 +168,13 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
         .collect()
 }
 
-/// Returns `true` if any of the candidate's parents could have caused its failure.
+/// Returns `true` if the failure could have been caused by a monitor that `candidate` depends on.
 pub(super) fn has_parent_as_cause(candidate: &Candidate) -> bool {
     candidate.parents.iter().any(|parent| could_have_caused(parent, candidate))
 }
 
-/// Returns `true` unless `parent` was healthy when `candidate` started failing, which rules the
-/// parent out as the cause.
+/// Returns `true` if the dependency `parent` could have caused `candidate` to fail. A dependency
+/// that was healthy when the failure started is ruled out.
 fn could_have_caused(parent: &Parent, candidate: &Candidate) -> bool {
     !matches!(parent.state, ParentState::Healthy { since, .. } if since <= candidate.started_at)
 }
@@ -266,14 +266,14 @@ pub(super) fn find_clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
     }
 }
 
-/// Counts the distinct subjects among `members`, so that two outages of one monitor don't form a
-/// group.
+/// Counts the distinct monitors or other resources that these incidents affect. Counting incidents
+/// instead would let two outages of one monitor form a group.
 fn count_subjects(input: &Input, members: &[usize]) -> usize {
     members.iter().map(|index| &input.candidates[*index].name).collect::<BTreeSet<_>>().len()
 }
 
-/// Returns the earliest set of members that started together and is large enough for a cluster.
-/// Members that started long before that set are skipped.
+/// Finds the earliest incidents that started at about the same time and are numerous enough to be
+/// grouped. Incidents that started long before them are skipped.
 fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) -> Vec<usize> {
     if cause.kind == CauseKind::Upgrade {
         return members.to_vec();
@@ -294,10 +294,10 @@ fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) 
         .unwrap_or_default()
 }
 
-/// Returns the number of members needed to form a cluster for `cause`.
+/// Returns how many incidents must share `cause` to be grouped.
 ///
-/// Two are enough if a single region checks them and has no other healthy monitor, because the
-/// region's own network must then be failing.
+/// Two are enough if both monitors run in the same single region and no other monitor there is
+/// healthy. The region's own network must then be failing.
 fn min_cluster_size(input: &Input, cause: &Cause, members: &[usize]) -> usize {
     let all_failing =
         input.population.get(cause).is_some_and(|total| *total as usize == members.len());
@@ -308,8 +308,12 @@ fn min_cluster_size(input: &Input, cause: &Cause, members: &[usize]) -> usize {
     }
 }
 
-/// Returns `true` if exactly two incidents share only an address or network, and one was already
-/// announced individually. They probably have different causes, so each gets its own notification.
+/// Returns `true` if the incidents are probably unrelated and should get separate notifications.
+/// All of the following must hold:
+///
+/// - There are exactly two incidents.
+/// - They share only an address or network.
+/// - One has already had its own notification.
 fn is_likely_coincidence(input: &Input, cause: &Cause, members: &[usize]) -> bool {
     let is_network_cause = matches!(cause.kind, CauseKind::Address | CauseKind::Network);
     is_network_cause

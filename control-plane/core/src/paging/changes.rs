@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct PagingChanges {
     /// The plan that produced these changes.
     pub plan: Plan,
-    /// New groups, keyed by the ID of their primary incident. If that incident previously started a
-    /// matching group, the old group is reopened.
+    /// Groups to create, keyed by the ID of their primary incident. If that incident already
+    /// started a matching group in the past, the old group is reopened instead.
     pub new_groups: BTreeMap<IncidentId, StoredGroup>,
     /// Incidents to remove from their current group, possibly to join another.
     pub removed_from_group: Vec<IncidentId>,
     pub memberships: Vec<Membership>,
-    /// New announcements, keyed by incident ID.
+    /// New decisions to notify users, keyed by incident ID.
     pub announcements: BTreeMap<IncidentId, Announcement>,
     /// Open groups that changed, keyed by group ID.
     pub updated_groups: BTreeMap<GroupId, StoredGroup>,

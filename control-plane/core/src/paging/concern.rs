@@ -178,11 +178,11 @@ impl<'a> EvidenceSelector<'a> {
         }
     }
 
-    /// Returns the input that justifies an incident's membership of a new group, and the number of
-    /// members omitted.
+    /// Returns the planner input that explains why an incident was put in a new group. Also returns
+    /// how many of the group's incidents were left out.
     ///
-    /// The input contains the incident, its dependencies, the members required to form the group,
-    /// and further members up to `limit`.
+    /// The input contains the incident, its dependencies and enough other incidents to form the
+    /// group. More of the group's incidents are added up to `limit`.
     pub fn select_for_member(
         &self,
         incident_id: IncidentId,
@@ -199,8 +199,9 @@ impl<'a> EvidenceSelector<'a> {
 
         let mut subset = self.build_subset(selected_indices);
         if let Some(count) = subset.population.get_mut(&group.cause) {
-            // A cause is likely if half of the monitors that share it are failing. Omit one healthy
-            // monitor for each omitted member, so that this test gives the same result.
+            // Reduce the monitor count by two for each omitted incident: one failing monitor and
+            // one healthy monitor. The planner accepts a cause if half of its monitors are failing,
+            // so this keeps its decision the same.
             let reduction = u32::try_from(omitted_count).unwrap_or(u32::MAX).saturating_mul(2);
             *count = count.saturating_sub(reduction);
         }
@@ -243,8 +244,10 @@ impl<'a> EvidenceSelector<'a> {
             if scope == EvidenceScope::Causes {
                 neighbours.extend(self.children.get(candidate.name.as_str()).into_iter().flatten());
                 // Visit each cause only once, to avoid quadratic work when a thousand incidents
-                // share it. Skip causes with too few failures, or thousands of unrelated incidents
-                // would each be stored with a hundred others.
+                // share it.
+                //
+                // Also skip causes with too few failures. Otherwise, thousands of unrelated
+                // incidents would each store a hundred others as evidence.
                 for cause in cause::possible_causes(candidate) {
                     let same_cause_indices =
                         self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
@@ -302,8 +305,8 @@ impl Plan {
             subset.iter().all(|item| superset.contains(item))
         }
 
-        // Incidents that are suppressed because they depend on a new group's member also count as
-        // joining that group.
+        // A new group also lists incidents that are suppressed because they depend on one of its
+        // monitors. Count those as joining the group too.
         let dependant_memberships =
             self.new_groups.iter().flat_map(PlannedGroup::dependant_memberships);
         let joins: Vec<GroupJoin> =
@@ -335,8 +338,8 @@ impl Plan {
 }
 
 impl PlannedAnnouncement {
-    /// Returns `true` if both describe the same announcement. The group is ignored, because older
-    /// versions set it in more cases.
+    /// Returns `true` if both describe the same decision to notify users. The group isn't compared,
+    /// because older versions filled it in more often.
     fn is_equivalent(&self, other: &Self) -> bool {
         let key = |announcement: &Self| {
             (
@@ -372,8 +375,8 @@ impl PlannedGroup {
         self.members.iter().copied().chain([self.lead])
     }
 
-    /// Returns a `GroupJoin` for each incident that depends on a member. These incidents are listed
-    /// in the group without being announced.
+    /// Returns a `GroupJoin` for each incident that depends on a monitor in this group. The group
+    /// lists these incidents, but they trigger no notification.
     pub fn dependant_memberships(&self) -> impl Iterator<Item = GroupJoin> {
         self.suppressed.iter().map(|dependant_id| GroupJoin {
             incident_id: *dependant_id,

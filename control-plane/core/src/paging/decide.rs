@@ -77,8 +77,8 @@ pub(super) struct ChangesBuilder<'a> {
     /// The incidents that failed together in each new group, keyed by the ID of the group's primary
     /// incident.
     pub(super) group_evidence: BTreeMap<IncidentId, GroupEvidence>,
-    /// Number of candidates visited so far while building evidence for incidents that are waiting
-    /// to be grouped.
+    /// Running total of the incidents examined to explain why notifications are being delayed for
+    /// grouping.
     pub(super) group_wait_candidate_count: usize,
     pub(super) changes: PagingChanges,
 }
@@ -91,7 +91,8 @@ impl ChangesBuilder<'_> {
         }
     }
 
-    /// Announces that an incident has opened. If no channel will be notified, returns the reason.
+    /// Records the decision to notify users of a new incident. If no channel will be notified,
+    /// returns the reason.
     pub(super) fn announce(
         &mut self,
         id: IncidentId,
@@ -117,8 +118,8 @@ impl ChangesBuilder<'_> {
         self.changes.to_reconcile.entry(group).or_default().insert(id);
     }
 
-    /// Requests an update of the incident's alerts, unless no channel can have an alert for the
-    /// incident or its group.
+    /// Requests an update of the incident's alerts. Does nothing if neither the incident nor its
+    /// group can have an alert on any channel.
     fn request_reconcile_if_announced(&mut self, id: IncidentId) {
         let Some(incident) = self.snapshot.incidents.get(&id) else { return };
         if incident.is_announced() || incident.group_id.is_some() {
@@ -175,8 +176,8 @@ impl ChangesBuilder<'_> {
         (Settlement::Nobody, explanation)
     }
 
-    /// Announces that an incident has spread to more regions or has resolved. The effect on its
-    /// group is determined later, when alerts are reconciled.
+    /// Records that users should be told that an incident has spread to more regions or has
+    /// resolved. The effect on its group is worked out later, when the alerts are updated.
     fn send_update(&mut self, id: IncidentId) -> (Settlement, &'static str) {
         self.request_reconcile_if_announced(id);
         match self

@@ -5,10 +5,10 @@ use super::{EvidenceScope, GroupJoin, GroupRef, Input, Plan};
 use crate::ids::IncidentId;
 use serde_json::{Value, json};
 
-/// Maximum number of candidates in the evidence for one decision. Any others are only counted.
+/// Maximum number of incidents stored to explain one decision. Any others are only counted.
 pub const MAX_EVIDENCE_CANDIDATES: usize = 100;
-/// Maximum number of candidates, per plan, to visit while building evidence for incidents that are
-/// waiting to be grouped.
+/// Limits the work spent on explaining why notifications are being delayed for grouping. Each plan
+/// examines at most this many incidents for that purpose.
 const MAX_GROUP_WAIT_CANDIDATES: usize = 1_000;
 
 impl ChangesBuilder<'_> {
@@ -44,8 +44,8 @@ impl ChangesBuilder<'_> {
         self.evidence_json(&input, omitted_count, subplan)
     }
 
-    /// Builds the evidence for an announced incident. If it is a group's primary incident, the
-    /// evidence covers the whole group.
+    /// Builds the data that explains the decision to notify users of an incident. For a group's
+    /// primary incident, the data covers the whole group.
     pub(super) fn announcement_evidence(&self, incident_id: IncidentId) -> Value {
         if !self.context.include_evidence {
             return json!({});

@@ -18,7 +18,8 @@ pub struct StoredGroup {
     pub resolved_at: Option<Timestamp>,
     /// Whether an alert for the group has been sent to any channel.
     pub paged: bool,
-    /// Whether the group is low-priority, because its members' failures are below the quorum.
+    /// Whether the group is low-priority, because its monitors fail in too few regions to count as
+    /// down.
     pub quiet: bool,
     /// When the most recent member started failing.
     pub newest_started_at: Timestamp,
@@ -46,8 +47,8 @@ impl StoredGroup {
         if self.resolved_at.is_some() { GroupState::Resolved } else { GroupState::Open }
     }
 
-    /// Returns `true` if the incident was announced with the group, rather than listed as a
-    /// suppressed dependant.
+    /// Returns `true` if the incident is one that the group's notification is about. Incidents that
+    /// are only listed because they depend on a failing monitor don't count.
     pub fn has_member(&self, incident: &Incident) -> bool {
         incident.group_id == Some(self.id) && (self.quiet || incident.paged)
     }

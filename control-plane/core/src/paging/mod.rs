@@ -82,11 +82,11 @@ pub const MIN_GROUP_UPDATE_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 /// dependency may recover.
 pub const RECHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(5);
 
-/// The state needed to plan announcements.
+/// The state needed to decide which incidents to notify users about.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
-    /// Incidents with pending notifications, plus all open incidents that have reached their
-    /// quorum.
+    /// Incidents with pending notifications, plus all open incidents that have enough failing
+    /// regions to meet the monitor's quorum.
     pub candidates: Vec<Candidate>,
     /// The groups that are currently open.
     pub groups: Vec<Group>,
@@ -95,28 +95,28 @@ pub struct Input {
     pub population: BTreeMap<Cause, u32>,
 }
 
-/// An incident that may need to be announced or grouped.
+/// An incident that may need a notification, or may be grouped with others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Candidate {
     pub incident_id: IncidentId,
     pub subject: SubjectKind,
-    /// The subject's name.
+    /// The name of the monitor or other resource that the incident is about.
     pub name: String,
-    /// The monitor's current verdict, which may differ from the incident's. `unknown` for other
-    /// subjects.
+    /// The monitor's current status, which may differ from the status stored on the incident.
+    /// `unknown` if the incident isn't about a monitor.
     pub verdict: Verdict,
     pub scope: Scope,
     pub started_at: Timestamp,
     /// Whether the incident has been resolved.
     pub resolved: bool,
-    /// Whether the incident was announced as an outage.
+    /// Whether an outage notification has been issued for the incident.
     pub paged: bool,
-    /// Whether the incident was announced, but no receiver accepted its alert in time.
+    /// Whether an alert was issued for the incident, but no receiver accepted it in time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_unheard")]
     pub is_undelivered: bool,
-    /// The latest time at or after which a quorum of regions started a failed check, or `None` if
-    /// not applicable.
+    /// When the monitor was last known to be failing in enough regions to be down. Each of those
+    /// regions started a failed check at or after this time. `None` if not applicable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "failed_at")]
     pub quorum_failed_at: Option<Timestamp>,
@@ -142,13 +142,13 @@ pub struct Candidate {
     /// the monitor has several regions or the region checks nothing else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub others_healthy_at: Option<Timestamp>,
-    /// Whether the monitor only lacks data because its regions are offline, which their own
-    /// incidents already report.
+    /// Whether the monitor has no data only because its regions are offline. Offline regions are
+    /// already reported by separate incidents.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "told_by_region")]
     pub notified_by_region: bool,
-    /// Whether the monitor was already degraded or without data before an upgrade from a version
-    /// that sent no notifications for those states.
+    /// Whether the monitor was already degraded or had no data when an upgrade introduced
+    /// notifications for those states.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "before_upgrade")]
     pub predates_upgrade: bool,
@@ -194,7 +194,8 @@ pub struct PendingNotification {
     pub event_number: i64,
     pub kind: NoticeKind,
     pub due_at: Timestamp,
-    /// Whether the notification is low priority, because fewer regions than the quorum are down.
+    /// Whether the notification is low priority, because too few regions are failing for the
+    /// monitor to count as down.
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
 }
@@ -232,11 +233,12 @@ pub struct Group {
     /// The longest check interval among the members.
     #[serde(rename = "interval_ms")]
     pub interval: TimeDelta,
-    /// Whether the group is low priority, because its members aren't down in a quorum of regions.
+    /// Whether the group is low priority, because its monitors fail in too few regions to count as
+    /// down.
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
-    /// Number of open incidents in the group, excluding those that are only included because they
-    /// depend on a member.
+    /// Number of open incidents in the group. Incidents that are only listed because of a failing
+    /// dependency aren't counted.
     #[serde(rename = "unresolved")]
     pub unresolved_count: u32,
     /// The severity shared by the group's members.
@@ -244,7 +246,8 @@ pub struct Group {
     pub severity: Option<Severity>,
 }
 
-/// The announcement and grouping decisions, to be applied in one transaction.
+/// Decisions about which incidents to group and notify users about, to be applied in one
+/// transaction.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     #[serde(rename = "forms")]
@@ -272,16 +275,18 @@ impl Plan {
     }
 }
 
-/// An incident group to create. Its primary incident (`lead`) appears in [`Plan::announcements`],
-/// unless it was already announced on its own.
+/// An incident group to create.
+///
+/// The notification for its primary incident (`lead`) is in [`Plan::announcements`]. It is omitted
+/// if that incident has already had its own notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedGroup {
     pub cause: Cause,
     pub lead: IncidentId,
     /// The incidents in the group, other than `lead`.
     pub members: Vec<IncidentId>,
-    /// Incidents that depend on a member. They are listed with the group, but their own
-    /// notifications are suppressed.
+    /// Incidents whose monitors depend on a monitor in this group. The group lists them, but they
+    /// trigger no notifications of their own.
     #[serde(rename = "held")]
     pub suppressed: Vec<IncidentId>,
     #[serde(rename = "quiet")]
@@ -290,15 +295,16 @@ pub struct PlannedGroup {
     pub summary: String,
 }
 
-/// Adds an incident to a group. This also announces the incident, unless it is `suppressed`.
+/// Adds an incident to a group. Users are also notified of the incident, unless `suppressed` is
+/// set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupJoin {
     pub incident_id: IncidentId,
     pub group: GroupRef,
     /// Event numbers of the pending notifications that the group's notification replaces.
     pub events: Vec<i64>,
-    /// Whether the incident depends on a member, so that it is only listed and its own notification
-    /// is suppressed.
+    /// Whether to list the incident without triggering a notification, because it depends on a
+    /// monitor in the group.
     #[serde(rename = "held")]
     pub suppressed: bool,
 }
@@ -313,21 +319,21 @@ pub enum GroupRef {
     LedBy(IncidentId),
 }
 
-/// An incident's opening, escalation or resolution that should be announced now.
+/// A decision to notify users now that an incident has opened, escalated or resolved.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedAnnouncement {
     pub incident_id: IncidentId,
     pub event_number: i64,
     pub kind: NoticeKind,
-    /// Whether the incident has already resolved, so that its opening and resolution are announced
-    /// together.
+    /// Whether to report the incident's start and its resolution together, because it has already
+    /// resolved.
     pub opening_included: bool,
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
     /// The new group of which this is the primary incident, if any.
     pub group: Option<GroupRef>,
-    /// Event numbers of the incident's other pending notifications that are merged into this
-    /// announcement.
+    /// Other pending notifications for this incident that are merged into this one, identified by
+    /// event number.
     #[serde(rename = "folded")]
     pub merged_events: Vec<i64>,
 }

@@ -26,13 +26,14 @@ pub struct Parent {
     pub state: ParentState,
 }
 
-/// Limits a child's grace period after its parent recovers, as a multiple of
-/// [`Candidate::recovery_window`] since the child started failing. Without this limit, a flapping parent
-/// could hide the child's failure indefinitely.
+/// Limits how long a monitor's alert is delayed after its dependency recovers. The limit is this
+/// many times [`Candidate::recovery_window`], measured from when the monitor started failing.
+///
+/// Without it, a flapping dependency could hide the failure indefinitely.
 const MAX_GRACE_PERIOD_MULTIPLIER: i64 = 3;
 
-/// How long a child waits for a parent that was down when its data stopped. This is long enough for
-/// the parent's agent to reconnect, or for another agent to take over and report.
+/// How long to delay a monitor's alert if its dependency was down and then stopped reporting. This
+/// gives the dependency's agent time to reconnect, or another agent time to take over and report.
 const PARENT_NO_DATA_TIMEOUT: TimeDelta = TimeDelta::from_mins(2);
 
 /// How long a child waits for its parent's next check, or for the parent's alert to be delivered.

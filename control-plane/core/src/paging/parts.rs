@@ -68,8 +68,8 @@ impl DeferredBatches {
         }
     }
 
-    /// Returns the input and plan for the first transaction. A group stays open if any of its
-    /// incidents is excluded.
+    /// Returns the input and plan for the first transaction. That plan doesn't close a group if any
+    /// of the group's incidents is left out of the batch.
     pub fn plan_first_batch(&self, mut input: Input, now: Timestamp) -> (Input, Plan) {
         let excluded_candidates = input
             .candidates
@@ -82,8 +82,8 @@ impl DeferredBatches {
     }
 }
 
-/// Returns the incidents whose decisions affect no other decision, keyed by the group that they are
-/// in or are joining.
+/// Returns the incidents that can be handled later, because no other decision depends on them. They
+/// are keyed by the group that they are in or are joining.
 fn deferrable_by_group(
     plan: &Plan,
     independent_candidates: &BTreeMap<IncidentId, &Candidate>,

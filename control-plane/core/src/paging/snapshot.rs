@@ -25,10 +25,11 @@ use std::time::Duration;
 /// Maximum time to wait for a heartbeat monitor's next run after its parent has recovered.
 const MAX_HEARTBEAT_RECHECK: TimeDelta = TimeDelta::from_mins(5);
 
-/// How long an announced warning continues to delay new warnings with the same cause, so that they
-/// can be grouped.
+/// How long a warning counts as recent after its notification. During this time, new warnings with
+/// the same cause are delayed so that they can be grouped.
 pub const RECENT_WARNING_WINDOW: TimeDelta = TimeDelta::from_mins(15);
-/// Maximum time that a child waits for its parent's confirmation checks.
+/// Maximum time to delay a monitor's alert while extra checks confirm whether its dependency is
+/// down.
 const PARENT_CONFIRMATION_TIMEOUT: TimeDelta = TimeDelta::from_mins(1);
 /// An outage shorter than this triggers no notification while its incident is still open.
 const MIN_NOTIFIABLE_OUTAGE: TimeDelta = TimeDelta::from_secs(5);
@@ -115,12 +116,13 @@ pub struct MonitorFacts {
     pub output: Option<String>,
 }
 
-/// A monitor's most recent outage that reached the quorum.
+/// A monitor's most recent outage in which enough regions failed for it to count as down.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LastOutage {
     /// Whether the incident is open and a quorum of regions still reports the monitor as down.
     pub is_ongoing: bool,
-    /// When the incident was resolved, or `None` while it is open, even if below the quorum.
+    /// When the incident was resolved. Remains `None` while the incident is open, even if too few
+    /// regions are still failing for the monitor to be down.
     pub resolved_at: Option<Timestamp>,
 }
 
@@ -152,8 +154,8 @@ impl ParentFacts {
             (_, _, Some(confirmation)) => ParentState::Confirming {
                 until: confirmation.requested_at.saturating_add(PARENT_CONFIRMATION_TIMEOUT),
             },
-            // If the incident is still open below the quorum, treat the verdict change as the
-            // recovery time.
+            // The incident may still be open because a few regions are failing. In that case, use
+            // the monitor's last status change as the recovery time.
             (_, Some(outage), None) => ParentState::Healthy {
                 since: outage.resolved_at.unwrap_or(self.since),
                 last_healthy_at: self.last_healthy_at,
@@ -265,8 +267,8 @@ impl PagingSnapshot {
             || notifications.iter().any(|notification| !notification.is_low_priority);
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
 
-        // Match suppressions at the time of the failure, so that a silence starting after an outage
-        // doesn't suppress its late notification.
+        // Look up the silences and maintenance that applied at the time of the failure. If the
+        // notification is late, a silence that started after the outage must not block it.
         let failed_at = incident.resolved_at.and(incident.ended_at()).map_or(now, |at| at.min(now));
         let group = incident.group_id.and_then(|id| self.groups.get(&id)).map(|(group, _)| group);
         let group = group.filter(|group| group.has_member(incident));
@@ -365,8 +367,8 @@ pub fn is_certificate_related(incident: &Incident) -> bool {
     cause.starts_with("tls_") || cause.starts_with("certificate")
 }
 
-/// Returns the last time at which the monitor is known to have been failing. For a finished outage,
-/// this is when the checks that ended it started.
+/// Returns when the monitor was last known to be failing. If the outage has ended, this is the
+/// start of the checks that showed the recovery.
 fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timestamp> {
     match incident.ended_at() {
         _ if incident.verdict != Verdict::Down || monitor.spec.kind == Kind::Heartbeat => None,
@@ -376,15 +378,16 @@ fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timesta
 }
 
 fn is_recovering(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
-    // Allow no time for late results if the incident is flapping, because it isn't being kept open
-    // by a slow region.
+    // Allow extra time for a region whose results arrive late. A flapping incident doesn't need
+    // this, because late results aren't what keeps it open.
     let max_grace =
         REGION_RECOVERY_GRACE + if incident.flaps { TimeDelta::ZERO } else { MAX_RESULT_LAG };
     let is_within = |at: Timestamp, grace: TimeDelta| {
         (TimeDelta::ZERO..recovery_window(&monitor.spec) + grace).contains(&(now - at))
     };
     monitor.is_intermittent
-        // After an edit, the outage's duration is only known from the verdict history.
+        // If the monitor was just edited, only its recomputed history can show how long the outage
+        // lasted.
         || monitor.revised_at.is_some_and(|at| is_within(at, REGION_RECOVERY_GRACE))
         || monitor.recovered_at.is_some_and(|at| {
             at - incident.started_at >= MIN_NOTIFIABLE_OUTAGE && is_within(at, max_grace)
@@ -419,11 +422,13 @@ fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingA
     }
 }
 
-/// Returns the regions that report the monitor as down, provided that other regions report it as
-/// healthy or there is only one region.
+/// Returns the failing regions that could themselves be the cause of the failure. There are two
+/// cases:
 ///
-/// With a single region, a target failure can't be distinguished from a failure of the region's
-/// network, unless the target responded.
+/// - Other regions report the monitor as healthy.
+/// - The monitor has only one region, and the target didn't respond.
+///
+/// In the second case, a target failure looks the same as a failure of the region's network.
 fn failing_regions(incident: &Incident) -> BTreeSet<String> {
     let has_responded =
         incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause));
@@ -464,8 +469,8 @@ pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, Timestamp)> {
     }
 }
 
-/// Counts the monitors that share each cause, and are either failing or have been healthy since the
-/// first failure.
+/// Counts the monitors that each cause could affect. A monitor is counted if it is failing, or has
+/// been found healthy since the first failure.
 ///
 /// Monitors that haven't been checked since then are excluded. In the first seconds of an outage,
 /// that is nearly every monitor.

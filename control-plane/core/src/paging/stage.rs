@@ -12,7 +12,8 @@ use crate::time::{TimeDelta, Timestamp};
 /// Maximum time that a notification waits for a monitor's only region to check another target.
 const REGION_CHECK_TIMEOUT: TimeDelta = TimeDelta::from_secs(30);
 
-/// Explanation recorded when an outage notification is dropped because the quorum was lost.
+/// Explanation recorded when an outage notification is dropped because too few regions are still
+/// failing.
 pub const QUORUM_LOST_REASON: &str = "it fell below its quorum before the notification was due";
 
 const RESOLVED_WHILE_SUPPRESSED_REASON: &str = "it was over while the notification was suppressed";
@@ -22,12 +23,13 @@ const RESOLVED_WHILE_SUPPRESSED_REASON: &str = "it was over while the notificati
 pub(super) enum NotificationStep<'a> {
     /// No notification is due.
     Idle,
-    /// The outage isn't suppressed, but its announcement isn't due yet or is waiting for another
-    /// check from the monitor's only region.
+    /// The outage notification is waiting, but isn't suppressed. Either it isn't due yet, or it
+    /// needs another check from the monitor's only region.
     OutagePending,
-    /// The warning isn't due yet, but may be announced early in another warning's group.
+    /// The warning's notification isn't due yet. It may still be sent early if it is grouped with
+    /// another warning.
     WarningPending,
-    /// Announce the incident, together with its resolution if it is already `resolved`.
+    /// Notify users of the incident. If `resolved` is set, also report that it has ended.
     Announce {
         event_number: i64,
         low_priority: bool,
@@ -45,7 +47,8 @@ pub(super) enum NotificationStep<'a> {
     Discard {
         explanation: &'static str,
     },
-    /// The failure dropped below the quorum, so only low-priority notifications may follow.
+    /// Too few regions are still failing for the monitor to be down, so only low-priority
+    /// notifications may follow.
     BelowQuorum,
     /// The notification is delayed. `down_parent` is set if the cause is a parent monitor that is
     /// down.
@@ -70,8 +73,8 @@ pub(super) fn next_step<'a>(
         })
     };
 
-    // Wait for the verdict history, which is needed to tell whether a suppression covered the whole
-    // outage.
+    // Wait until the monitor's history has been recomputed. Only then is it known whether a silence
+    // or maintenance window covered the whole outage.
     if is_resolution_pending(candidate, now) {
         return NotificationStep::Idle;
     }
@@ -117,7 +120,8 @@ pub(super) fn next_step<'a>(
         };
     }
 
-    // Certificate incidents and subjects other than monitors can escalate without a quorum.
+    // An incident can escalate without a minimum number of failing regions if it is about a
+    // certificate, or isn't about a monitor.
     match find_notification(NoticeKind::Widened, true).filter(|escalation| escalation.due_at <= now)
     {
         Some(escalation) => {
@@ -183,8 +187,8 @@ fn step_for_new_outage<'a>(
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => {
             Some(delay_for_stale_results(now))
         }
-        // Wait for the regions to recover, unless a parent may be the cause. Users already know
-        // about the parent's or the group's failure in that case.
+        // Delay the notification while the regions recover. Skip the delay if a dependency may be
+        // the cause, because users already know that the dependency or its group has failed.
         _ if candidate.is_recovering && !has_parent_as_cause(candidate) => {
             Some(delay_for_region_results("its regions are recovering", now))
         }
@@ -247,8 +251,9 @@ fn delay_for_parent<'a>(
     })
 }
 
-/// Delays a single-region monitor until its region has checked another target, which shows whether
-/// the region's own network has failed. Monitors that fail in the meantime share the notification.
+/// Delays the alert for a single-region monitor until that region has checked another target. The
+/// result shows whether the region's own network has failed. Monitors that fail in the meantime
+/// share the notification.
 fn delay_for_region_check(
     candidate: &Candidate,
     now: Timestamp,

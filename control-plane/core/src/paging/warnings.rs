@@ -1,7 +1,7 @@
 //! Delays a warning so that it can be grouped with other warnings that have the same cause.
 //!
-//! Warnings don't trigger confirmation checks, so monitors with a common cause become degraded over
-//! a whole check interval, which is longer than the group wait.
+//! Warnings don't trigger immediate rechecks, so it can take a whole check interval for all
+//! affected monitors to become degraded. The normal grouping delay is too short for that.
 
 use super::cause::{Cause, CauseKind, possible_causes, started_together};
 use super::{Candidate, Input};

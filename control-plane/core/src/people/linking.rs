@@ -1,9 +1,10 @@
-//! Decides whether an SSO identity is linked to an existing account with the same email address.
+//! Decides whether to link an SSO identity to an existing account with the same email address.
 //!
 //! Many providers let users choose their address, so linking normally requires a verified address.
-//! However, format 2 didn't mark the accounts that were created through SSO. For a limited time,
-//! such a legacy account is also linked if the provider doesn't report whether the address is
-//! verified.
+//!
+//! Accounts stored in the old format 2 are an exception, because that format didn't record which
+//! accounts were created through SSO. For a limited time, they are also linked if the provider
+//! doesn't say whether the address is verified.
 
 use super::{
     AccessDecision, AccessPolicy, Claims, DenialReason, EmailVerification, GroupsClaim, Membership,
@@ -42,8 +43,8 @@ impl AccessPolicy {
 
         let is_legacy = account.link_until.is_some();
         let uses_groups = !self.group_roles.is_empty();
-        // Don't carry over a legacy account's role if groups are in use, because it may come from a
-        // group that the user has since left.
+        // When SSO groups are in use, a legacy account doesn't keep its role. The role may have
+        // come from a group that the user has since left.
         let keeps_role = is_verified && !(is_legacy && uses_groups) || account.role == Role::Owner;
 
         let new_user_decision = self.evaluate(claims, None);

@@ -66,8 +66,8 @@ impl AccessPolicy {
             None if current_membership.is_none() => {
                 return AccessDecision::Deny(DenialReason::DomainNotAllowed);
             }
-            // An existing member has already proved their domain, so inconclusive claims are
-            // accepted.
+            // `None` means that the claims don't establish the user's domain. Accept this for
+            // existing members, whose domain has already been verified.
             Some(true) | None => {}
         }
 
@@ -106,8 +106,8 @@ impl AccessPolicy {
             .max()
     }
 
-    /// Returns whether the user's domain is allowed, or `None` if the claims neither prove an
-    /// allowed domain nor contain a different one.
+    /// Returns whether the user's domain is allowed. Returns `None` if the claims are inconclusive:
+    /// they don't prove an allowed domain, but don't name another domain either.
     fn allows_domain(&self, claims: &Claims) -> Option<bool> {
         if self.allowed_domains.is_empty() {
             return Some(true);

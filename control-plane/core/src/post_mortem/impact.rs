@@ -8,7 +8,8 @@ use crate::time::Timestamp;
 use crate::time_text::{format_elapsed, format_utc};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Describes a verdict and scope as a phrase that can follow "was" or "has been".
+/// Describes a monitor's status and how widespread it is, as a phrase that can follow "was" or "has
+/// been".
 pub(super) fn describe_status(verdict: &str, scope: &str) -> String {
     let extent = match scope {
         "local" => "in fewer regions than its quorum",
@@ -22,8 +23,8 @@ pub(super) fn describe_status(verdict: &str, scope: &str) -> String {
     }
 }
 
-/// Describes the widest scope that the outage reached. This is derived from the events, because an
-/// open incident stores only its latest scope.
+/// Describes how widespread the outage was at its peak. This is derived from the events, because an
+/// open incident stores only its current extent.
 pub(super) fn describe_widest_outage(events: &[Event]) -> Option<String> {
     let down_events = events.iter().filter(|event| event.verdict == "down");
     let widest_event = down_events.max_by_key(|event| event.scope.parse::<Scope>().ok())?;
@@ -61,8 +62,8 @@ pub(super) fn render_section(incident: &PostMortemData, now: Timestamp) -> Strin
 /// Renders a table of verdict and scope changes over time.
 fn render_status_changes(incident: &PostMortemData, now: Timestamp) -> String {
     let mut periods: Vec<(Timestamp, &str, &str)> = Vec::new();
-    // Skip resolution events, because they record the worst verdict and scope rather than the
-    // latest.
+    // Skip resolution events, because they describe the incident at its worst rather than its
+    // latest state.
     for event in
         incident.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
     {

@@ -90,8 +90,8 @@ impl<K: Ord> TokenBuckets<K> {
         self.full_at.get(client).map_or(now, |full_at| now.max(*full_at)) + rate.refill_interval
     }
 
-    /// Evicts the fuller half of the buckets, so that a flood of new clients can't reset the bucket
-    /// of a rate-limited client.
+    /// Evicts the half of the buckets with the most tokens left. Rate-limited clients have the
+    /// fewest, so a flood of new clients can't reset their limits.
     fn evict_fullest(&mut self) {
         let mut buckets: Vec<_> = std::mem::take(&mut self.full_at).into_iter().collect();
         buckets.sort_by_key(|(_, full_at)| *full_at);

@@ -1,8 +1,8 @@
-//! Finds the failures of individual regions, and uses them to correct the end times of incidents
-//! below the quorum.
+//! Corrects the end times of incidents in which too few regions failed for the monitor to be down.
+//! The times are derived from each region's failures.
 //!
-//! A region delivers its latest results before its backlog, so the live verdict can keep such an
-//! incident open until the backlog has arrived.
+//! These incidents can stay open too long. A region uploads its newest results before its backlog,
+//! and the incident may not resolve until that backlog has arrived.
 
 use super::repair::overlaps;
 use super::{ExistingIncident, IncidentRepair, Outage, RecomputeCause, Window};
@@ -54,8 +54,8 @@ impl FailureFinder {
     }
 }
 
-/// Returns repairs that bring forward the end times of resolved incidents that never reached the
-/// quorum.
+/// Returns corrections that move the end times of resolved incidents earlier. Only applies to
+/// incidents in which too few regions failed for the monitor to be down.
 pub fn end_time_repairs(
     failures: &[RegionFailure],
     outages: &[Outage],

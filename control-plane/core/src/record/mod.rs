@@ -54,10 +54,10 @@ pub struct VerdictHistory {
     pub failures: Vec<RegionFailure>,
 }
 
-/// The period from the failed check that completes the quorum to the successful check that breaks
-/// it.
+/// A period in which enough regions were failing for the monitor to be down.
 ///
-/// Pausing or deleting the monitor also ends an outage, but missing data doesn't.
+/// It starts at the failed check that reaches this threshold, and ends at the successful check that
+/// drops below it. Pausing or deleting the monitor also ends an outage, but missing data doesn't.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outage {
     pub started_at: Timestamp,
@@ -70,22 +70,23 @@ pub struct Outage {
     /// Whether all regions stayed healthy for long enough after the previous outage to resolve its
     /// incident.
     pub follows_recovery: bool,
-    /// Whether the outage lasted less than one check interval, as happens when consecutive regional
-    /// failures overlap.
+    /// Whether the outage lasted less than one check interval. This happens when one region starts
+    /// failing just before another recovers.
     pub is_brief: bool,
     /// How the outage ended. A deleted monitor is treated as disabled.
     pub outcome: Option<ResolutionOutcome>,
 }
 
-/// Minimum duration of an outage that is worth a notification. Intermittent failures overlap for
-/// less than this.
+/// Minimum duration of an outage that is worth a notification. When intermittent failures in
+/// different regions coincide, they do so for less than this.
 const MIN_NOTIFIABLE_OUTAGE: TimeDelta = TimeDelta::from_millis(2_500);
 
 impl Outage {
-    /// Returns `true` if users should be notified retrospectively when the live verdict missed this
-    /// outage despite timely results.
+    /// Returns `true` if this outage is worth reporting after the fact. This applies when real-time
+    /// evaluation missed the outage even though the results arrived on time.
     ///
-    /// Brief overlaps are excluded, because their recovery notification would be misleading.
+    /// Regional failures that overlapped only briefly are excluded, because a recovery notification
+    /// for them would be misleading.
     pub fn is_notifiable(&self) -> bool {
         !self.is_brief
             && self.ended_at.is_none_or(|end| end - self.started_at >= MIN_NOTIFIABLE_OUTAGE)

@@ -88,8 +88,8 @@ impl<'a> OutageFinder<'a> {
             (Some(outage), Some((spec, evaluation)))
                 if !may_be_down(outage, &evaluation, self.states, at) =>
             {
-                // With one region offline, the verdict is briefly unknown while the other regions
-                // recover in turn. Don't count that gap as part of the outage.
+                // Don't count a short period of unknown status at the end as part of the outage. It
+                // occurs when one region is offline and the others recover one after another.
                 let interval = interval(spec);
                 let end = self.down_until.filter(|until| at - *until <= interval).unwrap_or(at);
                 outage.is_brief = end - outage.started_at < interval;
@@ -109,13 +109,13 @@ impl<'a> OutageFinder<'a> {
     }
 }
 
-/// Returns the maximum time that the live verdict takes to detect a recovery.
+/// Returns the longest time that real-time evaluation can take to detect a recovery.
 fn max_recovery_time(spec: &MonitorSpec) -> TimeDelta {
     interval(spec).saturating_mul(i64::from(Thresholds::from_spec(spec).recover_after) + 1)
 }
 
-/// Returns `true` if a quorum of regions either is down, or was down when its data stopped during
-/// the outage.
+/// Returns `true` if enough regions may still be down for the outage to continue. A region that
+/// stopped reporting during the outage counts if it was down at the time.
 fn may_be_down(
     outage: &Outage,
     evaluation: &Evaluation,

@@ -1,8 +1,8 @@
-//! Finds periods with a high failure rate in the verdict history, using the same rule as the live
-//! verdict.
+//! Finds periods with a high failure rate in a monitor's history, using the same rule as real-time
+//! evaluation.
 //!
-//! A period runs from its first failure episode to the end of its last failure, even though later
-//! checks are needed to establish both.
+//! A period runs from its first run of failures to the end of its last failure. Both times are only
+//! known in hindsight, from later checks.
 
 use super::RecomputeCause;
 use super::region::{RevisionCheck, effective_revision};
@@ -162,11 +162,12 @@ fn rule_at(history: &History, at: Timestamp) -> Option<FailureRateRule> {
     FailureRateRule::new(spec, &voters.map(|region| region.id).collect::<Vec<_>>())
 }
 
-/// Returns `true` if these checks may be part of a period of intermittent failures, so that a wider
-/// time range must be recomputed.
+/// Returns `true` if the monitor may have been failing intermittently, in which case a wider time
+/// range must be recomputed. Any of these is enough:
 ///
-/// This is the case if a region failed briefly or more than once, or if a stored verdict is
-/// degraded. Any failure qualifies if the live verdict didn't see it in time.
+/// - A region failed briefly or more than once.
+/// - The stored history shows the monitor as degraded.
+/// - Real-time evaluation didn't see a failure in time.
 pub fn may_have_failure_rate(
     history: &History,
     stored_verdicts: &[VerdictChange],

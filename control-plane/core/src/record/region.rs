@@ -189,9 +189,8 @@ struct RegionTimeline<'a> {
 }
 
 impl<'a> RegionTimeline<'a> {
-    /// Initialises the region with the state that corresponds to `verdict`. This only matters if
-    /// results alternate, because enough consecutive failures or successes override the initial
-    /// state.
+    /// Sets the region's initial state from the monitor's `verdict`. A long enough run of failures
+    /// or successes replaces this state, so it only matters if the results alternate.
     fn seed(&mut self, revision: &'a Revision, verdict: Verdict, at: Timestamp) {
         let (outcome, check_count) = match verdict {
             Verdict::Up => (Outcome::Ok, 1),
@@ -253,8 +252,8 @@ impl<'a> RegionTimeline<'a> {
         }
     }
 
-    /// Carries the state over to a new revision. As with the live verdict, the new revision's first
-    /// success is enough to end an outage.
+    /// Carries the region's state over when the monitor is edited. The first successful check after
+    /// the edit is enough to end an outage, as it is in real-time evaluation.
     fn switch_revision(
         &mut self,
         revision: &Revision,
@@ -268,8 +267,8 @@ impl<'a> RegionTimeline<'a> {
             return None;
         }
 
-        // Hide the gap before this check, because it was already evaluated against the previous
-        // revision's `stale_after`.
+        // Pretend that the previous check has only just run, so that the gap isn't evaluated twice.
+        // It was already compared with the `stale_after` that applied before the edit.
         let started_at = check.started_at - TimeDelta::MILLISECOND;
         if let Some(row) = &mut self.row {
             (row.revision, row.observed_at) = (revision.number, Some(started_at));

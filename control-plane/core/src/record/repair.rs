@@ -14,8 +14,8 @@ pub struct ExistingIncident {
     /// When the outage ended or, failing that, when the incident was resolved. `None` while the
     /// incident is open.
     pub ended_at: Option<Timestamp>,
-    /// When the incident last reached the quorum or escalated in scope, or `None` if it was never
-    /// down.
+    /// When the monitor last went down or its outage became more widespread. `None` if it was never
+    /// down during this incident.
     pub last_down_at: Option<Timestamp>,
     /// When users were first notified of the outage.
     pub notified_at: Option<Timestamp>,
@@ -38,8 +38,8 @@ pub enum IncidentRepair<'a> {
         started_at: Option<Timestamp>,
         recovered_at: Option<Timestamp>,
     },
-    /// Resolves the open incident at a recovery that the live verdict missed, and opens a new
-    /// incident for `next`.
+    /// Splits the open incident at a recovery that real-time evaluation missed. The incident is
+    /// resolved, and a new one is opened for the `next` outage.
     Split { recovered_at: Timestamp, end: ResolutionOutcome, next: &'a Outage },
 }
 
@@ -71,11 +71,12 @@ pub fn plan_repairs<'a>(
     }
 
     let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
-        // If regions only briefly failed at the same time, the low-priority incident for those
-        // regions already reports it.
+        // A brief overlap between regional failures needs no new incident. The low-priority
+        // incident for those regions already reports it.
         let already_reported =
             (!is_late && !outage.is_notifiable()) || outage.worst_evaluation.is_failure_rate();
-        // The live verdict may have treated the outage as part of a failure rate incident.
+        // Real-time evaluation may have included this outage in an incident about intermittent
+        // failures.
         let covers_outage =
             |incident: &ExistingIncident| already_reported || (incident.is_rate && !is_late);
         let is_covered =
@@ -110,8 +111,9 @@ fn notified_outage_index(
     outages.iter().rposition(started_before_notification).unwrap_or(0)
 }
 
-/// Returns the repairs for an incident that overlaps `outages`. Unless the incident is flapping, it
-/// keeps only the outages before the first recovery.
+/// Returns the corrections for an incident that overlaps `outages`. If the monitor recovered
+/// between them, the later outages are split off from the incident. A flapping incident is never
+/// split.
 fn repairs_for_incident<'a>(
     incident: &ExistingIncident,
     outages: &[&'a Outage],
@@ -162,8 +164,8 @@ fn repairs_for_incident<'a>(
 
 /// Returns the ID of the incident that reports `outage`.
 ///
-/// An incident that stayed open while no results were arriving doesn't cover a separate outage that
-/// started and ended during that gap.
+/// Overlapping in time isn't always enough. An incident can stay open while no results arrive, and
+/// a separate outage entirely within that gap doesn't belong to it.
 fn owning_incident(
     outage: &Outage,
     incidents: &[ExistingIncident],
@@ -193,8 +195,8 @@ pub(super) fn overlaps(incident: &ExistingIncident, outage: &Outage) -> bool {
         && incident.ended_at.is_none_or(|end| outage.started_at <= end)
 }
 
-/// Returns an incident's start and end times, where the window establishes them. The incident may
-/// include other outages before or after the window.
+/// Returns an incident's start and end times, as far as the recomputed time window shows them.
+/// Either may be unknown, because the incident can include outages outside the window.
 fn observed_span(
     incident: &ExistingIncident,
     first_outage: &Outage,

@@ -20,8 +20,8 @@ pub struct HistoryRewrite {
     /// changes are correct.
     pub changes: Option<Vec<VerdictChange>>,
     pub corrections: Vec<Correction>,
-    /// When the last computed verdict started, if it differs from the verdict that live evaluation
-    /// has already stored for the end of the range.
+    /// Set if the recomputed and stored histories disagree about the monitor's status at the end of
+    /// the range. Holds the time at which the recomputed status started.
     pub differs_since: Option<Timestamp>,
 }
 
@@ -57,8 +57,8 @@ pub fn plan_rewrite(
     range: &Range<Timestamp>,
 ) -> HistoryRewrite {
     let (since, last_verdict) = computed_verdicts.last().copied().unwrap_or((range.start, None));
-    // Live evaluation stores nothing for a monitor that has never had a verdict, so treat that as
-    // matching `Unknown`.
+    // Nothing is stored until a monitor gets its first status, so treat a missing value as equal to
+    // a recomputed `Unknown`.
     let live_verdict = verdict_at(stored_verdicts, range.end)
         .or(last_verdict.filter(|verdict| *verdict == Verdict::Unknown));
 

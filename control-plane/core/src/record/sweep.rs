@@ -118,8 +118,8 @@ fn evaluate_at(
     evaluate_votes(history.regions_at(spec, at).into_iter().map(to_vote), spec.policy.quorum)
 }
 
-/// Clears the `Unknown` verdict while a new or resumed monitor waits for its first checks, unless
-/// the wait exceeds `stale_after`.
+/// Removes the initial `Unknown` period in which a new or resumed monitor waits for its first
+/// checks. The period is kept if it is longer than `stale_after`.
 fn clear_initial_unknown(changes: &mut [VerdictChange], history: &History, window: &Window) {
     for index in 0..changes.len() {
         let (at, verdict) = changes[index];

@@ -26,8 +26,8 @@ const RETRY_DELAY_BOUNDS: (TimeDelta, TimeDelta) =
 const CHECKS_PER_STEP: i64 = 8_000;
 /// Maximum number of check intervals over which one check can influence the verdict.
 const MAX_INFLUENCE_INTERVALS: i64 = 2_000;
-/// Number of check intervals over which one check can influence a failure rate: a region's window
-/// of recent checks, plus the time needed to detect the rate.
+/// How long one check can affect the failure rate, in check intervals. This covers the time that it
+/// stays in the region's sliding window, plus the time needed to detect the rate.
 const RATE_INFLUENCE_INTERVALS: i64 = 2 * crate::failure_rate::WINDOW_SIZE as i64;
 
 /// The reason that a monitor's verdict history is outdated.
@@ -128,10 +128,10 @@ impl RecomputeRequest {
             && (self.cause == RecomputeCause::LateResults || window.range.end >= self.until)
     }
 
-    /// Returns the work remaining after a step, if any.
+    /// Returns the work that remains after recomputing `window`, if any.
     ///
-    /// The request stays pending while the history disagrees with the live verdict, because one of
-    /// the two is going to change.
+    /// If the recomputed history disagrees with the monitor's real-time status, one of the two is
+    /// going to change. The request stays pending until they agree.
     pub fn remainder(&self, window: &Window, rewrite: &HistoryRewrite) -> Option<Self> {
         let end = window.range.end;
         let from = match (self.cause, rewrite.differs_since) {
@@ -151,8 +151,8 @@ impl RecomputeRequest {
 }
 
 impl Window {
-    /// Extends the window to account for a failure rate, which starts long before the check that
-    /// reveals it. Inputs are only available from `retained_from` onwards.
+    /// Widens the window to cover a period of intermittent failures, which starts long before it is
+    /// detected. No data is available before `retained_from`.
     #[must_use]
     pub fn extend_for_failure_rate(
         &self,

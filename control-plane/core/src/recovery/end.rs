@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ResolutionOutcome {
     Recovered(Proof),
-    /// The incident was closed even though the subject may still be failing.
+    /// The incident was closed even though the affected resource may still be failing.
     Unrecovered(IncidentCloseReason),
 }
 
@@ -32,7 +32,7 @@ string_enum!(
 /// The reason that an incident was closed without a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum IncidentCloseReason {
-    /// The subject was deleted, removed or revoked.
+    /// The affected resource was deleted, removed or revoked.
     Deleted,
     Disabled,
     /// The rule that detected the failure was disabled or no longer applies.
@@ -42,15 +42,15 @@ pub enum IncidentCloseReason {
     /// The incident was restored from a backup taken before anyone was notified. If the target is
     /// still failing, the next checks open a new incident.
     BackupRestored,
-    /// There is no remaining source of data about the subject.
+    /// Nothing reports on the affected resource any more.
     Unobserved,
-    /// The quorum now exceeds the number of failing regions.
+    /// The monitor now needs more failing regions to count as down than are currently failing.
     QuorumRaised,
     /// The failure was only reported by agents that are considered unreliable.
     Distrusted,
     /// A slowdown lasted so long that it became the new baseline.
     NewBaseline,
-    /// The subject was edited, so the failure no longer applies.
+    /// The affected resource was edited, so the failure no longer applies.
     SubjectChanged,
 }
 string_enum!(
@@ -95,7 +95,8 @@ pub struct StoredResolution {
 }
 
 impl StoredResolution {
-    /// Returns `true` if the incident was closed because its subject was deleted or disabled.
+    /// Returns `true` if the incident was closed because the affected resource was deleted or
+    /// disabled.
     pub fn is_stopped(self) -> bool {
         matches!(self.reason, Some(IncidentCloseReason::Deleted | IncidentCloseReason::Disabled))
     }

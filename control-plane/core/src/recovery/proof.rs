@@ -4,8 +4,8 @@ use crate::correlation::{RegionState, RegionView};
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 
-/// Proof that a subject has recovered. It can only be constructed from an observation, and every
-/// recovery requires one.
+/// Proof that a monitor or other resource has recovered. Every recovery requires this value, which
+/// can only be constructed from an observation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proof(());
 
@@ -19,8 +19,8 @@ pub struct FailedRegion {
 impl Proof {
     /// Returns a proof if `observation` is recent enough to show that the failure has ended.
     ///
-    /// A failure in the future was recorded before the clock was set back, so any observation is
-    /// newer than that failure.
+    /// If the failure's timestamp is in the future, the clock has since been set back. Any
+    /// observation then counts as newer than the failure.
     pub(crate) fn from_observation(
         observation: Option<Observation>,
         failed_at: Timestamp,
@@ -71,7 +71,7 @@ impl FailedRegion {
     }
 }
 
-/// Evidence that a subject other than a monitor was healthy at the given time.
+/// Evidence that a resource was healthy at the given time. Not used for monitors.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Observation {
     /// A channel's receiver accepted a notification.

@@ -64,8 +64,8 @@ impl RowValidator {
             monitor_id,
             revision,
             slot: row.slot,
-            // Results without absolute times number their slots from the host's boot. Store the
-            // boot ID so that rows from different boots don't collide.
+            // Store the boot ID for results that have no wall-clock time. Their checks are numbered
+            // from the host's boot, so rows from different boots would otherwise collide.
             confirmation_id: confirmation
                 .map(|check_id| check_id.id)
                 .or(self.undated_boot.map(|boot| ConfirmationId::from_uuid(boot.as_uuid())))
@@ -93,8 +93,8 @@ impl RowValidator {
         Ok(AcceptedRow { row: new_result, outcome, report })
     }
 
-    /// Returns the number and due time of the schedule slot that contains time `at`, for the
-    /// monitor that `row` belongs to.
+    /// Finds the check interval that contains `at` in the schedule of the row's monitor. Returns
+    /// that interval's number and due time.
     pub(super) fn slot_at(&self, row: &ResultRow, at: Timestamp) -> Option<(i64, Timestamp)> {
         let (_, assignments) =
             self.find_assignments(parse_monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
@@ -106,7 +106,7 @@ impl RowValidator {
             .map(|(assignment, slot)| (slot, assignment.slots.due_at(slot)))
     }
 
-    /// Validates a range of missed slots and converts it for storage.
+    /// Validates an agent's report of scheduled checks that it missed, and converts it for storage.
     pub fn validate_missed(&self, missed: &MissedSlots) -> Result<AcceptedRange, RejectedRow> {
         let monitor_id = parse_monitor_id(&missed.monitor_id)?;
         let first_slot = missed.first_slot;
@@ -186,10 +186,10 @@ impl RowValidator {
         }
     }
 
-    /// Verifies that a single assignment covers the whole slot range and that no slot is in the
-    /// future.
+    /// Verifies that a range of scheduled checks falls within one of the agent's assignments, and
+    /// that none is in the future.
     ///
-    /// Returns the revision and the last slot's due time in microseconds.
+    /// Returns the monitor's revision and the last check's due time in microseconds.
     fn validate_slot_range(
         &self,
         monitor_id: MonitorId,
@@ -220,8 +220,8 @@ impl RowValidator {
         Ok((revision, due_at.to_micros()))
     }
 
-    /// Returns `true` if, at `due_at`, the agent was assigned a later revision of the monitor in
-    /// `ended_assignment`.
+    /// Returns `true` if the agent was still assigned this monitor at `due_at`, but with a newer
+    /// revision than `ended_assignment`.
     ///
     /// An unreachable agent doesn't learn that a monitor was edited, so it keeps checking the old
     /// revision.

@@ -21,8 +21,8 @@ impl HostBoot {
         Some(Self { id, booted_at: now.checked_sub(TimeDelta::from_millis(hello.boot_time_ms))? })
     }
 
-    /// Converts a row's boot-relative times to control plane time, and assigns it the slot that was
-    /// in progress at its due time.
+    /// Converts a row's times from time since boot to the control plane's clock. Also renumbers the
+    /// check to match the schedule interval in which it was due.
     pub fn resolve_times(self, row: &ResultRow, validator: &RowValidator) -> ResultRow {
         let to_absolute = |micros_since_boot: i64| {
             self.booted_at.to_micros().saturating_add(Micros::from_micros(micros_since_boot))

@@ -22,14 +22,15 @@ pub use columns::parse_result;
 /// Maximum tolerated error in an agent's clock.
 pub const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_secs(5);
 
-/// The range of a monitor's slots that was assigned to an agent.
+/// The range of a monitor's scheduled checks that an agent was assigned to run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AssignedSlots {
     pub monitor_id: MonitorId,
     pub revision: i64,
     pub slots: Slots,
     pub first_slot: i64,
-    /// The final assigned slot, or `None` while the assignment is active.
+    /// The number of the last scheduled check in the assignment, or `None` while the assignment is
+    /// active.
     pub last_slot: Option<i64>,
 }
 
@@ -60,13 +61,13 @@ pub struct AcceptedRow {
     pub report: Option<SlotReport>,
 }
 
-/// A range of missed slots to store.
+/// A range of missed checks to store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcceptedRange {
     pub range: NewMissedRange,
-    /// When the first slot was due, or `None` if its absolute time is unknown.
+    /// When the first missed check was due, or `None` if its wall-clock time is unknown.
     pub due_at: Option<Timestamp>,
-    /// The report to evaluate, or `None` if the slots were checked but their results were lost.
+    /// The report to evaluate, or `None` if the checks ran but their results were lost.
     pub report: Option<SlotReport>,
 }
 
@@ -108,7 +109,7 @@ impl NewResult {
     }
 }
 
-/// A range of slots that were due but not checked, ready to be inserted into the database.
+/// A range of scheduled checks that didn't run, ready to be inserted into the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewMissedRange {
     pub monitor_id: MonitorId,
@@ -119,8 +120,8 @@ pub struct NewMissedRange {
     pub reason: i64,
 }
 
-/// Returns the reason code shown for a region that missed slots, or `None` if the slots were
-/// checked but their results were lost.
+/// Returns the reason code shown for a region that missed scheduled checks, or `None` if the checks
+/// ran but their results were lost.
 pub fn missed_reason_code(reason: MissedReason) -> Option<&'static str> {
     match reason {
         MissedReason::Overload => Some("missed_overload"),

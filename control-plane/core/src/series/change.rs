@@ -7,10 +7,10 @@ use crate::time::Micros;
 /// slowdown.
 const NOISE_FLOOR_US: f64 = 5_000.0;
 
-/// Returns, for each time step, the highest ratio of any region's response time to that region's
-/// lower quartile.
+/// Returns the worst slowdown in any region for each time step. A slowdown is the region's response
+/// time divided by its 25th percentile.
 ///
-/// Unlike the median, the quartile stays low even if a slowdown lasts for half of the period.
+/// Unlike the median, this baseline stays low even if a slowdown lasts for half of the period.
 pub fn max_slowdown_ratios(regions: &[Vec<Option<Micros>>]) -> Vec<Option<f64>> {
     let mut ratios: Vec<Option<f64>> = vec![None; regions.first().map_or(0, Vec::len)];
     for durations in regions {

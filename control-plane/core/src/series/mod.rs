@@ -57,8 +57,8 @@ impl StoredCheck {
         (self.row.due, self.row.revision, self.row.confirmation_index)
     }
 
-    /// Returns `true` if the check's times are relative to a host boot during which the agent never
-    /// reached the control plane.
+    /// Returns `true` if the check's times are only known relative to the host's boot. This happens
+    /// if the agent never reached the control plane during that boot.
     pub fn is_undated(&self) -> bool {
         self.row.confirmation_index < 0
     }

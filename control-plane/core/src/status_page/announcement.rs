@@ -123,8 +123,8 @@ pub fn plan_changes(
     changes
 }
 
-/// Returns the occurrences keyed by start and end time, each with a flag that is set if it is a
-/// window's next occurrence.
+/// Returns the upcoming maintenance periods, keyed by start and end time. Each has a flag that says
+/// whether it is the next one in its recurring schedule.
 fn upcoming_occurrences(
     page: &StatusPage,
     monitors: &BTreeMap<String, Labels>,

@@ -12,8 +12,8 @@ const MAX_LINKS: usize = 10;
 const MAX_EMBED_ORIGINS: usize = 20;
 /// Maximum length of a link's URL.
 const MAX_URL_BYTES: usize = 2_000;
-/// Maximum length of an embedding origin, chosen so that the full list fits within a proxy's header
-/// size limit.
+/// Maximum length of an origin that may embed the status page. The limit keeps the full list of
+/// origins within a proxy's header size limit.
 const MAX_ORIGIN_BYTES: usize = 120;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

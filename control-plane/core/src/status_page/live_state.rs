@@ -80,8 +80,10 @@ impl StatusMonitorData {
         }
     }
 
-    /// Returns the state to show while the monitor is down. A recent outage keeps the pre-incident
-    /// state, unless it has continued past the end of a maintenance window.
+    /// Returns the state to show visitors while the monitor is down.
+    ///
+    /// For a short time after an outage starts, the page keeps showing the previous state. This
+    /// delay is skipped if a maintenance window ended during the outage.
     fn outage_state(&self, now: Timestamp) -> State {
         let outages =
             self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 /// Maps the old name of each renamed component to its new name.
 ///
-/// An added component replaces a removed component if they share a monitor or, failing that, have
-/// the same position. Ambiguous cases count as renames, so that a component doesn't lose its posts
-/// and appear healthy.
+/// A removed component and an added component count as a rename if they share a monitor. Otherwise,
+/// they are matched by position. When in doubt, a rename is assumed, because a component that lost
+/// its posts would appear healthy.
 pub fn renamed_components<'a>(
     old_page: &'a StatusPage,
     new_page: &'a StatusPage,

@@ -129,8 +129,8 @@ pub fn build_snapshot(
             all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
         let has_missing_monitor = live_monitors.len() < component.monitors.len();
 
-        // Ignore posts generated from maintenance windows. A window applies only to the monitors it
-        // covers, so that it can't hide another monitor's outage.
+        // Ignore posts generated from maintenance windows. A window may cover only some monitors,
+        // and its post must not hide an outage of the others.
         let has_active_post = |kind| {
             let mut manual_posts = active_posts.iter().filter(|post| !post.from_window);
             manual_posts.any(|post| post.kind == kind && post.components.contains(&component.name))

@@ -1,7 +1,8 @@
-//! Tracks which parts of a monitor's verdict history are backed by results.
+//! Tracks which parts of a monitor's status history are backed by check results.
 //!
-//! A stored verdict applies until the next verdict is stored, which never happens while HyperVerge
-//! is stopped. Readers must therefore only trust a verdict while its last result is fresh.
+//! A stored status applies until the next one is stored. Nothing is stored while HyperVerge is
+//! stopped, so the last status would appear to continue. Readers must therefore trust a status only
+//! until its last result goes stale.
 
 use super::{State, Timeline, VerdictChange};
 use crate::time::{TimeDelta, Timestamp};

@@ -14,8 +14,8 @@ pub(super) struct ComparedResult<'a> {
     pub(super) observation: &'a AgentObservation,
     /// Whether a trusted agent also checks the target.
     has_trusted_peer: bool,
-    /// Whether another agent confirms or contradicts the observation. For a failure, the other
-    /// agent must have checked since the failure started.
+    /// Whether another agent has a result to compare with this one. If this result is a failure,
+    /// only checks made since the failure started count.
     has_peer_evidence: bool,
     pub(super) is_contradicted: bool,
 }
@@ -38,8 +38,9 @@ impl<'a> ComparedResult<'a> {
         let failing_peers = count(PeerResult::Failing);
         let healthy_peers = count(PeerResult::Healthy);
 
-        // Don't blame the agent for a failure that a quorum of regions sees. A quorum of one is
-        // exempt, because any failing agent would reach it alone.
+        // Don't blame the agent if enough regions see the failure to mark the monitor as down. This
+        // doesn't apply if one region is enough, because a faulty agent would meet that threshold
+        // alone.
         let quorum = target.quorum as usize;
         let reaches_quorum = quorum > 1 && failing_peers + 1 >= quorum;
         let most_peers_are_healthy = healthy_peers > failing_peers + count(PeerResult::Pending);
@@ -55,11 +56,11 @@ impl<'a> ComparedResult<'a> {
         }
     }
 
-    /// Returns `true` if this result shows that an agent marked as faulty at `distrusted_at` is
-    /// still faulty.
+    /// Returns `true` if this result shows that the agent is still faulty. `distrusted_at` is when
+    /// it was marked as faulty.
     ///
-    /// The result must be a failure that no other agent sees and that doesn't predate the agent's
-    /// fault. An older failure has another cause, such as a target that blocks this agent.
+    /// Only failures that no other agent sees count. Failures that started before the agent's fault
+    /// are ignored, because they have another cause, such as a target that blocks this agent.
     fn indicates_fault(&self, distrusted_at: Timestamp) -> bool {
         let failing_since = self.observation.failing_since;
         (self.is_contradicted || !self.has_peer_evidence)
@@ -88,15 +89,16 @@ fn classify_peer(
     };
     match (peer.failing_since, peer.healthy_since) {
         (Some(_), _) if is_trusted => PeerResult::Failing,
-        // Even if the peer is marked as faulty, accept its failure when both failures started at
-        // about the same time, because it may simply have seen the outage first. An older failure
-        // is blamed on the peer.
+        // Both agents started failing at about the same time, so the peer confirms the failure.
+        // This holds even for a peer marked as faulty, which may simply have seen the outage first.
+        // If such a peer started failing much earlier, its own fault is assumed to be the cause.
         (Some(since), _) if (since - failing_since).abs() <= target.peer_wait => {
             PeerResult::Failing
         }
         _ if !is_trusted => PeerResult::Inconclusive,
-        // The peer's last check predates the failure, so wait for its next check. Don't wait with a
-        // quorum of one, because a faulty agent would trigger notifications in the meantime.
+        // The peer hasn't checked since the failure started, so wait for its next check. Don't wait
+        // if one region is enough to trigger an alert, because a faulty agent would cause alerts in
+        // the meantime.
         _ if peer.observed_at < failing_since
             && target.quorum > 1
             && now <= failing_since + target.peer_wait =>
@@ -124,8 +126,8 @@ impl<'a> AgentResults<'a> {
         self.0.iter().filter(|result| result.has_trusted_peer)
     }
 
-    /// Returns `true` if nearly all of the agent's most recent results, however few, are failures
-    /// on targets that other agents find healthy.
+    /// Returns `true` if nearly all of the agent's latest checks failed on targets that other
+    /// agents find healthy. A small number of checks is enough.
     fn has_sudden_fault(&self, now: Timestamp, criterion: DistinctBy) -> bool {
         let mut unrelated_targets = UnrelatedTargetCounter::new(criterion);
         let mut contradicted_count = 0;
@@ -260,8 +262,9 @@ pub(super) enum DistinctBy {
     /// Compare registered domains. A target whose network is unknown is assumed to be in its own
     /// network.
     RegisteredDomain,
-    /// Compare host names, because all of the organisation's monitors belong to one or two domains.
-    /// Only targets with a known network count, as a different name alone is weak evidence.
+    /// Tell targets apart by host name. Used when all of the organisation's monitors belong to one
+    /// or two domains. A different name alone is weak evidence that targets are unrelated, so their
+    /// networks must also be known.
     HostName,
 }
 

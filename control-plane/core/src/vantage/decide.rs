@@ -37,8 +37,8 @@ pub struct AssignmentState {
     pub agent_id: String,
     pub assignment: RegionAssignment,
     pub row: Option<StateRow>,
-    /// Request time of the latest confirmation check that succeeded. Successes on a steadily
-    /// healthy target aren't stored anywhere else.
+    /// When the latest successful confirmation check was requested. If the target has stayed
+    /// healthy, this is the only record of that success.
     pub confirmed_healthy_at: Option<Timestamp>,
 }
 
@@ -96,7 +96,7 @@ pub struct FleetSnapshot {
     pub monitors: BTreeMap<MonitorId, FleetMonitor>,
     /// The network of each monitor that is failing for any agent, where known.
     pub networks: BTreeMap<MonitorId, String>,
-    /// The subject kind, subject ID and cause of each open agent or region incident.
+    /// The open agent and region incidents, each as `(resource kind, resource ID, cause)`.
     pub incidents: Vec<(SubjectKind, String, Option<String>)>,
 }
 

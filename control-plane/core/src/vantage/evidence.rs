@@ -1,9 +1,13 @@
-//! Selects the subset of the input to store as evidence for a subject's incident.
+//! Selects the data to store as evidence when an agent or region gets an incident.
 //!
-//! An input within the size limit is stored in full. A larger input is truncated, preferring
-//! targets that fail for the subject, then targets that are healthy for it, then other agents'
-//! targets, with the most recent first in each category. The truncated input gives the same
-//! decision, with smaller counts.
+//! If the input exceeds the size limit, targets are kept in this order:
+//!
+//! 1. Targets that the agent or region finds failing.
+//! 2. Targets that it finds healthy.
+//! 3. Other agents' targets.
+//!
+//! The most recent come first in each category. The truncated input gives the same decision, with
+//! smaller counts.
 
 use super::{Agent, AgentObservation, ObservedTarget, TrustInput};
 use crate::subject::SubjectKind;
@@ -12,7 +16,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 impl TrustInput {
-    /// Returns `true` if the subject is an enrolled agent, or a region with an enrolled agent.
+    /// Returns `true` if `id` identifies an enrolled agent, or a region with an enrolled agent.
     pub fn is_enrolled(&self, subject: SubjectKind, id: &str) -> bool {
         self.agents.iter().any(|agent| belongs_to_subject(agent, subject, id))
     }

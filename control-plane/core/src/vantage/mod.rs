@@ -60,7 +60,7 @@ pub const RECENT_OBSERVATION_WINDOW: TimeDelta = TimeDelta::from_secs(15);
 pub const MIN_UNRELATED_TARGETS: usize = 3;
 /// Maximum age at which a check failure is evidence that an agent has suddenly become faulty.
 pub const MAX_SUDDEN_FAILURE_AGE: TimeDelta = TimeDelta::from_mins(2);
-/// Time allowed between a failure and the response to the confirmation request that it triggers.
+/// Time allowed after a failure for agents to respond to the request to recheck the target.
 pub const CONFIRMATION_GRACE: TimeDelta = TimeDelta::from_secs(2);
 /// Time needed to request checks from other agents and receive the results, excluding the checks
 /// themselves.
@@ -145,8 +145,8 @@ pub struct AgentObservation {
 impl AgentObservation {
     /// Creates an observation for `agent`.
     ///
-    /// `confirmed_at` is the request time of the latest confirmation check that succeeded. It is
-    /// needed because successes on a steadily healthy target aren't stored anywhere else.
+    /// `confirmed_at` is when the latest successful confirmation check was requested. If the target
+    /// has stayed healthy, this is the only record of that success.
     pub fn new(
         agent: String,
         observation: LastObservation,
@@ -197,8 +197,8 @@ pub struct AgentFault {
     /// Number of this agent's or region's monitors that other agents also check.
     #[serde(rename = "compared")]
     pub compared_count: u32,
-    /// Number of targets that fail only for this agent or region and are unrelated to each other by
-    /// name and network.
+    /// Number of unrelated targets that fail only for this agent or region. Targets are unrelated
+    /// if they differ in both name and network.
     #[serde(rename = "unrelated")]
     pub unrelated_count: u32,
     /// Start of the earliest failure on a target that other agents find healthy.
@@ -276,9 +276,10 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     plan
 }
 
-/// Returns the agents and regions that should have an open incident: each faulty agent, or its
-/// region if all of the region's agents failed together. An agent that already has an incident
-/// keeps it.
+/// Returns the agents and regions that should have an open incident.
+///
+/// Each faulty agent normally gets its own incident. If all agents in a region failed together, the
+/// region gets one instead. An agent that already has an incident keeps it.
 fn incident_subjects(
     input: &TrustInput,
     faulty_agent_ids: &BTreeSet<&str>,

@@ -337,8 +337,8 @@ proptest! {
         let mut input = PlannerInput::default();
         let mut revisions = [1; 3];
         let mut now = 1_700_000_000_000;
-        // Assigned slot ranges in order, keyed by monitor, region and revision. Each is
-        // `(first slot, last slot if ended, anchor)`.
+        // The ranges of scheduled checks assigned so far, in order, keyed by monitor, region and
+        // revision. Each is `(first check number, last check number if ended, schedule anchor)`.
         type Span = (i64, Option<i64>, i64);
         let mut assigned_ranges: BTreeMap<(MonitorId, RegionId, i64), Vec<Span>> = BTreeMap::new();
         for round in &rounds {
@@ -431,8 +431,8 @@ fn monitor_is_flagged_when_too_few_regions_can_check_it() {
         "two of three can tell, so it rests"
     );
 
-    // Marking the agents in one of the two remaining regions as faulty leaves too few regions for a
-    // quorum.
+    // Two regions remain. Mark the agents in one of them as faulty, which leaves too few regions to
+    // confirm an outage.
     let mut faulty_region_input = input.clone();
     for agent in &mut faulty_region_input.agents {
         agent.distrusted = agent.region_id == RegionId::from_u128(101);

@@ -73,7 +73,8 @@ fn history(arrivals: Vec<ReceivedReport>) -> History {
     }
 }
 
-/// Builds a region's result for a zero-based slot, arriving 100 ms after the slot was due.
+/// Builds a region's result for scheduled check number `slot`, counting from zero. The result
+/// arrives 100 ms after the check was due.
 fn result_arrival(region_index: usize, slot: i64, outcome: Outcome) -> ReceivedReport {
     let due_at_ms = (FIRST_SLOT + slot) * INTERVAL_MS;
     let reason = match outcome {
@@ -330,8 +331,8 @@ proptest! {
         }
     }
 
-    /// Comparing a policy with itself shows no differences, and no notification is sent without a
-    /// quorum.
+    /// Comparing a policy with itself shows no differences. Notifications are only sent when enough
+    /// regions fail.
     #[test]
     fn identical_policies_have_no_differences(ap in arb_pattern(), eu in arb_pattern(), us in arb_pattern()) {
         let outages = replay_outages([&ap, &eu, &us], json!({}));

@@ -37,8 +37,8 @@ fn check_report(slot: i64, outcome: Outcome) -> SlotReport {
     })
 }
 
-/// Feeds `outcomes` to a healthy region in consecutive slots, and returns the region's state after
-/// each.
+/// Applies `outcomes` to a healthy region as consecutive scheduled checks, and returns the region's
+/// state after each.
 fn states_after(outcomes: &[Outcome]) -> Vec<RegionState> {
     let latest_check = LatestCheck { slot: 99, started_at: ts(99 * INTERVAL_MS) };
     let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest_check));
@@ -153,8 +153,7 @@ fn confirmation_checks_count_once_and_do_not_replace_scheduled_checks() {
         step(&mut counter, confirmation(2, 1, ts(104_000), Outcome::Ok)),
         ReportDisposition::Counted
     );
-    // The next scheduled check still affects the region's state after the confirmation checks that
-    // preceded it.
+    // The earlier confirmation checks must not cause the next scheduled check to be ignored.
     assert_eq!(step(&mut counter, check_report(11, Outcome::Ok)), ReportDisposition::Counted);
     assert_eq!(counter.into_row().unwrap().state, RegionState::Up);
 
@@ -173,8 +172,7 @@ fn batched_reports_are_counted_in_start_order() {
     let confirmation = Some(ConfirmationCheckId { id: ConfirmationId::from_u128(1), index: 2 });
     let confirmation_check =
         CheckReport { confirmation, started_at: ts(110_300), ..scheduled_check.clone() };
-    // Both checks belong to the same slot, and the scheduled check started after the confirmation
-    // check.
+    // Both checks fall in the same schedule interval, but the confirmation check started first.
     let mut reports = [SlotReport::Check(scheduled_check), SlotReport::Check(confirmation_check)];
     reports.sort_by_key(SlotReport::sort_key);
 
@@ -383,8 +381,8 @@ fn each_quorum_type_requires_expected_number_of_failing_regions() {
                 "{quorum:?}, {down_count} down"
             );
 
-            // A region without data doesn't count as down, but the verdict is unknown if one more
-            // failing region would reach the quorum.
+            // A region without data doesn't count as down. However, if a failure there would be
+            // enough to mark the monitor as down, the verdict is unknown.
             let mut missing_data: Vec<RegionView> = (0..4).map(state).collect();
             missing_data[3].state = U;
             let known_down_count = down_count.min(3);

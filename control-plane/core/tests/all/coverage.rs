@@ -53,8 +53,9 @@ fn current_name_lookup_follows_chained_renames() {
 }
 
 proptest! {
-    /// Randomly renames three monitors to unused names, sometimes several times per millisecond,
-    /// and compares the computed coverage with what matched at each millisecond.
+    /// Renames three monitors at random to unused names, sometimes several times per millisecond.
+    /// The computed maintenance periods must agree with which monitors were in maintenance at each
+    /// millisecond.
     #[test]
     fn past_maintenance_periods_stay_correct_across_monitor_renames(
         listed in prop::sample::subsequence(NAMES.to_vec(), 1..4),

@@ -175,8 +175,8 @@ fn incident_close_and_region_offline_decisions_replay_identically() {
     let region = liveness::plan(&fleet, settings, NOW).offline_regions.remove(0);
     let change = reconcile(None, region_offline("shop", &region, ms(5_000), NOW), NOW).unwrap();
 
-    // If a region has too many agents to store, the agents with the latest heartbeats are enough to
-    // replay the decision.
+    // The stored evidence may have room for only some of a region's agents. Keeping those with the
+    // latest heartbeats must be enough to reproduce the decision.
     for limit in [1, 2] {
         let (subset, omitted) = fleet.for_region(RegionId::nil(), limit);
         let input_for = |offline_region: &OfflineRegion| {

@@ -594,9 +594,11 @@ fn incident_caused_by_faulty_agent_closes_unless_users_were_notified() {
 }
 
 proptest! {
-    /// For any region states and notification timing, no outage alert is sent without a quorum,
-    /// every outage alert is followed by a recovery notification, and each incident opens and
-    /// resolves at most once.
+    /// Checks these properties for any region states and notification timing:
+    ///
+    /// - An outage alert is only sent if enough regions fail.
+    /// - Every outage alert is followed by a recovery notification.
+    /// - Each incident opens and resolves at most once.
     #[test]
     fn every_announced_outage_gets_recovery_notification(
         rounds in proptest::collection::vec((proptest::collection::vec(any_state(), 3), prop::bool::ANY), 1..40),
@@ -635,8 +637,8 @@ proptest! {
             let is_down = evaluate_states(&states).verdict == Verdict::Down;
             prop_assert!(!is_down || open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
             if let Some(open) = open.as_mut().filter(|_| correlator_runs) {
-                // Mark any pending outage notification as sent, even if the outage has ended,
-                // because users are then told of it in the recovery notification.
+                // Mark any pending outage notification as sent. Do this even if the outage has
+                // ended, because the recovery notification then tells users about it.
                 open.phase = OutagePhase::new(open.phase != OutagePhase::None, None);
             }
         }

@@ -15,7 +15,8 @@ const THRESHOLDS: Thresholds =
     Thresholds { fail_after: 2, recover_after: 2, stale_after: TimeDelta::from_secs(90) };
 const NOW: Timestamp = Timestamp::from_millis(130_000);
 
-/// Returns a counter whose latest check was a success in slot 9. Slots are 10 s apart.
+/// Returns a counter whose latest result is a success for scheduled check number 9. Checks are 10 s
+/// apart.
 fn healthy_counter() -> StreakCounter {
     StreakCounter::new(1, THRESHOLDS, None, Some(LatestCheck { slot: 9, started_at: ts(90_000) }))
 }
@@ -176,8 +177,9 @@ fn arb_checks() -> impl Strategy<Value = Vec<(Outcome, bool, usize)>> {
 }
 
 proptest! {
-    /// The stored failure count never exceeds the number of consecutive failures received, ordered
-    /// by start time. The two are equal unless a result other than a failure arrived late.
+    /// Compares the stored failure count with the actual run of failures, found by sorting the
+    /// received results by start time. The stored count is never higher. It can only be lower if a
+    /// result other than a failure arrived late.
     #[test]
     fn consecutive_failures_are_counted_by_start_time(checks in arb_checks()) {
         let mut index = 0;
@@ -186,8 +188,8 @@ proptest! {
             let started_at = 91_000 + position as i64 * 1_500;
             index += u32::from(*is_confirmation);
             let mut report = check_report(is_confirmation.then_some(index), ts( started_at), *outcome);
-            // Give each check its own slot. Only confirmation checks are delayed, so scheduled
-            // checks arrive in order.
+            // Put each check in its own schedule interval. Scheduled checks arrive in order,
+            // because only confirmation checks are delayed.
             if let SlotReport::Check(check) = &mut report {
                 check.slot = 10 + position as i64;
             }

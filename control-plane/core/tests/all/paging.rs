@@ -362,8 +362,8 @@ fn incidents_are_not_grouped_by_healthy_parent_monitor() {
         (CauseKind::Parent, 1)
     );
 
-    // A dependent monitor that fails later joins the group if the group's primary incident is a
-    // sibling's, but not if it is the parent's.
+    // A dependent monitor fails after the group has formed. It joins if the group's primary monitor
+    // has the same dependency, but not if the primary monitor is that dependency.
     let plan_late_child = |primary_incident: Candidate| {
         let group = Group {
             cause: Cause { kind: CauseKind::Parent, value: "monitor-1".to_owned() },
@@ -442,7 +442,8 @@ fn incident_opened_and_resolved_during_silence_sends_no_notification() {
             && unsilenced_plan.announcements[0].kind == Resolved
     );
 
-    // An announced outage always gets a recovery notification, even during a silence.
+    // Once users have been told of an outage, they always get a recovery notification, even during
+    // a silence.
     let notified_incident = Candidate {
         paged: true,
         pending: vec![pending_intent(2, Resolved, NOW)],
@@ -473,7 +474,8 @@ fn outage_is_not_grouped_under_low_priority_incident() {
     assert!(plan.new_groups.iter().all(|group| group.is_low_priority));
 }
 
-/// Returns a monitor that is now down, after being announced as part of a low-priority group.
+/// Returns a monitor that is now down, and was previously reported in a low-priority group
+/// notification.
 fn low_priority_member(number: u128) -> Candidate {
     Candidate { group: Some(GroupId::from_u128(77)), ..down_candidate(number, "edge.example") }
 }
@@ -671,8 +673,11 @@ fn past_outage_detected_late_is_not_grouped_with_ongoing_outage() {
 }
 
 proptest! {
-    /// For any pending notifications, none is handled twice, no outage alert is sent unless the
-    /// monitor is down, and no suppressed notification is sent.
+    /// Checks these properties for any set of pending notifications:
+    ///
+    /// - No notification is handled twice.
+    /// - An outage alert is only sent if the monitor is down.
+    /// - Suppressed notifications are never sent.
     #[test]
     fn each_pending_notification_is_handled_at_most_once(
         generated in prop::collection::vec(any_candidate(), 0..24), unresolved in 0u32..3, quiet: bool,

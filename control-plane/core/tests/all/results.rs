@@ -89,7 +89,8 @@ fn results_are_accepted_only_for_assigned_checks_already_due() {
     ] {
         let mut row = scheduled_row(slot.min(2_000));
         row.slot = slot;
-        // Give the check zero duration, so that only the slot can cause a rejection.
+        // Give the check zero duration, so that it can only be rejected for its position in the
+        // schedule (`slot`).
         row.ended_us = row.started_us;
         assert_eq!(rejected_field(validator.validate_row(&row)), expected_field, "{slot}");
     }
@@ -142,8 +143,8 @@ fn confirmation_result_requires_prior_request() {
         matches!(accepted_row.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == check_id)
     );
 
-    // A confirmation check may run during a slot that isn't assigned to the agent, so only the
-    // start time is rejected here.
+    // Only the start time is invalid here. The `slot` is outside the agent's assigned schedule, but
+    // that is allowed for confirmation checks.
     let mut too_early = ResultRow { slot: 25, ..confirmation_row() };
     (too_early.due_us, too_early.started_us, too_early.ended_us) =
         (25_600_000, 25_600_000, 25_600_000);

@@ -254,7 +254,7 @@ fn typical_check_packs_into_under_seven_bytes() {
 #[test]
 fn daily_summary_matches_counts_and_durations_of_its_checks() {
     let mut day = DaySegment::default();
-    // Each six-hour period has 720 slots. Every check in the second period fails.
+    // Each six-hour period has 720 scheduled checks. Every check in the second period fails.
     day.add((0..1_440).map(|number| {
         stored_check(slot_due_us(number), if number < 720 { OK } else { FAIL }, 50_000)
     }));

@@ -92,7 +92,7 @@ fn check_report(symbol: char, slot: i64, started_at: i64) -> SlotReport {
     })
 }
 
-/// Applies `change` to the snapshot, treating any outage as announced immediately.
+/// Applies `change` to the snapshot, assuming that users are notified of any outage immediately.
 fn apply_change(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
     let previous_incident = snapshot.incident.take();
     let down_scope = (change.verdict == Verdict::Down).then_some(change.scope);

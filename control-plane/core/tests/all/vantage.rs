@@ -136,7 +136,8 @@ fn agent_is_marked_faulty_only_after_other_agents_recheck_targets() {
     for target in &mut one_peer.targets[..3] {
         target.observations[1].observed_at = NOW - ms(9_000);
     }
-    // One peer isn't enough, because agent `c` could still fail and complete the quorum of two.
+    // One healthy peer isn't enough to blame the agent. Agent `c` could still fail too, and two
+    // failures would confirm a real outage.
     assert!(plan_trust(&one_peer, NOW).is_empty());
     let mut both_peers = one_peer.clone();
     both_peers.targets[..3]
@@ -144,7 +145,8 @@ fn agent_is_marked_faulty_only_after_other_agents_recheck_targets() {
         .for_each(|target| target.observations[2].observed_at = NOW - ms(8_000));
     assert_eq!(plan_trust(&both_peers, NOW).to_distrust, ["a"]);
 
-    // The wait for the remaining peer has a timeout, and is skipped with a quorum of one.
+    // The wait for the last agent's result eventually times out. There is no wait if one failing
+    // region is enough to mark the monitor as down.
     let mut timed_out_input = one_peer.clone();
     timed_out_input.targets[..3].iter_mut().for_each(|target| target.peer_wait = ms(9_999));
     assert_eq!(plan_trust(&timed_out_input, NOW).to_distrust, ["a"]);
@@ -177,8 +179,8 @@ fn last_agent_to_see_recovery_is_not_marked_faulty() {
     }
     assert_eq!(plan_trust(&recovery_input, NOW).to_distrust, ["a"]);
 
-    // Agent `a` is still marked as faulty if the other agents found the targets healthy just after
-    // its failure, and have checked again since.
+    // The other agents found the targets healthy just after agent `a` failed. Their later checks
+    // must not prevent `a` from being marked as faulty.
     for target in &mut recovery_input.targets[..3] {
         set_failing(&mut target.observations[0], NOW - ms(9_000), NOW - ms(9_000));
         set_healthy(&mut target.observations[1], NOW - ms(8_000), NOW - ms(1_000));

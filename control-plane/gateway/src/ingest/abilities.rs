@@ -1,7 +1,7 @@
 //! Tracks whether agents are able to check the monitors assigned to them.
 //!
-//! An assignment's first results determine whether its region counts towards the monitor's quorum.
-//! This module also detects when an agent starts or stops rejecting a monitor.
+//! An agent's first results for a monitor determine whether its region takes part in deciding if
+//! the monitor is down. This module also detects when an agent starts or stops rejecting a monitor.
 
 use hyperverge_control_core::correlation::{CheckReport, can_check_target};
 use hyperverge_control_core::ids::MonitorId;

@@ -90,8 +90,9 @@ async fn check_sequence(
         return Ok(Some(CommitOutcome::Rejected(rejection)));
     }
 
-    // Reject batches from a superseded session. The newer session has already been told the next
-    // batch numbers, and an agent that lost its spool would use them for different batches.
+    // Reject the batch if the agent has since opened a newer session. That session has already been
+    // told which batch numbers come next. If the agent lost its on-disk queue, it would reuse this
+    // number for different data.
     if lane.session_id != verified_batch.source.session_id {
         return Ok(Some(CommitOutcome::Rejected(IngestRejection::busy(
             "the agent has a newer session",

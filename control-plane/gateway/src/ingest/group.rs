@@ -198,8 +198,9 @@ pub(crate) fn report_evaluation(shared: &Shared, summary: &EvaluationSummary) {
     }
 }
 
-/// Records metrics for confirmation checks. Wakes the signing task if checks were requested, and
-/// the correlator if a confirmation has completed.
+/// Records metrics for confirmation checks and wakes the tasks that act on them. New requests wake
+/// the task that signs them. Completed requests wake the correlator, which decides on
+/// notifications.
 fn report_confirmations(shared: &Shared, stats: &ConfirmationStats) {
     shared.metrics.confirmations_requested_total.inc_by(stats.requested_count);
     for (reason, count) in &stats.skipped_by_reason {

@@ -26,9 +26,9 @@ impl LaneQueues {
 
     /// Adjusts the number of rows per commit based on how long the last commit took.
     ///
-    /// Commits must stay short because heartbeats and notifications wait for their locks. A fixed
-    /// cost per row isn't enough, since successes cost as much as failures while monitors are
-    /// recovering.
+    /// Commits must stay short, because they hold locks that heartbeats and notifications need. The
+    /// time is measured because the cost of a row varies: while monitors are recovering, successes
+    /// cost as much as failures.
     pub(super) fn record_commit_duration(&mut self, elapsed: Duration) {
         let new_weight = if elapsed > SLOW_COMMIT_THRESHOLD {
             self.max_weight / 2

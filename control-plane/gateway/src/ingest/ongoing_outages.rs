@@ -54,8 +54,8 @@ pub(super) async fn lock_and_record_repeated_failures(
         }
     }
 
-    // Discard fast-path updates for monitors whose state changed in any region, because their full
-    // evaluation will count the same reports.
+    // If a monitor's state changed in any region, drop its updates here. It will get a full
+    // evaluation, which would otherwise count the same reports a second time.
     rows.retain(|(key, ..)| ongoing_outages.contains_key(&key.monitor_id));
     states::update_region_states(tx, organisation_id, rows).await?;
     locked_states.retain(|state| !ongoing_outages.contains_key(&state.monitor_id));

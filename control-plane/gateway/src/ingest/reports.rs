@@ -100,8 +100,8 @@ impl PendingReports {
         outdated_range.from = outdated_range.from.min(start_time);
     }
 
-    /// Loads the latest stored check of each monitor that reported anything other than a successful
-    /// scheduled check. Each monitor is looked up only once.
+    /// Loads the latest stored check of each monitor, at most once per monitor. Monitors that
+    /// reported only successful scheduled checks are skipped.
     pub(super) async fn load_previous_checks(
         &mut self,
         tx: &mut Tx,

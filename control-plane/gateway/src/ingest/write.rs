@@ -43,7 +43,8 @@ pub(super) async fn insert_batches(
             .unwrap_or_default();
         let rows = validate_rows(tx, verified, agent_assignments, reports, now).await?;
 
-        // A rejected row leaves a gap, so its batch can't mark the agent's results as complete.
+        // The watermark states that all results up to a given time have arrived. Ignore it if any
+        // row was rejected, because that leaves a gap.
         let watermark = batch_watermark(verified, content_version).filter(|_| rows.rejected == 0);
         let origin = Origin {
             organisation_id: source.organisation_id,
@@ -93,8 +94,8 @@ pub(super) async fn insert_batches(
 
 /// Returns the time up to which the agent has reported all results.
 ///
-/// Returns `None` if the batch was produced under outdated assignments. Such a batch doesn't cover
-/// monitors added since then, which would wrongly be considered healthy.
+/// Returns `None` if the agent was using an outdated list of monitors. It hasn't checked any newly
+/// added monitors, so they would wrongly be considered healthy.
 fn batch_watermark(
     verified_batch: &VerifiedBatch,
     content_version: Option<i64>,

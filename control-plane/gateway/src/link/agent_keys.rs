@@ -14,7 +14,8 @@ use prost::Message;
 
 /// Returns the agent that owns `key`, or a rejection if the agent isn't allowed to connect.
 ///
-/// The first use of an announced key completes the rotation and invalidates the previous key.
+/// If the agent is rotating its key, the first use of the new key completes the rotation and
+/// invalidates the old key.
 pub(super) async fn authenticate(
     store: &Store,
     key: &VerifyingKey,
@@ -37,8 +38,8 @@ pub(super) async fn authenticate(
     Ok(Ok(agent))
 }
 
-/// Returns a rejection if the agent is no longer enrolled or has replaced `key`, which must be one
-/// of its current or former keys.
+/// Returns a rejection if the agent is no longer enrolled, or no longer uses `key`. The caller must
+/// pass one of this agent's current or former keys.
 pub(super) fn rejection_for_key(agent: &Agent, key: &VerifyingKey) -> Option<Refusal> {
     if agent.state != AgentState::Enrolled {
         return Some(refusal::for_agent_state(agent.state, agent.state_reason.as_deref()));
@@ -65,7 +66,8 @@ pub(super) fn require_active_key(
     }
 }
 
-/// Stores the key that an agent is rotating to. The announcement must be signed with the new key.
+/// Stores the key that an agent is rotating to. The agent's message must be signed with the new
+/// key.
 pub(super) async fn store_next_key(
     store: &Store,
     agent: &Agent,

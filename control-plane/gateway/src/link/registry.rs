@@ -33,8 +33,8 @@ pub(super) struct SessionSignals {
     pub(super) eviction: watch::Receiver<Option<EvictionReason>>,
     /// The version of the latest stored assignment set.
     pub(super) latest_set_version: watch::Receiver<i64>,
-    /// The agent's unfinished requests (confirmation checks, test runs and traceroutes), including
-    /// those already sent.
+    /// Unfinished requests for the agent to run confirmation checks, test runs or traceroutes.
+    /// Includes requests that have already been sent.
     pub(super) orders: watch::Receiver<Vec<OpenOrder>>,
 }
 

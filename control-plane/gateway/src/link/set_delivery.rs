@@ -6,8 +6,8 @@
 use crate::limits::ASSIGNMENTS_RESEND_BACKOFF;
 use std::time::{Duration, Instant};
 
-/// Delay between assignment updates, per kilobyte of the previous update, because the agent reads
-/// and stores its full assignment list each time.
+/// How long to wait between updates to an agent's assignments, per kilobyte of the previous update.
+/// The delay grows with size because the agent reads and stores its full list each time.
 const DELAY_PER_KILOBYTE: Duration = Duration::from_micros(250);
 
 /// The delivery state of a session's assignment sets.

@@ -95,8 +95,8 @@ impl<'a, 'p> SchemaTranslator<'a, 'p> {
         Ok((schema, loss, self.omissions.into_iter().collect()))
     }
 
-    /// Translates one schema. `inherited_write_only` holds the write-only properties of enclosing
-    /// schemas that describe the same value.
+    /// Translates one schema. Enclosing schemas can describe the same value, and
+    /// `inherited_write_only` lists the properties that they mark as write-only.
     fn translate_schema(
         &mut self,
         source: &'a Value,

@@ -20,8 +20,8 @@ pub(super) struct ConvertedRequest {
     pub(super) title: String,
     /// The request as a flow step. Its `url` is always set.
     pub(super) step: FlowStep,
-    /// The monitor-level settings that a step can't hold, along with the request's variables and
-    /// unsupported options.
+    /// The parts of the request that don't fit in a flow step: monitor-level settings, variables
+    /// and unsupported options.
     pub(super) draft: Draft,
     /// The values that this request needs from earlier requests, as
     /// `(request index, variable name)` pairs.

@@ -14,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone, Default)]
 pub(super) struct ReconcileScope<'a> {
     pub(super) incidents: Vec<IncidentId>,
-    /// Passed to the `announced_since` field of
+    /// Incidents that were approved for notification at or after this time still need their alerts
+    /// created. Passed to the same field of
     /// [`AlertSnapshot`](hyperverge_control_core::paging::AlertSnapshot).
     pub(super) announced_since: Option<Timestamp>,
     pub(super) evidence: BTreeMap<IncidentId, Value>,
@@ -75,8 +76,8 @@ impl AlertPlan {
         requested_ids.chain(self.changes.migrated_announcements.keys().copied()).collect()
     }
 
-    /// Locks the monitors whose incidents will get new events. This matches ingest, which locks
-    /// monitors before incidents.
+    /// Locks the monitors whose incidents will get new events. Monitors are locked before
+    /// incidents, which is the same order used when storing check results.
     pub(super) async fn lock_monitors(
         &self,
         tx: &mut Tx,

@@ -1,4 +1,4 @@
-//! Stores announcements and enqueues deliveries for their messages.
+//! Stores notification decisions and queues the resulting messages for delivery.
 
 use super::routers::IncidentTraces;
 use hyperverge_control_base::clock;
@@ -108,8 +108,9 @@ async fn enqueue_rate_limited(
                 .follow_up
                 .as_ref()
                 .is_some_and(|follow_up| follow_up.step.is_some());
-            // Escalation steps bypass the digest unless there are too many messages, because each
-            // is due now and needs its own acknowledgement link.
+            // Send escalations individually, because each is due now and needs its own
+            // acknowledgement link. They are only merged into a digest if there are too many
+            // messages.
             if !is_escalation || total_count > MAX_IMMEDIATE_MESSAGES {
                 deliveries::throttle(
                     tx,

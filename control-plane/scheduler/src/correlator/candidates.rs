@@ -26,8 +26,8 @@ pub(super) async fn load_pending_notifications(
         return Ok(notifications);
     }
 
-    // A group must not close while a member's recovery notification is still pending, so load those
-    // notifications if any group could close.
+    // If any group is ready to close, also load the pending recovery notifications. A group must
+    // stay open while any of its incidents has one pending.
     let may_close_group = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
     let limits = NotificationBatchLimits {
         max_urgent: MAX_CORRELATED_NOTIFICATIONS,

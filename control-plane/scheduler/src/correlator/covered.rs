@@ -6,8 +6,8 @@ use hyperverge_control_core::incident::Incident;
 use hyperverge_control_store::{StoreError, Tx, suppressions};
 use std::collections::BTreeSet;
 
-/// Returns the `pending_incidents` that resolved without notifying anyone and were silenced or in
-/// maintenance for their whole duration.
+/// Returns the `pending_incidents` that were silenced or in maintenance from start to finish. Only
+/// includes resolved incidents that nobody was notified about.
 pub(super) async fn find_fully_suppressed(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -16,8 +16,8 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, groups, states};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Reconciles the alerts of all incidents that are due, continuing with other organisations if
-/// reconciliation fails.
+/// Updates the alerts of every incident that is due for an update. An error in one organisation
+/// doesn't stop the others.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let mut due_incidents = load_due_incidents(shared).await?;
     let wildcard_requests =

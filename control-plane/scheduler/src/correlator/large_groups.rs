@@ -1,5 +1,5 @@
-//! Limits the number of group members reconciled per transaction, since reconciling an incident
-//! loads its whole group.
+//! Limits how many grouped incidents one transaction handles. Updating one incident's alerts
+//! requires loading its whole group.
 
 use crate::limits::{FOLLOW_UP_BATCH_SIZE, MAX_FOLLOW_UP_MEMBERS, MAX_INLINE_GROUP_MEMBERS};
 use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
@@ -9,8 +9,11 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{StoreError, Tx, groups};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Defers large groups, and small groups beyond the limit, to the `follow_ups` task, which reads
-/// without holding locks. Returns the incidents to reconcile now.
+/// Returns the incidents whose alerts should be updated now, and defers the rest to the
+/// `follow_ups` task, which reads without holding locks.
+///
+/// Large groups are always deferred. Small groups are deferred once their combined size exceeds the
+/// limit.
 pub(super) async fn defer_large_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -21,8 +21,8 @@ pub(super) struct ChangedIncidents {
 /// Locks the monitors of the pending incidents selected by `is_included`, and detects changes since
 /// the snapshot.
 ///
-/// The monitor of each group's primary incident is also locked, because notifications add events to
-/// that incident.
+/// A group's notifications add events to its primary incident, so that incident's monitor is locked
+/// too.
 pub(super) async fn lock_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,

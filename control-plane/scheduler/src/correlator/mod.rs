@@ -53,11 +53,11 @@ use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Minimum and maximum interval between scans for agents that report false failures, while no
-/// notification is due.
+/// Minimum and maximum interval between routine scans for agents that report false failures. The
+/// interval grows as long as the scans find nothing.
 ///
-/// The interval grows as long as the scans find nothing. Suspicious agents are always examined
-/// before a notification is sent.
+/// It doesn't apply when a notification is due, because suspicious agents are always examined
+/// before sending.
 const TRUST_CHECK_BACKOFF: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
 
@@ -199,11 +199,11 @@ async fn check_for_work(
     Ok(has_changes.then_some(true))
 }
 
-/// Returns the backoff interval to use after scanning for unreliable agents at `now`, or `None` if
-/// no scan is due yet.
+/// Returns `None` if no scan for unreliable agents is due at `now`. Otherwise, returns how long to
+/// wait after this scan.
 ///
-/// The interval doubles each time, because an agent may fail a few targets for days. A scan is
-/// always due if the clock has gone backwards.
+/// The wait doubles each time, because an agent may report the same few failures for days. A scan
+/// is always due if the clock has gone backwards.
 fn next_check_interval(
     last_check: Option<(Timestamp, TimeDelta)>,
     now: Timestamp,
@@ -305,8 +305,8 @@ pub async fn correlate_organisation(
     Ok(pause)
 }
 
-/// Returns the monitors that have a pending notification, plus the monitor of the primary incident
-/// in each of their groups.
+/// Returns the monitors that have a pending notification. For incidents in a group, also returns
+/// the monitor of the group's primary incident.
 async fn monitors_to_lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,

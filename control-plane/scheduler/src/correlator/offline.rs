@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns when each region last saw any target healthy.
 ///
-/// The map is left empty unless a pending incident is for a single-region monitor that is down.
+/// This is only needed when a single-region monitor is down and has a pending notification.
+/// Otherwise, the map is empty.
 pub(super) async fn last_success_by_region(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -30,7 +31,8 @@ pub(super) async fn last_success_by_region(
 
 /// Returns the regions that have an open incident for being offline.
 ///
-/// The set is left empty unless a pending incident is for a monitor with no data.
+/// This is only needed when a monitor without data has a pending notification. Otherwise, the set
+/// is empty.
 pub(super) async fn load_offline_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,4 @@
-//! Records metrics for committed announcements and wakes the delivery task.
+//! Records metrics and wakes the delivery task after notification decisions are committed.
 
 use super::announce::AnnounceOutcome;
 use hyperverge_control_services::shared::Shared;

@@ -18,10 +18,11 @@ use serde_json::{Value, json};
 /// Maximum age of a result whose IP address is used to identify a target's network.
 const MAX_ADDRESS_AGE: TimeDelta = TimeDelta::from_mins(15);
 
-/// Compares the agents' results to decide which agents should be flagged as unreliable, or cleared,
+/// Compares the agents' results to decide which agents to mark as unreliable, or as reliable again,
 /// at `now`.
 ///
-/// Changes suggested by a sample are always verified against all monitors.
+/// If a sample of the monitors suggests a change, the change is always verified against all
+/// monitors.
 pub(super) async fn plan_trust_changes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -106,8 +107,8 @@ pub(super) async fn update_agents(
     Ok(())
 }
 
-/// Resets the region states of agents that are no longer flagged as unreliable. The monitors must
-/// already be locked, so that the rows read here are current.
+/// Resets the per-region monitor states reported by agents that are now considered reliable again.
+/// The caller must lock the monitors first, so that the rows read here are current.
 pub(super) async fn reset_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,

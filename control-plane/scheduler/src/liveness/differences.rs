@@ -63,7 +63,8 @@ pub(super) async fn run_once(
     drop(tx);
 
     let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
-    // Lock verdicts before comparisons, to match the lock order used when editing a monitor.
+    // Lock the monitors' states before their cross-region comparisons. Editing a monitor takes
+    // these locks in the same order.
     let locked_states =
         states::lock(&mut tx, organisation_id, changed_differences.keys().copied().collect())
             .await?;

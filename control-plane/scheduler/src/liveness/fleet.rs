@@ -247,8 +247,8 @@ impl PlanContext {
         .await
     }
 
-    /// Opens an incident for an agent that has been offline since `last_heartbeat_at`, or is
-    /// quarantined if that is `None`.
+    /// Opens an incident for an offline or quarantined agent. `last_heartbeat_at` is when an
+    /// offline agent was last seen, or `None` for a quarantined agent.
     async fn open_agent_incident(
         &self,
         tx: &mut Tx,

@@ -1,10 +1,14 @@
 //! Re-evaluates monitors whose results have gone stale or have resumed, and requests any rechecks
 //! that are due.
 //!
-//! Only monitors whose verdict could change are loaded: those that aren't up, have a region that
-//! isn't steadily up, or have a lagging agent. A healthy fleet has no such monitors, but all
-//! monitors qualify if the whole fleet is offline. Each run therefore handles a limited number, and
-//! the next run resumes from a cursor.
+//! A monitor is only loaded if its status could change, for one of these reasons:
+//!
+//! - It isn't up.
+//! - One of its regions isn't steadily up.
+//! - One of its agents is behind with its results.
+//!
+//! Normally no monitors qualify, but all of them do if every agent is offline. Each run therefore
+//! handles a limited number, and the next run resumes from a cursor.
 
 use super::begin_with_lease;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};

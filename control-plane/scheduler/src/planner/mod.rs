@@ -57,8 +57,8 @@ pub enum PlannerError {
 #[derive(Debug)]
 pub struct Planner {
     process_id: ProcessId,
-    /// The conditions under which each organisation was last fully planned, keyed by organisation
-    /// ID.
+    /// The state at the time that all of an organisation's monitors were last assigned to agents,
+    /// keyed by organisation ID.
     last_full_plans: BTreeMap<OrganisationId, FullPlanState>,
 }
 
@@ -256,8 +256,8 @@ impl FullPlanState {
         }
     }
 
-    /// Returns `true` if this full plan is recent and the fleet and lease are unchanged. The plan
-    /// is also invalid if the clock has gone backwards.
+    /// Returns `true` if there is no need to replan all monitors yet. The last full plan must be
+    /// recent, the fleet and lease must be unchanged, and the clock must not have gone backwards.
     fn is_valid_for(&self, current_state: &Self) -> bool {
         (self.planned_at
             ..self.planned_at

@@ -87,8 +87,8 @@ impl Signer<'_> {
             return Err(AssignmentSetError::TooLarge { agent: agent.id.clone() });
         }
 
-        // Read the active keys before signing, so that a concurrent key rotation causes the
-        // assignments to be signed again.
+        // Note which keys are active before signing. If they are rotated in the meantime, this list
+        // will be out of date, which causes the assignments to be signed again.
         let active_keys = self.keys.active_fingerprints(KeyKind::Assignment);
         let header = self.sign(agent, &parts, version)?;
         let changed_payloads = &parts.changed_payloads;

@@ -236,7 +236,8 @@ async fn reset_unreliable_region_states(
 
 /// Re-evaluates monitors that are stored as up but are checked by too few regions.
 ///
-/// The liveness task wouldn't find these monitors, because they have no other stored state.
+/// The periodic scan for stale results would miss these monitors, because "up" is the only state
+/// stored for them.
 async fn evaluate_unchecked_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -15,10 +15,10 @@ use hyperverge_control_store::{StoreError, Tx, states, uptime};
 use std::ops::Range;
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
-/// Maximum time to defer recalculation while a monitor fails intermittently.
+/// Maximum time to delay recalculating the history of a monitor that fails intermittently.
 ///
-/// Later checks may show that its short outages are part of an elevated failure rate, and don't
-/// need separate incidents.
+/// Waiting can avoid opening an incident for each short outage. Later checks may show that they all
+/// belong to one period with a high failure rate.
 const MAX_INTERMITTENT_WAIT: TimeDelta = TimeDelta::from_mins(10);
 
 /// The result of trying to recalculate a monitor's invalidated history.
@@ -30,8 +30,8 @@ pub(super) enum RecalculationStep {
     /// results.
     Empty,
     Computed(Box<ComputedSegment>),
-    /// Calculated from incomplete results, and used only to correct the duration of an incident
-    /// whose recovery notification is due.
+    /// A provisional history, calculated before all results have arrived. It is only used to
+    /// correct an incident's duration when its recovery notification is due.
     Preview(Box<ComputedSegment>),
 }
 
@@ -48,8 +48,8 @@ pub(super) struct ComputedSegment {
     pub(super) latest_revision: Revision,
 }
 
-/// Recalculates history for the first monitors in `claims` (at least one). All claims must belong
-/// to the same organisation.
+/// Recalculates history for one or more monitors from the start of `claims`. All the monitors must
+/// belong to the same organisation.
 pub(super) async fn compute_steps(
     shared: &Shared,
     organisation_id: OrganisationId,

@@ -29,11 +29,10 @@ pub(super) struct PendingSegment {
     pub(super) stored_verdicts: Vec<VerdictChange>,
 }
 
-/// Selects the next time range to recalculate for as many of the claimed monitors as fit in one
-/// batch.
+/// Selects the next time range to recalculate for each monitor, until the batch is full.
 ///
-/// Returns the outcomes for monitors with nothing to recalculate yet, and the segments for the
-/// other monitors.
+/// Returns two lists: the outcomes for monitors that have nothing to recalculate yet, and the
+/// selected ranges for the others.
 pub(super) async fn select_segments(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -251,7 +251,8 @@ impl<'a> IncidentRepairer<'a> {
     }
 }
 
-/// Returns the evidence for a change derived from the verdict history.
+/// Returns the JSON that marks an incident change as the result of recalculating the monitor's
+/// history.
 fn history_evidence() -> Value {
     json!({ "recorded": true })
 }

@@ -134,8 +134,8 @@ async fn incident_group_sends_one_alert_and_recovery_per_channel() {
         assert_eq!((primary_incident.group_id, member.group_id), (Some(group.id), Some(group.id)));
         assert!(primary_incident.paged && member.paged);
 
-        // When a member joins later, its new channel is notified immediately. Channels that were
-        // already notified get an update after a minute.
+        // Another monitor joins the group and adds a new channel, which is notified immediately.
+        // Channels that were already notified get an update after a minute.
         env.create_channel("late", false).await;
         let notify_late = json!({ "notify": ["late", "hook"] });
         let third_monitor = env.create_monitor("three", "edge.example", notify_late).await;
@@ -152,8 +152,8 @@ async fn incident_group_sends_one_alert_and_recovery_per_channel() {
         assert_eq!((outbox[2].1.incident_id, updated_group.count), (primary_incident.id, 3));
         assert_eq!(updated_group.title, "3 monitors on the host edge.example");
 
-        // The group's first incident resolves first, but no recovery notification is sent until all
-        // members have resolved.
+        // The group's first incident resolves, but no recovery notification is sent until all its
+        // other incidents have resolved too.
         env.set_failing_regions(&[first_monitor], &[]).await;
         env.run_correlator().await;
         assert_eq!(env.outbox().await.len(), 4);

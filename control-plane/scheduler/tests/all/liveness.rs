@@ -1,5 +1,6 @@
-//! Tests that missed heartbeats mark an agent offline, open one incident for its region and make
-//! its monitors unknown, except during the grace period after a gateway starts.
+//! Tests what happens when an agent misses its heartbeats. The agent is marked offline, its region
+//! gets one incident, and its monitors become unknown. None of this happens during the grace period
+//! after a gateway starts.
 
 use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;

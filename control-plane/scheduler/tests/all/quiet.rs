@@ -1,7 +1,7 @@
-//! Tests for failures that start below quorum and later reach it.
+//! Tests for failures that start in too few regions to count as an outage, and then spread.
 //!
-//! An incident or group that sent a low-priority notification alerts exactly once on reaching
-//! quorum, and every channel notified of a failure gets exactly one recovery notification.
+//! The incident or group first sends a low-priority notification. It must then alert exactly once
+//! when it becomes an outage. Every notified channel must get exactly one recovery notification.
 
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
@@ -136,7 +136,8 @@ async fn single_region_failure_can_grow_into_grouped_outage() {
 
         env.advance_one_minute().await;
         flush_notifications(&mut env).await;
-        // The late member wasn't in the first notification, so the channel gets an update.
+        // The first notification didn't include the monitor that failed later, so the channel gets
+        // an update.
         let expected = [("hook", Opened, "one"), ("hook", Widened, "late+one")];
         assert_eq!(sent_notices(&env, 0).await, notices(&expected));
 
@@ -223,8 +224,9 @@ async fn monitor_channels_are_notified_once_failure_reaches_quorum() {
     .await;
 }
 
-/// Checks the notifications when two single-region failures are grouped and only the group's
-/// primary monitor then goes down. The other monitor recovers either first or last.
+/// Checks the notifications for two grouped monitors that each fail in one region. Only the group's
+/// primary monitor then goes down. `member_recovers_first` selects whether the other monitor
+/// recovers before or after it.
 async fn check_only_primary_goes_down(store: Store, member_recovers_first: bool) {
     let mut env = setup_with_local_route(store).await;
     let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;

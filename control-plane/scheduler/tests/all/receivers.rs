@@ -173,8 +173,8 @@ async fn grouped_outage_spreading_to_more_regions_sends_one_update() {
             (&ids[1..2], ALL_REGIONS, &["hook widened a"]),
             (&ids[2..], ALL_REGIONS, &[]),
             (&ids[2..], &[0], &[]),
-            // While other monitors in the group are down, a repeat failure triggers a notification
-            // only for the group's primary monitor.
+            // Monitors fail a second time while others in their group are still down. Only the
+            // group's primary monitor triggers a new notification.
             (&ids[2..], &[0, 1], &[]),
             (&ids[..1], &[0], &[]),
             (&ids[..1], &[0, 1], &["hook widened a"]),

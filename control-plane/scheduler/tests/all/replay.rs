@@ -295,8 +295,8 @@ async fn grouping_decisions_are_reproducible() {
         api.env.deliver_all().await;
         api.assert_group_is_explained([primary_monitor, member, late_member]).await;
 
-        // An incident that has already been notified becomes the primary incident of a group when
-        // others start at about the same time.
+        // Users are notified of one incident first. When others start at about the same time, they
+        // form a group with that incident as its primary.
         let env = &mut api.env;
         let first_monitor = env.create_monitor("first", "host.example", json!({})).await;
         env.set_failing_regions(&[first_monitor], &[0]).await;

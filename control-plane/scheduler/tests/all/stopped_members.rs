@@ -1,4 +1,5 @@
-//! Tests for group members that are deleted or disabled while failing.
+//! Tests for monitors that are deleted or disabled while they are failing as part of an incident
+//! group.
 
 use crate::replay::ApiFixture;
 use hyperverge_control_core::incident::IncidentCloseReason;

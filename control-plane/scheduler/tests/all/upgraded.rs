@@ -1,5 +1,5 @@
-//! Tests that upgrading to a version that notifies about more conditions sends one notification for
-//! all pre-existing incidents.
+//! Tests an upgrade to a version that notifies users about more kinds of problem. The incidents
+//! that already exist must be combined into one notification.
 
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;

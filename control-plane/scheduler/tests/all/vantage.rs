@@ -80,8 +80,11 @@ async fn failures_from_single_agent_open_agent_incident() {
     .await;
 }
 
-/// Gets the second region's agent flagged as unreliable, by making it the only agent to report
-/// failures for five unrelated monitors (each with a quorum of one). Returns the monitor IDs.
+/// Causes the second region's agent to be marked as unreliable, and returns the IDs of the monitors
+/// used.
+///
+/// Only that agent reports failures for five unrelated monitors. Each monitor needs just one
+/// failing region to count as down.
 async fn make_second_agent_unreliable(env: &mut MultiRegionFixture) -> Vec<MonitorId> {
     let mut ids = Vec::new();
     for number in 0..5 {

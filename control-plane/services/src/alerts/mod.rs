@@ -17,8 +17,8 @@ use std::ops::Range;
 
 pub use subjects::{load_affected_monitors, load_monitor_facts};
 
-/// An alert snapshot, the queued reconciliation requests that it covers, and the organisation's
-/// channels and routes.
+/// The data needed to update alerts: their current state, the queued update requests for them, and
+/// the organisation's channels and routes.
 pub type LoadedAlerts = (AlertSnapshot, Vec<StoredReconcileRequest>, RecipientResolver);
 
 /// Loads the given incidents and all incidents that share a group or an alert with them.
@@ -47,9 +47,10 @@ pub fn load_alerts(
     })
 }
 
-/// Transitively loads the incidents with their groups and alerts.
+/// Loads the incidents with their groups and alerts, and repeats this for any other incidents that
+/// those contain.
 ///
-/// Each queued reconciliation request is read before the data it refers to.
+/// Each queued request to update an alert is read before the data it refers to.
 async fn load_related(
     tx: &mut Tx,
     organisation_id: OrganisationId,

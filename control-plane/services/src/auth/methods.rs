@@ -51,8 +51,8 @@ pub async fn may_reset_password(
         return Ok(true);
     }
 
-    // Owners are exempt. An owner is never linked by email address alone, so an existing owner
-    // needs a password in order to link their account.
+    // Owners are never treated as legacy SSO users. An owner's account isn't linked to SSO by email
+    // address alone, so they need a password to link it.
     let account = accounts::get(tx, (user.organisation, user.id)).await?;
     let may_be_sso_user = user.role != Role::Owner
         && account.is_some_and(|account| account.may_be_legacy_sso_account());

@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 
 /// Stores the evaluated region states, verdicts and incidents.
 ///
-/// The incident changes are moved out of `monitors`. The remaining changes are left for planning
-/// confirmation checks.
+/// This removes the incident changes from `monitors`. The other changes stay in place, because they
+/// are needed later to plan confirmation checks.
 pub async fn apply(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -55,8 +55,8 @@ pub async fn request_checks(
         .filter(|monitor| budget.has_capacity(&monitor.snapshot.monitor, &monitor.changes));
     let eligible_ids: Vec<MonitorId> =
         eligible_monitors.map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
-    // Only take the lock if a check may be requested. In a large outage, the rate limits have
-    // usually been reached already.
+    // Skip the lock if no monitor is eligible for a confirmation check. This is common in a large
+    // outage, where the rate limits have usually been reached already.
     if !eligible_ids.is_empty() {
         organisations::lock(tx, organisation_id).await?;
         budget = load_budget(tx, organisation_id, now).await?;
@@ -79,8 +79,8 @@ pub async fn request_checks(
     Ok(stats)
 }
 
-/// Loads the counts of recent confirmation checks, which the rate limits apply to. The budget's
-/// other fields are left empty.
+/// Loads the number of recent confirmation checks, for rate limiting. The other fields of the
+/// returned budget are left empty.
 pub(super) async fn load_budget(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -26,8 +26,8 @@ pub fn resolve_flapping<'a>(
         let mut monitors = load(tx, organisation_id, locked_states).await?;
         let now = tx.now().await?;
 
-        // Only the monitor's active incident can be resolved. While a monitor has an open outage,
-        // that outage is active and any earlier warning is not.
+        // Only the monitor's active incident can be resolved. If an outage and an earlier warning
+        // are both open, the outage is the active one.
         let has_incident = |monitor: &&mut LoadedMonitor| {
             monitor
                 .incident

@@ -12,8 +12,8 @@ use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx, heartbeats};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
-/// Evaluates the locked monitors, and schedules each for re-evaluation at the next time its state
-/// could change without a ping.
+/// Evaluates heartbeat monitors that the caller has locked. Also schedules each monitor's next
+/// evaluation, for when its state could change if no ping arrives.
 pub fn evaluate_jobs(
     tx: &mut Tx,
     organisation_id: OrganisationId,

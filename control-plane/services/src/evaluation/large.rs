@@ -12,7 +12,8 @@ use hyperverge_control_store::{StoreError, Tx, states};
 
 pub(super) enum OutageSize {
     Small,
-    /// A large outage, in which rechecks are limited by the number of recent confirmations.
+    /// A large outage. Rechecks are rate limited, based on how many confirmation checks were
+    /// requested recently.
     Large(ConfirmationBudget),
     /// An outage so large that rechecks are disabled.
     Huge,

@@ -9,9 +9,10 @@ use hyperverge_logging::info;
 /// The changes made by one or more evaluations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EvaluationSummary {
-    /// The scope of each newly opened incident.
+    /// How widespread each newly opened incident is (local, regional or global).
     pub opened_scopes: Vec<Scope>,
-    /// The scopes (local, regional or global) that open incidents spread to for the first time.
+    /// One entry for each time an open incident spread further than before, giving its new extent
+    /// (local, regional or global).
     pub reached_scopes: Vec<Scope>,
     /// Number of pending notifications created for the correlator to process.
     pub queued_notifications: usize,

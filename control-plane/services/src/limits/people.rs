@@ -15,5 +15,5 @@ pub const MAX_SUBJECT_BYTES: usize = 255;
 pub const SSO_RETRY_DELAY: TimeDelta = TimeDelta::from_hours(1);
 /// Maximum number of users revalidated with the SSO provider per run.
 pub const SSO_REVALIDATION_BATCH_SIZE: usize = 100;
-/// How long the SSO provider's confirmation of a user remains valid.
+/// How long a user counts as verified after the SSO provider last confirmed their access.
 pub const SSO_CONFIRMATION_TTL: TimeDelta = super::SSO_REVALIDATION_INTERVAL.saturating_mul(2);

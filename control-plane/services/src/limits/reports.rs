@@ -10,8 +10,8 @@ pub const MAX_REPORT_MONITORS: usize = 20_000;
 pub const MAX_REPORT_OUTAGES: usize = 50_000;
 /// Maximum number of distinct values for the label that a report is grouped by.
 pub const MAX_REPORT_GROUPS: usize = 1_000;
-/// Maximum number of groups when a report doesn't specify a label to group by. The labels with the
-/// fewest values are chosen.
+/// Maximum number of monitor groups in a report that doesn't specify a label to group by. Such a
+/// report groups by the labels with the fewest distinct values.
 pub const MAX_DEFAULT_REPORT_GROUPS: usize = 50;
 /// Maximum number of reports generated concurrently per process. Further requests are queued.
 pub const MAX_CONCURRENT_REPORTS: usize = 1;

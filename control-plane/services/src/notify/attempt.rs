@@ -197,8 +197,9 @@ pub(super) async fn run(
 
             let finish = async {
                 if let (AttemptResult::Accepted, Ok(channel)) = (&result, &*attempt.channel) {
-                    // Update the original message before recording the result. Recording releases
-                    // the incident's next delivery, which edits the same message.
+                    // Edit the original message before recording this delivery's result. Once the
+                    // result is recorded, the incident's next delivery can start and edit the same
+                    // message.
                     let update_original =
                         senders.update_original_message(channel, &attempt.outgoing);
                     abort.run_until_cancelled(update_original).await;

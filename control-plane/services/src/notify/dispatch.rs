@@ -108,8 +108,8 @@ impl Notifier {
 
     /// Delivers notifications until `cancel` is triggered.
     ///
-    /// Attempts in progress then get a grace period, after which their deliveries are released or
-    /// marked as having an unknown outcome.
+    /// Attempts in progress then get a grace period to finish. Any that remain are returned to the
+    /// queue or marked as having an unknown outcome.
     pub async fn run(mut self, cancel: CancellationToken) {
         while !cancel.is_cancelled() {
             if let Err(error) = self.poll_outbox().await {

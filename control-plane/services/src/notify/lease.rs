@@ -75,8 +75,8 @@ impl StallDetector {
         );
     }
 
-    /// Extends the leases affected by a recent stall. Call this in every transaction in which
-    /// `holder` claims deliveries.
+    /// Extends the leases that couldn't be renewed while the database was recently unresponsive.
+    /// Call this in every transaction in which `holder` claims deliveries.
     pub(super) async fn extend_leases(
         &mut self,
         tx: &mut Tx,

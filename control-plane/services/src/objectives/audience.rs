@@ -42,8 +42,8 @@ impl<'a> Audience<'a> {
         }
     }
 
-    /// Returns a separate `Audience` for each channel that received an outage alert that some of
-    /// the other channels didn't receive.
+    /// Returns a separate `Audience` for each channel that knows more than some of the others,
+    /// because it received an outage alert that they didn't.
     pub fn split_notified_channels(&self) -> Vec<(ChannelId, Self)> {
         let single_channel = |id: &ChannelId| {
             (*id, Self { channels: [*id].into(), notified_channels: BTreeSet::new(), ..*self })

@@ -19,10 +19,11 @@ pub enum PropagateError {
     InvalidForOwner { owner: Owner, problem: FieldProblem },
 }
 
-/// Validates an updated secret against every monitor and channel that uses it.
+/// Validates an updated secret against every monitor and channel that uses it. Nothing is written
+/// if validation fails.
 ///
-/// If the value changed, each owner gets a new revision, because agents of all versions detect
-/// changes by revision. Nothing is written if validation fails.
+/// If the value changed, each of those monitors and channels gets a new revision, because that is
+/// how agents of all versions detect changes.
 ///
 /// The caller must hold the secret's lock, and should wake the planner after committing.
 pub async fn propagate_to_owners(

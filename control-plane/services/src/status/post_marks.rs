@@ -7,8 +7,8 @@ use maud::{Markup, html};
 /// Maximum number of posts listed in a day's tooltip.
 const MAX_TOOLTIP_POSTS: usize = 5;
 
-/// Renders the markers as an overlay for pointer users. Keyboard and screen reader users have the
-/// post lists instead.
+/// Renders the markers as an overlay for mouse and touch users. Keyboard and screen reader users
+/// reach the posts through the post lists instead.
 pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus) -> Markup {
     let posts: Vec<_> = status.posts_for_component(component).collect();
     if posts.is_empty() {

@@ -91,11 +91,11 @@ pub async fn insert_batches(
     tx.execute(insert_sql, params![rows, now]).await.map(drop)
 }
 
-/// Records the time up to which each agent has reported all results, and returns the number of
-/// agents updated.
+/// Records the time up to which each agent has reported all results. Returns the number of agents
+/// updated.
 ///
-/// A stored time only decreases if it is later than `max_valid_time`, which means that the clock
-/// has been set back.
+/// The stored time normally only moves forwards. The exception is a stored time after
+/// `max_valid_time`, which is replaced because the clock must have been set back.
 pub async fn advance_watermarks(
     tx: &mut Tx,
     watermarks: &[(&str, Timestamp)],

@@ -20,7 +20,7 @@ pub async fn announce_key(tx: &mut Tx, agent: &Agent, key_id: &str) -> Result<()
     tx.execute(SQL, params![agent.organisation_id, &agent.id, key_id]).await.map(drop)
 }
 
-/// Replaces the agent's key with the key that it announced.
+/// Replaces the agent's current key with the new key that the agent submitted earlier.
 pub async fn activate_next_key(
     tx: &mut Tx,
     agent: &Agent,

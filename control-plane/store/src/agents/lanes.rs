@@ -1,5 +1,5 @@
-//! Tracks the batches already stored, and the next expected batch number for each of an agent's
-//! upload queues (the live and backlog lanes).
+//! Tracks which result batches are stored and which batch number is expected next. Each agent has
+//! two upload queues, live and backlog, which are numbered separately.
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
@@ -9,7 +9,8 @@ use hyperverge_control_core::time::Timestamp;
 /// The number of the next batch expected from one of an agent's upload queues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LaneCursor {
-    /// Numeric value of the protobuf `Lane` enum: 1 for live and 2 for backlog.
+    /// The agent's upload queue, as a value of the protobuf `Lane` enum: 1 for live and 2 for
+    /// backlog.
     pub lane: i64,
     /// The next expected batch number, starting at 1.
     pub next_number: i64,

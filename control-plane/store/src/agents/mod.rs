@@ -94,7 +94,7 @@ pub struct Agent {
     pub is_ephemeral: bool,
     /// Fingerprint of `public_key`, if the agent has rotated away from its first key.
     pub key_id: Option<String>,
-    /// Fingerprint of a new key that the agent has announced but not yet used.
+    /// Fingerprint of a new key that the agent has submitted but not yet used.
     pub next_key_id: Option<String>,
     /// The control plane keys that the agent trusts.
     pub trusted_keys: Fingerprints,

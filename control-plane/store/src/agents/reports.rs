@@ -19,10 +19,12 @@ pub struct SessionReport<'a> {
     pub accepted_version: Option<i64>,
 }
 
-/// Stores the reports and returns the IDs of the sessions that may continue.
+/// Stores the agents' reports and returns the IDs of the sessions that may continue.
 ///
-/// A session is omitted if it has been replaced, or if it sent a heartbeat for an agent that is no
-/// longer enrolled.
+/// A session may not continue in two cases:
+///
+/// - Another session has replaced it.
+/// - It sent a heartbeat, but its agent is no longer enrolled.
 pub async fn store_reports(
     tx: &mut Tx,
     reports: &[SessionReport<'_>],

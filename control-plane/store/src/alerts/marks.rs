@@ -36,7 +36,8 @@ pub async fn insert(
         .map(drop)
 }
 
-/// Requests alert reconciliation for all open incidents, by inserting a single wildcard row.
+/// Queues all open incidents to have their alerts re-evaluated. A single wildcard row represents
+/// all of the incidents.
 ///
 /// Call this after changing a channel, route, suppression or SLO.
 pub async fn enqueue_open_incidents(
@@ -51,7 +52,7 @@ pub async fn enqueue_open_incidents(
         .map(drop)
 }
 
-/// Marks a monitor's open incidents for reconciliation after the monitor is edited.
+/// Queues an edited monitor's open incidents to have their alerts re-evaluated.
 pub async fn enqueue_monitor_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -65,8 +66,8 @@ pub async fn enqueue_monitor_incidents(
         .map(drop)
 }
 
-/// Replaces the wildcard rows from [`enqueue_open_incidents`] with one reconciliation request per
-/// incident group or ungrouped incident.
+/// Expands the "all open incidents" rows from [`enqueue_open_incidents`] into individual requests
+/// to re-evaluate alerts. Each incident group gets one request, as does each ungrouped incident.
 pub async fn expand_wildcards(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -84,14 +85,14 @@ pub async fn expand_wildcards(
         .map(drop)
 }
 
-/// Returns the `(organisation ID, incident ID)` pairs whose alerts need reconciling at `now`.
+/// Returns the incidents whose alerts need re-evaluating at `now`, as
+/// `(organisation ID, incident ID)` pairs.
 ///
-/// This includes incidents with a reconciliation request that is due, and incidents whose
-/// notifications were sent by an older release. Scheduled requests, such as escalation steps, come
-/// first.
+/// An incident is included if its queued request is due, or if an older release sent its
+/// notifications. Scheduled requests, such as escalation steps, come first.
 ///
-/// While a result backlog is being ingested, updates to groups that have already paged are
-/// deferred, so that one pass covers more changes.
+/// While a backlog of results is being ingested, incident groups that have already paged users are
+/// postponed. This lets one pass handle more changes.
 pub async fn list_due(
     tx: &mut Tx,
     now: Timestamp,

@@ -19,8 +19,10 @@ use std::collections::BTreeMap;
 /// Maximum number of rows written per statement.
 const UPSERT_BATCH_SIZE: usize = 5_000;
 
-/// Returns the alerts that each of the given incidents belongs to. For the primary incident of an
-/// open alert, that alert's other incidents are included too.
+/// Returns the alerts that each of the given incidents belongs to.
+///
+/// An alert can cover several incidents. Passing an open alert's primary incident also returns the
+/// entries for its other incidents.
 pub async fn load_members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -80,10 +82,11 @@ pub async fn upsert_members(
     Ok(())
 }
 
-/// Summarises the deliveries of each alert whose primary incident is in `primary_incident_ids`.
+/// Summarises the deliveries of the given alerts. Alerts are selected by the ID of their primary
+/// incident.
 ///
-/// Reminders cancelled by an acknowledgement are ignored, so that they become due again if the
-/// acknowledgement is undone.
+/// Acknowledging an incident cancels its reminders. These reminders are left out, so that they
+/// become due again if the acknowledgement is undone.
 pub async fn load_outboxes(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns delivery statuses, keyed by incident ID and then by channel ID.
 ///
-/// A delivery that was merged into a summary takes the summary's state. A missing delivery is
-/// treated as accepted, because retention never deletes pending deliveries or dead letters.
+/// If a notification was merged into a summary message, the summary's status is used. A delivery
+/// that is no longer stored counts as accepted, because cleanup never deletes pending or
+/// dead-lettered deliveries.
 pub async fn load_delivery_statuses(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -7,7 +7,8 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
-/// Inserts assignments. An ended assignment with the same `first_slot` is resumed instead.
+/// Assigns monitors to agents. If an ended assignment has the same first scheduled check
+/// (`first_slot`), it is resumed instead of inserting a new row.
 ///
 /// Returns [`StoreError::Conflict`] if a monitor is already assigned in the same region.
 pub async fn assign(
@@ -46,8 +47,8 @@ pub async fn assign(
     if stored_count == assignments.len() as u64 { Ok(()) } else { Err(StoreError::Conflict) }
 }
 
-/// Ends the assignments given as `(monitor ID, region ID, last slot)`, and returns the number
-/// ended.
+/// Ends the given assignments and returns how many were ended. Each entry contains a monitor ID, a
+/// region ID and the index of the last scheduled check.
 pub async fn unassign(
     tx: &mut Tx,
     organisation_id: OrganisationId,

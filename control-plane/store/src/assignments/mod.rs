@@ -41,7 +41,8 @@ pub struct Assignment {
     pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
-    /// Index of the first slot to check. Slot `k` is due at `anchor_ms + k * interval_ms`.
+    /// Index of the first scheduled check to run. Check `k` is due at
+    /// `anchor_ms + k * interval_ms`.
     pub first_slot: i64,
     pub anchor_ms: Timestamp,
     pub interval_ms: TimeDelta,
@@ -57,8 +58,10 @@ pub struct Assignment {
     /// Start time of the first check that the agent was able to run, whether it succeeded or
     /// failed.
     pub able_at: Option<Timestamp>,
-    /// Set if the agent rejected the latest check. The value is `current`, or `earlier` if the
-    /// agent has since restarted.
+    /// Set if the agent refused to run the latest check:
+    ///
+    /// - `current`: the agent has not restarted since.
+    /// - `earlier`: the agent has restarted since.
     pub refusal: Option<String>,
 }
 
@@ -105,8 +108,8 @@ pub async fn list_current(
         .collect()
 }
 
-/// Returns the most recently ended assignment for each monitor and region that is currently
-/// unassigned, so that the next assignment can continue the schedule where it stopped.
+/// Returns the previous assignment of each monitor and region that currently has no agent. The next
+/// assignment uses it to continue the check schedule where it stopped.
 pub async fn list_latest_ended(
     tx: &mut Tx,
     organisation_id: OrganisationId,

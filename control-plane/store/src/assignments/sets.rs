@@ -224,11 +224,12 @@ pub async fn load_assignment_header(
     .transpose()
 }
 
-/// Invalidates an agent's stored assignments when the agent reports a newer version, because it is
-/// then unknown which monitors it is checking.
+/// Invalidates an agent's stored assignments if the agent reports a newer version than the database
+/// has. Returns `true` if this call invalidated them.
 ///
-/// The agent is issued new assignments immediately, and reports made under `agent_version` are not
-/// treated as complete. Returns `true` if this call invalidated the assignments.
+/// In that case, the control plane doesn't know which monitors the agent is checking. It issues new
+/// assignments immediately, and doesn't assume that results reported under `agent_version` are
+/// complete.
 pub async fn invalidate_set(
     tx: &mut Tx,
     organisation_id: OrganisationId,

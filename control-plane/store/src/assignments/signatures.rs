@@ -22,8 +22,8 @@ pub async fn record_signing_keys(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Returns the agents whose assignments were signed before the installation's active keys or the
-/// agent's trusted keys changed.
+/// Returns the agents whose assignments have an outdated signature. A signature is outdated once
+/// the installation's active keys or the agent's trusted keys change.
 pub async fn find_stale_signatures(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,4 +1,5 @@
-//! Loads past confirmation rounds, which help explain why an incident was or was not opened.
+//! Loads past requests for extra checks to confirm a failure. These help explain why an incident
+//! was or was not opened.
 
 use crate::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -44,7 +45,8 @@ pub struct SkippedRound {
     pub reason: String,
 }
 
-/// A monitor's started and skipped confirmation rounds, oldest first.
+/// Past attempts to confirm a monitor's failures with extra checks, oldest first. Includes skipped
+/// attempts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConfirmationHistory {
     pub rounds: Vec<ConfirmationRound>,
@@ -101,7 +103,7 @@ async fn load_skipped_rounds(
         .collect()
 }
 
-/// Returns a monitor's confirmation rounds, most recent first.
+/// Returns past attempts to confirm a monitor's failures with extra checks, most recent first.
 async fn load_rounds(
     tx: &mut Tx,
     organisation_id: OrganisationId,

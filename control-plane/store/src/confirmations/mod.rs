@@ -78,8 +78,8 @@ pub async fn count_recent(
         .collect()
 }
 
-/// Returns, for each monitor, the latest confirmation that a failure triggered as of `now`, with
-/// the monitor revision that it checked.
+/// Returns each monitor's latest request for confirmation checks as of `now`, with the monitor
+/// revision that was checked. Only requests triggered by a failure are considered.
 pub async fn load_latest(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -169,8 +169,8 @@ pub async fn start_round(
     Ok(())
 }
 
-/// Records why confirmation checks were skipped. Reasons that are evident from the monitor's policy
-/// or verdict are not stored.
+/// Records why no extra checks were run to confirm a failure. Nothing is stored if the monitor's
+/// policy or status already makes the reason clear.
 pub async fn record_skipped(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -120,8 +120,8 @@ pub async fn mark_sent(
 ) -> Result<(), StoreError> {
     let update = crate::in_list_sql!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
-    // Skip rows that are locked while their results are recorded, because waiting for them could
-    // deadlock. Recording a result also sets `sent_at`.
+    // Skip locked rows, because waiting for them could deadlock. The transaction that holds the
+    // lock is recording a result, and will set `sent_at` itself.
     let update_skip_locked = crate::in_list_sql!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE (organisation_id, burst_id, region_id) IN (
             SELECT organisation_id, burst_id, region_id FROM burst_orders

@@ -167,8 +167,8 @@ macro_rules! resolved_heads_sql {
     };
 }
 
-/// Locks the head of each delivery queue, if it is due or the incident's recovery notification is
-/// due.
+/// Locks the first delivery in each queue that is ready to send. A queue is ready when its first
+/// delivery or the incident's recovery notification is due.
 ///
 /// Each delivery is paired with `true` if it is the only delivery in its queue.
 async fn lock_queue_heads(
@@ -257,7 +257,7 @@ async fn lease_delivery(
     Ok(ClaimedDelivery { delivery, prior_outcome_unknown, is_sole_delivery: false })
 }
 
-/// Batch version of [`lease_delivery`], for deliveries whose notices are unchanged.
+/// Batch version of [`lease_delivery`], for deliveries whose message content is unchanged.
 async fn lease_deliveries(
     tx: &mut Tx,
     claim: &ClaimRequest,

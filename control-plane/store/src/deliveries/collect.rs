@@ -73,9 +73,10 @@ macro_rules! due_batch_sql {
     };
 }
 
-/// Builds a summary for each recipient with more than one postponed delivery.
+/// Merges each recipient's postponed notifications into one summary message, if there are at least
+/// two.
 ///
-/// The recipient's last delivery carries the summary, and the other deliveries are marked as
+/// The summary is stored in the recipient's last delivery. The other deliveries are marked as
 /// superseded.
 pub(super) async fn build_summaries(
     tx: &mut Tx,

@@ -68,10 +68,13 @@ pub async fn replay_all(
     tx.execute(SQL, values).await
 }
 
-/// Requeues the dead letters that a healthy channel needs to show the correct alert state.
+/// Requeues dead-lettered notifications for channels that are now healthy, so that those channels
+/// show the correct alert state. Returns the number requeued.
 ///
-/// These are notifications for alerts that are still open, and recovery notifications for alerts
-/// that the receiver has seen. Returns the number requeued.
+/// Two kinds are requeued:
+///
+/// - Notifications for alerts that are still open.
+/// - Recovery notifications for alerts that the receiver has seen.
 pub async fn auto_replay(tx: &mut Tx) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = created_at,
             settled_at = NULL, replayed_at = NULL, revivals = revivals - 1

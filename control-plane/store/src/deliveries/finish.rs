@@ -11,7 +11,8 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Marks deliveries as delivered, and returns the IDs of those whose lease had not been lost.
+/// Marks deliveries as delivered. Returns the IDs of the deliveries for which the caller still held
+/// the lease.
 pub async fn mark_delivered(
     tx: &mut Tx,
     claimed_deliveries: &[&ClaimedDelivery],

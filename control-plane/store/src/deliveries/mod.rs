@@ -189,10 +189,11 @@ pub async fn count_pending_and_dead(tx: &mut Tx) -> Result<(i64, i64), StoreErro
     }
 }
 
-/// Returns the current status of the delivery's alert, or `None` if the incident was deleted.
+/// Returns the current status of the alert that a delivery belongs to, or `None` if the incident
+/// was deleted.
 ///
-/// The status comes from any incident in the alert that is still open, or else from the most
-/// recently resolved incident.
+/// An alert can cover several incidents. If any is still open, its status is used. Otherwise, the
+/// most recently resolved incident is used.
 pub async fn load_alert_status(
     tx: &mut Tx,
     delivery: &Delivery,
@@ -202,8 +203,8 @@ pub async fn load_alert_status(
         WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended AND m.channel_id = $3
             AND i.organisation_id = $1 AND i.id = m.incident_id
         ORDER BY i.resolved_at DESC NULLS FIRST, i.id LIMIT 1";
-    // A resolved alert no longer lists any incidents, and its primary incident may still be open in
-    // other channels. Read the status from the recovery notification instead.
+    // Read a resolved alert's status from its recovery notification. The incidents can't be used:
+    // the alert no longer lists them, and its primary incident may still be open in other channels.
     const SELECT_RESOLUTION: &str = "SELECT 'resolved' AS state, i.verdict,
             CASE WHEN i.group_id IS NULL THEN COALESCE(i.resolved_at, d.created_at) ELSE d.created_at END AS resolved_at
         FROM deliveries d CROSS JOIN incidents i
@@ -311,11 +312,11 @@ pub async fn save_provider_reference(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// Returns the latest provider reference for each incident that is open or was resolved at or after
-/// `since`.
+/// Returns the notification provider's latest reference for each incident. Covers open incidents
+/// and those resolved at or after `since`.
 ///
-/// Incidents whose recovery notification is still in flight are omitted, because a repeated alert
-/// arriving after the recovery would fire again.
+/// An incident is omitted while its recovery notification is being sent. Otherwise, a resent alert
+/// could arrive after the recovery and fire again.
 pub async fn list_provider_references(
     tx: &mut Tx,
     organisation_id: OrganisationId,

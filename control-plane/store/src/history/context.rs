@@ -1,4 +1,5 @@
-//! Loads the context for monitor history: which agents were assigned, and whose results counted.
+//! Loads which agents were assigned to a monitor in the past, and which agents' results counted
+//! towards its status.
 
 use super::{MonitorSpan, distrust_periods, load_regions};
 use crate::{Row, StoreError, Tx, assignments, encode_json_rows, encode_json_uuid, votes};

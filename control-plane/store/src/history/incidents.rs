@@ -45,8 +45,11 @@ pub async fn load_outages(
 pub struct StoredNotificationRequest {
     pub event_number: i64,
     pub kind: String,
-    /// Whether the notification is low priority, because fewer than a quorum of regions are down.
-    /// The monitor's channels are still notified if it is degraded or has insufficient data.
+    /// Whether the notification is low priority, because too few regions are down to confirm an
+    /// outage.
+    ///
+    /// Even at low priority, a monitor that is degraded or has too little data notifies its own
+    /// channels.
     pub quiet: bool,
     /// When the notification is due. This is postponed while the notification is suppressed.
     pub due_at: Timestamp,
@@ -137,10 +140,11 @@ async fn load_outage(
     Ok(Some(outage))
 }
 
-/// Returns the distinct notifications sent for an incident, regardless of the number of recipients.
+/// Returns the notifications sent for an incident or its group. Each appears once, however many
+/// recipients it had.
 ///
-/// Group notifications are included. Reminders are excluded, as are low-priority notifications
-/// unless they concern a failure rate.
+/// Reminders are excluded. Low-priority notifications are included only if they are about a failure
+/// rate.
 fn distinct_notifications(
     events: &[Event],
     deliveries: &[IncidentDelivery],
@@ -170,8 +174,8 @@ fn distinct_notifications(
             None if notice.kind == NoticeKind::Widened => {
                 NotificationKey::ScopeEscalated(event.number)
             }
-            // Notifications to additional channels, or about a group growing in scope, are
-            // duplicates of the opening notification.
+            // Treat these as copies of the initial notification. They only reach additional
+            // channels, or report that a group's outage has spread.
             _ => NotificationKey::Opened { is_low_priority: entry.is_low_priority },
         };
         if notifications.iter().any(|(existing_key, _)| *existing_key == key) {
@@ -196,8 +200,8 @@ fn distinct_notifications(
 /// Deduplication key for a notification that is sent to several recipients.
 #[derive(PartialEq, Eq)]
 enum NotificationKey {
-    /// Keyed by priority, because a failure rate incident can be announced first as a warning and
-    /// again as an outage.
+    /// An initial notification. The priority is part of the key because users can be notified twice
+    /// about a high failure rate: first as a warning, then as an outage.
     Opened {
         is_low_priority: bool,
     },

@@ -1,8 +1,9 @@
-//! Finds the notifications that covered an incident through its group.
+//! Finds the notifications that were sent about an incident as part of a group.
 //!
-//! A group's deliveries are stored under its primary incident. An incident that joins shares the
-//! group's opening notification, even if that was sent earlier, and its recovery notification. A
-//! suppressed member is listed in the group, but users are not notified about it.
+//! A group's deliveries are stored under its primary incident. Its initial and recovery
+//! notifications also apply to the other incidents, even those that joined after the initial
+//! notification. Suppressed incidents are listed in the group, but users are not notified about
+//! them.
 
 use crate::deliveries::{self, Delivery};
 use crate::params;
@@ -102,10 +103,10 @@ impl GroupMembership {
         memberships.iter().rfind(|membership| !membership.is_suppressed)
     }
 
-    /// Returns when a group `delivery` notified users about this member, or `None` if it did not
-    /// cover the member.
+    /// Returns when users learnt of this incident through the group notification `delivery`, or
+    /// `None` if that notification did not cover it.
     ///
-    /// `resolved_at` is when the member incident resolved.
+    /// `resolved_at` is when this incident resolved.
     pub fn notified_at(
         &self,
         delivery: &Delivery,
@@ -132,7 +133,8 @@ pub struct IncidentDelivery {
     pub created_at: Timestamp,
     /// The group's primary incident, if this was a group notification.
     pub primary_incident_id: Option<IncidentId>,
-    /// Whether the notification was low priority, because fewer than a quorum of regions were down.
+    /// Whether the notification was low priority, because too few regions were down to confirm an
+    /// outage.
     pub is_low_priority: bool,
 }
 
@@ -200,7 +202,7 @@ async fn load_low_priority_events(
     rows.iter().map(|row| row.get("event_number")).collect()
 }
 
-/// Returns the name of an incident's subject.
+/// Returns the name of the resource that an incident is about, such as a monitor.
 pub async fn subject_name(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -12,8 +12,8 @@ use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::paging::ReconcileRequest;
 use hyperverge_control_core::time::Timestamp;
 
-/// SQL condition matching the open, already notified incidents in the group whose primary incident
-/// is `$2`.
+/// SQL condition that matches a group's open incidents that users have been notified about. `$2` is
+/// the ID of the group's primary incident.
 macro_rules! notified_members_condition {
     () => {
         "resolved_at IS NULL AND (paged OR told_quietly) AND group_id IN (SELECT g.id
@@ -103,10 +103,10 @@ pub async fn acknowledge_as(
     Ok(!rows.is_empty())
 }
 
-/// Removes the acknowledgement from an incident and, if it is a group's primary incident, from the
-/// whole group. Returns `false` if nothing was acknowledged.
+/// Removes an incident's acknowledgement. For a group's primary incident, this applies to the whole
+/// group. Returns `false` if nothing was acknowledged.
 ///
-/// The next alert reconciliation sends any escalation steps and reminders that are due.
+/// Escalations and reminders that are due are sent the next time alerts are evaluated.
 pub async fn unacknowledge(
     tx: &mut Tx,
     organisation_id: OrganisationId,

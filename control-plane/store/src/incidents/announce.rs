@@ -29,8 +29,8 @@ pub async fn record_announcements(
     tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
-/// Marks incidents as notified at low priority, so that they remain warnings. Incidents that have
-/// already paged are skipped.
+/// Records that a low-priority notification was sent for these incidents, which keeps them at
+/// warning level. Skips incidents that have already paged users.
 pub async fn pin_as_warnings(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -68,8 +68,8 @@ pub async fn update_severities(
 
 /// An incident's `(last event number, start time, recovery time)`, used to detect changes.
 ///
-/// The times are included because recalculating verdict history can change them without adding an
-/// event.
+/// The event number alone isn't enough, because recalculating a monitor's history can change the
+/// times without adding an event.
 pub type IncidentVersion = (i64, Timestamp, Option<Timestamp>);
 
 /// Returns the versions of the given incidents without locking them.

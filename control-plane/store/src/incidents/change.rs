@@ -27,7 +27,7 @@ pub struct Subject {
     pub name: String,
 }
 
-/// A change to a subject's incident. If `incident` is set, it must have been locked by
+/// An incident change to be stored. If `incident` is set, it must have been locked by
 /// [`lock_open`].
 #[derive(Debug)]
 pub struct NewChange {
@@ -37,8 +37,8 @@ pub struct NewChange {
     pub incident: Option<Incident>,
     pub change: Change,
     pub evidence: Value,
-    /// When the subject recovered. If this is set for a new incident, the incident is stored as
-    /// already resolved.
+    /// When the affected resource recovered. If this is set for a new incident, the incident is
+    /// stored as already resolved.
     pub recovered_at: Option<Timestamp>,
 }
 
@@ -49,10 +49,10 @@ pub struct EventKey {
     pub number: i64,
 }
 
-/// Opens, updates or resolves a subject's incident to match the health that `evaluate` reports.
+/// Opens, updates or resolves a resource's incident to match the health that `evaluate` reports.
 ///
-/// Returns the change, if any, and the ID of the incident that remains open. Updated numbers in the
-/// summary don't count as a change, but are stored for the next notification.
+/// Returns the change, if any, and the ID of the incident that remains open. If only the numbers in
+/// the summary differ, they are saved for the next notification and no change is returned.
 pub async fn apply_condition(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -99,11 +99,11 @@ pub async fn record_change(
     Ok(numbered_change.incident_id)
 }
 
-/// Stores changes to the incidents of distinct subjects, each with its timeline event, evidence and
-/// pending notification.
+/// Stores incident changes, each with its timeline event, evidence and pending notification. Each
+/// change must be for a different resource.
 ///
-/// Returns [`StoreError::Conflict`] if another transaction opened one of the incidents first, in
-/// which case retry the whole transaction.
+/// Returns [`StoreError::Conflict`] if another transaction opened one of the incidents first. In
+/// that case, retry the whole transaction.
 pub async fn record_all(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -147,7 +147,7 @@ pub async fn list_earliest_in_groups(
     tx.fetch_as(sql, params![organisation_id, group_ids, limit], incident_from_row).await
 }
 
-/// Returns all incidents in the given groups, including suppressed members.
+/// Returns all incidents in the given groups, including those whose notifications were suppressed.
 pub async fn list_in_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -301,7 +301,7 @@ pub async fn affected_monitor_ids(
     Ok(monitor_ids.into_iter().flatten().collect())
 }
 
-/// Returns the open incidents whose subject is not a monitor.
+/// Returns the open incidents about anything other than a monitor, such as an agent or region.
 pub async fn list_open_platform_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -21,8 +21,8 @@ pub async fn lock_open(
     Ok(lock_open_many(tx, organisation_id, kind, ids).await?.remove(subject_id))
 }
 
-/// Returns the open incident that tracks each subject's verdict, keyed by subject ID. The incidents
-/// are locked until the transaction ends.
+/// Returns the open incident about each given resource's health, keyed by resource ID. The
+/// incidents are locked until the transaction ends.
 pub async fn lock_open_many(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -60,8 +60,8 @@ pub async fn load_open_by_category(
             .filter(|incident| (incident.track == Track::Certificate) == certificates_only);
         let Some(incident) = candidates.max_by_key(|incident| incident.track) else { continue };
         let mut open_incident = initial_open_state(incident)?;
-        // Don't escalate an older incident: an outage must be its monitor's most recent incident,
-        // so that it is listed first.
+        // If the monitor has a newer incident, don't let this one escalate from a warning to an
+        // outage. An outage must be the monitor's newest incident so that it is listed first.
         open_incident.stays_warning |= subject_incidents.iter().any(|other| other.id > incident.id);
         incidents_by_id.insert(incident.id, (incident.clone(), open_incident));
     }
@@ -95,7 +95,7 @@ fn initial_open_state(incident: &Incident) -> Result<OpenIncident, StoreError> {
     })
 }
 
-/// Fills in each incident's last change time and widest outage scope from its timeline.
+/// Reads each incident's timeline to fill in when it last changed and how widely the outage spread.
 async fn add_timeline_state(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,5 +1,5 @@
-//! Detects when an incident first reaches a wider scope, so that metrics count each scope only
-//! once.
+//! Detects when an incident first spreads to a wider scope, for example from local to global.
+//! Metrics use this to count an incident only once per scope.
 
 use super::change::NewChange;
 use crate::params;
@@ -8,7 +8,8 @@ use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use std::collections::BTreeMap;
 
-/// Returns the scopes that open incidents reach for the first time as a result of `changes`.
+/// Returns the scopes (such as local or global) that `changes` cause open incidents to reach for
+/// the first time.
 ///
 /// Call this before storing the changes, because previous scopes are read from the timeline.
 pub async fn newly_reached_scopes(

@@ -84,9 +84,11 @@ pub fn value_encryption_context(organisation: OrganisationId, secret: SecretId) 
 
 /// Looks up a secret by name and takes a shared lock on it until the transaction ends.
 ///
-/// The lock is needed because a concurrent update cannot see uncommitted references to the secret.
-/// Only call this when adding a new reference: an update locks the resources that already use the
-/// secret, which could deadlock.
+/// Without the lock, a concurrent update to the secret would miss this transaction's uncommitted
+/// reference to it.
+///
+/// Only call this when adding a new reference. Calling it for an existing reference could deadlock,
+/// because updating a secret locks the resources that already use it.
 pub async fn lock_shared(
     tx: &mut Tx,
     organisation: OrganisationId,

@@ -43,7 +43,8 @@ pub async fn load_completeness(
         let overdue_at = row.get("overdue_at")?;
         let watermark: Option<Timestamp> = row.get("reported_through")?;
         let reported_through = watermark.filter(|at| *at < now - LAG_TOLERANCE);
-        // Skip monitors without agents, because heartbeat verdicts are never recalculated.
+        // Skip monitors without agents, such as heartbeat monitors, whose status history is never
+        // recalculated.
         late_results_start.extend(
             watermark.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)),
         );
@@ -65,8 +66,9 @@ pub async fn load_completeness(
         let Some(coverage) = coverage_by_monitor.get_mut(&id) else { continue };
         coverage.stale_after = Thresholds::from_spec(&spec).stale_after;
         if let Some(from) = late_results_start.get(&id) {
-            // Clamp to `from`, because earlier history is already calculated. The last result may
-            // be older than `from`, but that isn't known here.
+            // Ignore gateway downtime before `from`, because history up to that time is already
+            // calculated. Results may have stopped before `from`, but that information isn't
+            // available here.
             coverage.gateway_outages = gateway_downtimes
                 .iter()
                 .map(|downtime| downtime.start.max(*from)..downtime.end)
@@ -76,8 +78,8 @@ pub async fn load_completeness(
     Ok(coverage_by_monitor)
 }
 
-/// Returns `true` if any results from before `until` have yet to arrive or to be applied to verdict
-/// history.
+/// Returns `true` if status history before `until` is incomplete, because some results haven't
+/// arrived or haven't been processed yet.
 pub async fn is_incomplete(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 const MAX_CHECKS_PER_REGION: usize = 50_000;
 const DAY: TimeDelta = TimeDelta::from_days(1);
 
-/// Returns, for each span, the time up to which the monitor's online agents have reported all
-/// results, capped at the end of the span.
+/// Returns how far results are complete within each requested time span. This is the time up to
+/// which the monitor's online agents have reported everything, capped at the end of the span.
 ///
 /// Agents that went offline after `offline_cutoff` are treated as online.
 pub async fn load_watermarks(

@@ -18,8 +18,8 @@ use std::ops::Range;
 /// Delay before a requested history recalculation runs. Other regions usually report the same
 /// change within this time.
 const DEBOUNCE: TimeDelta = TimeDelta::from_secs(3);
-/// During a backlog, how long a monitor must be unchanged before recalculation, so that one step
-/// covers all of its regions.
+/// How long a monitor must stay unchanged before its history is recalculated during a backlog.
+/// Waiting lets one recalculation cover the changes from all regions.
 const BACKLOG_DEBOUNCE: TimeDelta = TimeDelta::from_secs(15);
 /// Longest valid delay for a recalculation request. A request due later than this was written
 /// before the clock went backwards.
@@ -44,8 +44,8 @@ impl ClaimedRecalculation {
 /// The reason that verdict history is outdated.
 #[derive(Debug, Clone, Copy)]
 pub enum RecalculationReason<'a> {
-    /// Evaluation changed the monitors' states. The map gives the earliest due time per monitor,
-    /// which is ignored if results were late.
+    /// The monitors changed state during evaluation. The map gives the earliest time to recalculate
+    /// each monitor's history. That time is ignored for monitors with late results.
     Evaluation(&'a BTreeMap<MonitorId, Timestamp>),
     /// Results arrived at least [`LATE_RESULT_THRESHOLD`] late. A recent recalculation request
     /// already covers such results, so most backlog batches need no write.
@@ -120,8 +120,8 @@ macro_rules! due_records_sql {
     };
 }
 
-/// Returns `true` if any history recalculation is due. `is_upgrade` selects between the requests
-/// created by an upgrade and regular requests.
+/// Returns `true` if any history recalculation is due. If `is_upgrade` is set, only requests
+/// created by an upgrade are considered. Otherwise, only regular requests are.
 pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bool, StoreError> {
     let values = params![
         is_upgrade,

@@ -1,4 +1,5 @@
-//! Defers recovery notifications until verdict history has established how long the outage lasted.
+//! Delays recovery notifications until the outage's duration is known from the monitor's
+//! recalculated history.
 
 use super::ClaimedRecalculation;
 use crate::history::spans_to_json;
@@ -19,8 +20,8 @@ const EXPEDITED_DELAY: TimeDelta = TimeDelta::from_secs(3);
 pub struct ResolvedIncident {
     pub incident_id: IncidentId,
     pub monitor_id: MonitorId,
-    /// Whether the recovery time is uncertain, in which case the notification is deferred even
-    /// without late results.
+    /// Whether the recovery time is uncertain. If so, the notification is delayed even if no
+    /// results arrived late.
     pub is_uncertain: bool,
 }
 
@@ -40,8 +41,8 @@ pub async fn defer_recoveries(
 
     let select_late = crate::in_list_sql!(tx, "SELECT monitor_id FROM outdated_records
         WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
-    // Add the delay to the existing due time, so that an opening notification still has its
-    // grouping delay once released.
+    // Add the delay to the existing due time instead of replacing it. When the delay is lifted, a
+    // new incident's notification must still wait to be grouped with related incidents.
     let defer_notifications = crate::in_list_sql!(tx, "UPDATE page_intents SET hold_reason = $4,
             due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
@@ -143,11 +144,10 @@ pub async fn load_deferred_recoveries(
     rows.iter().map(parse_row).collect()
 }
 
-/// Releases notifications deferred by [`defer_recoveries`] once verdict history covers the
-/// recovery.
+/// Releases the notifications delayed by [`defer_recoveries`], and returns how many were released.
 ///
-/// `calculated_until` gives the end of each monitor's calculated history. Returns the number of
-/// notifications released.
+/// A notification is released once the monitor's history has been calculated up to the recovery.
+/// `calculated_until` gives the end of each monitor's calculated history.
 pub async fn release_recoveries(
     tx: &mut Tx,
     organisation_id: OrganisationId,

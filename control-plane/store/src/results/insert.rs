@@ -111,9 +111,11 @@ async fn agent_numbers(tx: &mut Tx, ids: Vec<String>) -> Result<Vec<i64>, StoreE
     ids.iter().map(|id| numbers.get(id).copied().ok_or(StoreError::Conflict)).collect()
 }
 
-/// Returns the negative `burst_index` used for checks without an absolute timestamp.
+/// Derives a negative `burst_index` from the agent's boot ID, for checks that have no absolute
+/// timestamp.
 ///
-/// Each boot needs a distinct index, because its times restart from 0.
+/// These checks are timed from boot, so their times restart from 0. A distinct index keeps checks
+/// from different boots apart.
 pub(super) fn index_for_boot(boot_id: Uuid) -> i64 {
     -1 - (boot_id.as_u64_pair().1 >> 1).cast_signed()
 }

@@ -7,11 +7,10 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::TimestampMicros;
 use std::collections::BTreeMap;
 
-/// Returns the latest scheduled slot and the latest check start time for each monitor's current
-/// revision in a region.
+/// Returns each monitor's latest position in the check schedule and latest check start time in a
+/// region. These are used to detect failures that arrive out of order.
 ///
-/// These are used to detect failures that arrive out of order. The map is keyed by
-/// `(monitor ID, revision)`.
+/// Only current revisions are included. The map is keyed by `(monitor ID, revision)`.
 pub async fn load_latest_slots(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -35,8 +34,8 @@ pub async fn load_latest_slots(
     let mut latest_by_revision: BTreeMap<(MonitorId, i64), LatestCheck> = BTreeMap::new();
     for row in &rows {
         let is_confirmation = row.get::<i64>("burst_index")? > 0;
-        // Attribute a confirmation check to the previous schedule slot, because the regular check
-        // for its own slot may still arrive.
+        // Count a confirmation check as part of the previous check interval, because the scheduled
+        // result for its own interval may still arrive.
         let slot = row.get::<i64>("slot")? - i64::from(is_confirmation);
         let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);

@@ -80,7 +80,8 @@ pub(crate) async fn next_series_key(
         .transpose()
 }
 
-/// Returns a series' first `limit` legacy results, ordered by revision and slot.
+/// Returns a series' first `limit` legacy results, ordered by revision and then by position in the
+/// check schedule.
 pub(crate) async fn load_oldest(
     tx: &mut Tx,
     (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),
@@ -91,8 +92,8 @@ pub(crate) async fn load_oldest(
     tx.fetch_all(sql, values).await?.iter().map(check_from_row).collect()
 }
 
-/// Deletes a series' legacy results up to and including the given revision and slot. Returns the
-/// number deleted.
+/// Deletes a series' legacy results up to and including the given revision and schedule position.
+/// Returns the number deleted.
 pub(crate) async fn delete_through(
     tx: &mut Tx,
     (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),

@@ -58,8 +58,8 @@ pub async fn search(
     Ok(SearchPage { results, next_cursor })
 }
 
-/// Returns the start of the oldest segment that this request should scan, or `None` if it can scan
-/// all of `range`.
+/// Limits how far back one request searches compacted results. Returns the start of the oldest
+/// daily segment to scan, or `None` to scan all of `range`.
 ///
 /// At least one day is always scanned.
 async fn segment_scan_cutoff(

@@ -40,8 +40,9 @@ impl Selection {
     /// Sorts, deduplicates and truncates checks read from several tables. Checks from segments must
     /// come first in the input.
     pub(super) fn merge(&self, mut checks: Vec<StoredCheck>) -> Vec<StoredCheck> {
-        // A compacted check may have been received again as a row. The stable sort keeps the
-        // compacted copy, which takes precedence until its day is compacted again.
+        // A check can appear twice if it was received again after being compacted. The sort is
+        // stable, so deduplication keeps the compacted copy. That copy takes precedence until the
+        // day's checks are compacted again.
         checks.sort_by_key(StoredCheck::sort_key);
         checks.dedup_by_key(|check| check.sort_key());
         if self.direction == Direction::NewestFirst {

@@ -33,8 +33,8 @@ pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u6
     }
 }
 
-/// Encrypts the secrets in monitor revisions. Secrets are dropped unless the revision is current or
-/// still assigned to an agent.
+/// Encrypts the secrets of monitor revisions that are current or still assigned to an agent.
+/// Deletes the secrets of all other revisions.
 pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     const SELECT: &str = "SELECT organisation_id, monitor_id, revision, open_spec, sealed_spec
         FROM monitor_revisions WHERE (organisation_id, monitor_id, revision) > ($1, $2, $3)
@@ -88,8 +88,8 @@ fn redact_and_encrypt(
     let full_spec: Option<MonitorSpec> =
         full_json.and_then(|json| serde_json::from_str(&json).ok());
 
-    // Ignore the decrypted form if it uses named secrets, because their values may be in fields
-    // that redaction doesn't cover.
+    // Don't build the redacted copy from a decrypted specification that uses named secrets. Their
+    // values could leak through fields that redaction doesn't cover.
     let full_spec = full_spec.filter(|_| secrets::named::monitor_references(&spec).is_empty());
     let redacted_spec = secrets::redact(full_spec.as_ref().unwrap_or(&spec));
     if redacted_spec == spec {

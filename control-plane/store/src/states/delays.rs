@@ -24,10 +24,13 @@ pub async fn is_catching_up(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreEr
     Ok(tx.fetch_optional(SQL, params![now - BACKLOG_IDLE_TIMEOUT, lane]).await?.is_some())
 }
 
-/// Returns the time until which each monitor's results count as delayed rather than missing.
+/// Returns, for each monitor, the time until which absent results count as delayed rather than
+/// missing.
 ///
-/// This is the later of when the gateways started listening and when one of the monitor's lagging
-/// agents last sent a backlog batch.
+/// This is the later of two times:
+///
+/// - When the gateways started listening.
+/// - When one of the monitor's lagging agents last uploaded part of its backlog.
 pub async fn delayed_until(
     tx: &mut Tx,
     organisation_id: OrganisationId,

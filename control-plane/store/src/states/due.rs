@@ -9,12 +9,12 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::ops::RangeInclusive;
 
-/// Returns the monitors whose state could be changed by a successful check in `region_id`, which
-/// excludes those that are already fully healthy.
+/// Returns the monitors whose state could change after a successful check in `region_id`. Fully
+/// healthy monitors are excluded.
 ///
-/// Monitors with an `unknown` verdict are skipped while an agent in the region is uploading a
-/// backlog, because evaluating every success would stop the agent from catching up.
-/// [`due_for_evaluation`] covers skipped monitors that belong to other agents.
+/// While an agent in the region is uploading a backlog, monitors with an `unknown` status are
+/// skipped too. Evaluating every success would stop the agent from catching up. This can also skip
+/// other agents' monitors, but [`due_for_evaluation`] picks those up.
 pub async fn find_monitors_affected_by_success(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -1,8 +1,8 @@
-//! Measures result lag, and finds monitors whose `up` verdict is no longer backed by recent
-//! results.
+//! Measures how far results are lagging, and finds monitors that are stored as `up` but have no
+//! recent results.
 //!
-//! Under overload, the task that stores `unknown` verdicts also falls behind, so code that displays
-//! a verdict must check for lag here.
+//! A background task normally changes these monitors to `unknown`, but it also falls behind under
+//! overload. Code that displays a monitor's status must therefore check for lag here.
 
 use super::{MonitorState, load_verdicts};
 use crate::limits::{LAG_THRESHOLD, MAX_LAG};
@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 /// Returns how far the slowest online agent's results are lagging. Pass `None` to include all
 /// organisations.
 ///
-/// Agents with late heartbeats are included, because heartbeats and results wait for the same
-/// database.
+/// Agents with late heartbeats are included, because a slow database delays heartbeats as well as
+/// results.
 pub async fn max_result_lag(
     tx: &mut Tx,
     organisation_id: Option<OrganisationId>,

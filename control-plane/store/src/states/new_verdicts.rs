@@ -22,8 +22,8 @@ pub async fn set_verdicts(
     organisation_id: OrganisationId,
     states: &[MonitorState],
 ) -> Result<(), StoreError> {
-    // History may already extend past the new verdict's start time. In that case, write at the
-    // latest entry and let recalculation correct the time.
+    // If the history already has an entry after the new status began, use the latest entry's time
+    // instead. The time is corrected when the history is recalculated.
     let append_history = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v

@@ -45,8 +45,8 @@ pub async fn update_region_states(
     upsert_region_states(tx, organisation_id, &full_updates).await
 }
 
-/// Reads the ongoing outage from a `monitor_states` row. Returns `None` unless the monitor is down
-/// and is not yet due for re-evaluation.
+/// Reads the ongoing outage from a `monitor_states` row. Returns `None` if the monitor is not down,
+/// or if it is due for re-evaluation.
 pub(super) fn outage_from_row(
     row: &Row,
     now: Timestamp,

@@ -21,7 +21,7 @@ pub struct MonitorOverview {
     pub monitor_id: MonitorId,
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
-    /// The scope of the current failure, or `None` if no region is failing.
+    /// How widespread the current failure is, or `None` if no region is failing.
     pub scope: Option<Scope>,
     /// When the current verdict took effect.
     pub since: Timestamp,

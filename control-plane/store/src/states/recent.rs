@@ -83,8 +83,8 @@ pub async fn request_evaluation(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<(), StoreError> {
-    // Include every monitor that is down, because a concurrent transaction may be about to set its
-    // `unchanged_until`.
+    // Select monitors whose evaluation is postponed by `unchanged_until`. Also select all monitors
+    // that are down, because a concurrent transaction may be about to postpone theirs.
     let sql = crate::in_list_sql!(tx, "SELECT monitor_id FROM monitor_states WHERE organisation_id = $1
         AND (verdict = 'down' OR unchanged_until > 0) AND monitor_id ", uuids "$2", "");
     let ids = tx

@@ -109,10 +109,10 @@ pub async fn load_monitors(
     Ok(monitors)
 }
 
-/// Marks the regions that are excluded from each monitor's quorum.
+/// Flags the regions that don't count when deciding whether a monitor is down.
 ///
-/// `regions_with_results` contains the regions that have completed a check under their current
-/// assignment. These need no further lookup, which keeps the healthy case cheap.
+/// `regions_with_results` lists the regions that have completed a check under their current
+/// assignment. They need no further lookup, which keeps this cheap for healthy monitors.
 async fn mark_non_voting_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MonitorFingerprint {
     revision: i64,
-    /// The displayed verdict, adjusted for result lag.
+    /// The status shown to users. A stored `up` is shown as `unknown` if results are lagging.
     verdict: Verdict,
     scope: Option<Scope>,
     since: Timestamp,

@@ -11,8 +11,8 @@ use hyperverge_control_core::status_page::announcement::Occurrence;
 use hyperverge_control_core::time::Timestamp;
 use std::ops::Range;
 
-/// Returns the pages that announce maintenance or have existing announcements, with their
-/// organisation IDs.
+/// Returns the status pages that are set to show maintenance or already have maintenance
+/// announcements. Each page is paired with its organisation ID.
 pub async fn list_pages(tx: &mut Tx) -> Result<Vec<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT * FROM status_pages p WHERE maintenance <> 'hidden'
         OR EXISTS (SELECT 1 FROM status_announcements a

@@ -21,8 +21,8 @@ pub struct NewTrial<'a> {
     pub requested_by: UserId,
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
-    /// For automated tests, the test ID and the response timeout, which starts when the request to
-    /// the agent is signed.
+    /// The test ID and response timeout, set only for automated tests. The timeout starts when the
+    /// request to the agent is signed.
     pub automated_test: Option<(TrialId, TimeDelta)>,
     /// Whether agents should also send a preview of the target's response.
     pub wants_preview: bool,

@@ -1,5 +1,6 @@
-//! Tests confirmation checks. With a one-minute interval, an outage is confirmed from the first
-//! failed check, and a single-region failure stays local.
+//! Tests the extra checks that confirm a failure, using a one-minute interval. The first failed
+//! check must lead to a confirmed outage. A failure in only one region must remain a local
+//! incident.
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
@@ -61,8 +62,8 @@ async fn first_failed_check_triggers_outage_confirmation() -> Result<()> {
     ensure!(regions == REGIONS, "one burst, and each region asked once: {requests:?}");
     ensure!(requests.iter().all(|order| order.sent && order.failures == 2), "{requests:?}");
 
-    // The verdict must come from confirmation checks, before any region has failed two scheduled
-    // checks.
+    // Verify that the extra confirmation checks detected the outage: the monitor must have gone
+    // down before any region failed two scheduled checks.
     let down_at = database.first_down_at(incident.id).await?.context("an event that says down")?;
     let mut scheduled_failures: BTreeMap<String, usize> = BTreeMap::new();
     let mut confirmation_failures: BTreeMap<String, usize> = BTreeMap::new();

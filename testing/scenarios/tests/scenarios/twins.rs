@@ -70,8 +70,8 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
     let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         deployment: Deployment::TwoReplicas,
-        // Delay the alert until all regions have failed, because a region that fails later would
-        // widen the outage.
+        // Delay the alert until all regions have failed. Otherwise, a region that fails later would
+        // be reported as the outage spreading.
         control_plane_env: vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "4s")],
         ..TestbedConfig::default()
     };

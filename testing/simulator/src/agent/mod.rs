@@ -94,8 +94,8 @@ pub struct Check {
     /// Set if this is an extra check that the control plane requested to confirm a state change.
     pub confirmation: Option<ConfirmationCheck>,
     pub due_ms: i64,
-    /// Start time in microseconds, using the agent's estimate of control plane time, or the time
-    /// since boot if `uses_boot_clock` is set.
+    /// Start time in microseconds. This is normally the agent's estimate of control plane time. If
+    /// `uses_boot_clock` is set, it is the time since boot.
     pub started_us: i64,
     pub uses_boot_clock: bool,
 }

@@ -1,5 +1,5 @@
-//! An agent's simulated disk, which stores sealed batches, the latest assignment set and the clock
-//! offset.
+//! An agent's simulated disk, which stores finished result batches, the latest assignments and the
+//! clock offset.
 
 use super::AgentAssignments;
 use hyperverge_agent_core::Lane;
@@ -26,8 +26,8 @@ const BATCHES_PER_SEGMENT: u64 = 64;
 pub struct Disk {
     pub spool: Spool,
     pub batches: BTreeMap<(Lane, u64), Arc<ResultBatch>>,
-    /// Stored batches with results that were scheduled after `complete_through`, the time up to
-    /// which all results are known to be in the spool.
+    /// Stored batches that contain checks scheduled after `complete_through`. The spool is only
+    /// known to have every result up to that time.
     batches_past_watermark: Vec<Arc<ResultBatch>>,
     sealed_count: u64,
     pub assignments: Option<Arc<AgentAssignments>>,
@@ -104,10 +104,10 @@ impl Disk {
         (Some((lane, number)), Vec::new())
     }
 
-    /// Stores a sealed batch.
+    /// Stores a finished result batch.
     ///
-    /// `complete_through_ms` is the time up to which all results are now sealed. It is passed
-    /// separately because the batch itself may omit it while other batches are pending.
+    /// `complete_through_ms` is the time up to which every result is now in a finished batch. It is
+    /// a separate argument because the batch may omit it while other batches are pending.
     fn store_batch(
         &mut self,
         lane: Lane,
@@ -166,7 +166,7 @@ impl Disk {
     }
 }
 
-/// The agent state needed to seal a batch.
+/// The agent state needed to finalise a result batch.
 #[derive(Debug)]
 pub(super) struct SealContext {
     pub(super) boot_id: [u8; 16],

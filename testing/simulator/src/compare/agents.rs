@@ -1,9 +1,12 @@
 //! Generates faults in agents, their hosts and their links. These must never cause an outage alert,
 //! whatever the agents report.
 //!
-//! In the hardest cases, the faulty agents form a quorum, so counting votes can't distinguish the
-//! fault from an outage. Examples are two of three regions failing almost simultaneously, a quorum
-//! of one or two, and a fleet with a single region.
+//! In the hardest cases, enough agents are faulty to mark a monitor as down, so counting failing
+//! regions can't distinguish the fault from an outage. For example:
+//!
+//! - Two of three regions fail almost simultaneously.
+//! - A monitor needs only one or two failing regions to be down.
+//! - The fleet has a single region.
 
 use super::kind::FaultGenerator;
 use serde_json::{Value, json};
@@ -43,8 +46,8 @@ impl FaultGenerator<'_> {
         vec![fault]
     }
 
-    /// Makes agents report false failures, in too few regions to reach the quorum. In a quarter of
-    /// cases, most other regions are partitioned at the same time.
+    /// Makes agents report false failures, but in too few regions to mark a monitor as down. In a
+    /// quarter of cases, a network partition also cuts off most other regions.
     pub(super) fn false_failures(mut self, kinds: &[&'static str]) -> Vec<Value> {
         let count = self.fleet.region_count();
         let max_faulty = (count / 2).max(1);
@@ -70,8 +73,8 @@ impl FaultGenerator<'_> {
         faults
     }
 
-    /// Breaks the agents in a quorum of regions in quick succession, with the same or different
-    /// causes.
+    /// Breaks the agents in enough regions to mark a monitor as down. They fail in quick
+    /// succession, with the same or different causes.
     pub(super) fn quorum_of_agents(mut self) -> Vec<Value> {
         let regions = self.pick_regions(self.fleet.faulty_regions);
         let first_start = self.start_ms;

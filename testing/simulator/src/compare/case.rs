@@ -66,8 +66,9 @@ impl Case {
             entry.insert("interval".into(), format!("{}ms", config.interval_ms).into());
             if let Some(region) = config.single_region {
                 entry.insert("regions".into(), json!([region]));
-                // Remove the quorum policy, because one region can't reach a quorum of two, and
-                // systems that probe from one location have no quorum.
+                // Remove the policy that sets how many regions must fail. A single region can't
+                // meet a threshold of two, and systems that probe from one location have no such
+                // setting.
                 entry.remove("policy");
             }
         }

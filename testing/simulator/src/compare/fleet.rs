@@ -18,8 +18,8 @@ pub(super) struct FleetShape {
     pub(super) region_range: (i64, i64),
     /// The `policy.quorum` used by every monitor.
     pub(super) quorum: Value,
-    /// Number of regions whose agents are made faulty. Zero unless the fault is meant to break
-    /// enough agents to form a quorum.
+    /// Number of regions whose agents are made faulty. Only used for faults that break enough
+    /// agents to look like an outage, and zero otherwise.
     pub(super) faulty_regions: i64,
 }
 

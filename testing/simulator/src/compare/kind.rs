@@ -80,7 +80,8 @@ impl Kind {
             || self.affects_agent_quorum()
     }
 
-    /// Returns `true` if the faulty agents are enough to form a quorum.
+    /// Returns `true` if the fault breaks enough agents for their false failures to mark a monitor
+    /// as down.
     pub fn affects_agent_quorum(self) -> bool {
         matches!(self, Self::TwoAgents | Self::SmallQuorum | Self::SingleRegion)
     }

@@ -38,7 +38,7 @@ pub enum AlertExpectation {
 #[derive(Debug, Clone)]
 pub struct Label {
     pub expectation: AlertExpectation,
-    /// Monitors whose targets actually fail in a quorum of regions.
+    /// Monitors whose targets really fail in enough regions to count as down.
     pub failing_monitors: Vec<MonitorIndex>,
     /// When the fault starts, in milliseconds since the start of the run.
     pub start_ms: i64,
@@ -51,13 +51,15 @@ pub struct Label {
     pub fails_immediately: bool,
 }
 
-/// How soon an alert should arrive, in milliseconds: the check interval divided by the number of
-/// regions, plus two seconds, plus the time that the checks take to fail.
+/// How soon an alert should arrive, in milliseconds:
+/// `check interval / regions + 2 seconds + time for the checks to fail`.
 ///
-/// Regions run their checks at staggered times, but only failing regions can detect the fault. If
-/// three of five regions fail, the interval is therefore divided by three. Dividing by five would
-/// be unachievable, because usually no failure has been observed by then. The target still assumes
-/// that the failing regions are evenly spaced, although healthy regions leave gaps.
+/// Regions take turns to check, but only failing regions can detect the fault. If three of five
+/// regions fail, the interval is therefore divided by three. Dividing by five would give a deadline
+/// that usually passes before any check has failed.
+///
+/// The formula assumes that the failing regions' checks are evenly spaced. In practice, the healthy
+/// regions' turns leave gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TargetDelay {
     /// The target when the interval is divided among the failing regions.

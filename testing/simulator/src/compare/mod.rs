@@ -63,8 +63,8 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Returns `true` if HyperVerge missed a required alert, or sent a false alert because of
-    /// faulty agents that were too few to form a quorum.
+    /// Returns `true` if HyperVerge missed a required alert, or if faulty agents caused a false
+    /// alert. False alerts are excused when enough agents were faulty to look like a real outage.
     pub fn has_missed_goal(&self) -> bool {
         let hyperverge = self.rule_summaries.first();
         hyperverge.is_some_and(|rule_summary| {

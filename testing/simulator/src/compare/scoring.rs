@@ -81,12 +81,16 @@ pub(super) fn rule_alerts(world: &World, rule: usize) -> Vec<SentAlert> {
 pub struct Score {
     /// Number of outage alerts that include an affected monitor and were sent during the fault.
     pub correct_alerts: u64,
-    /// Number of outage alerts that include no affected monitor, weren't warranted by the fault, or
-    /// were sent long after it ended.
+    /// Number of false outage alerts. An alert is false if any of these apply:
+    ///
+    /// - It includes no affected monitor.
+    /// - The fault didn't warrant an alert.
+    /// - It was sent long after the fault ended.
     pub false_alerts: u64,
     /// Total number of notifications of all kinds.
     pub notification_count: u64,
-    /// Number of notifications that warn about a monitor that isn't down in a quorum of regions.
+    /// Number of warnings sent about monitors that aren't down in enough regions to confirm an
+    /// outage.
     pub warnings: u64,
     /// Time from the start of the fault to the first correct alert, in milliseconds, excluding the
     /// group wait. `None` if that alert was missing or too late.

@@ -17,7 +17,7 @@ pub struct RuleSummary {
     pub input_description: Option<&'static str>,
     /// Number of checks that the rule ran or whose results it used.
     pub probes: u64,
-    /// Totals over all faults, except those in which faulty agents form a quorum on their own.
+    /// Totals over all faults, except those that break enough agents to look like a real outage.
     pub total: Tally,
     /// A breakdown of `total` by seed. Seeds for which only some faults were run are omitted.
     pub campaigns: Vec<Tally>,
@@ -26,8 +26,8 @@ pub struct RuleSummary {
     /// Number of false alerts caused by agent faults.
     #[serde(rename = "agents_pages")]
     pub agent_fault_alerts: u64,
-    /// Number of false alerts caused by a quorum of faulty agents, which voting can't distinguish
-    /// from an outage.
+    /// Number of false alerts sent when enough agents were faulty to mark a monitor as down.
+    /// Counting failing regions can't distinguish this from a real outage.
     #[serde(rename = "quorum_pages")]
     pub faulty_quorum_alerts: u64,
     /// Number of false alerts caused by control plane faults.
@@ -76,7 +76,8 @@ pub struct Tally {
     /// Total number of notifications of any kind, across all faults.
     #[serde(rename = "notices")]
     pub notification_count: u64,
-    /// Number of notifications that are warnings about monitors not confirmed down by a quorum.
+    /// Number of warnings sent about monitors that aren't down in enough regions to confirm an
+    /// outage.
     pub warnings: u64,
     /// Sorted delays from the start of a fault to its alert, in milliseconds, excluding the group
     /// wait.

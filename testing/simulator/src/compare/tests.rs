@@ -25,8 +25,8 @@ fn generated_faults_meet_alert_accuracy_goals() {
             (0, 0),
             "an agent's fault hurts nobody"
         );
-        // Faulty agents that form a quorum are indistinguishable from an outage, so their false
-        // alerts appear in the results table but don't fail the test.
+        // Allow false alerts if enough agents are faulty to look like a real outage. These alerts
+        // appear in the results table but don't fail the test.
         let false_alerts =
             if kind.affects_agent_quorum() { 0 } else { tally.faults_with_false_alerts };
         assert_eq!(false_alerts, 0, "{misses:?}; `compare --show N` writes fault N's scenario");

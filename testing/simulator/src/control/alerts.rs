@@ -15,8 +15,8 @@ use hyperverge_control_core::paging::{
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Reconciles the alerts for `incidents`. `delays` maps each newly announced incident to its
-/// notification delay in milliseconds.
+/// Brings the alerts for `incidents` up to date. `delays` gives the notification delay, in
+/// milliseconds, of each incident being reported to users for the first time.
 pub(super) fn reconcile(
     db: &mut Database,
     topology: &Topology,

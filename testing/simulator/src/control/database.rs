@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// Identifies an incident. IDs are assigned sequentially as incidents open.
 pub type IncidentId = u64;
-/// The subject of an incident: a monitor, agent or region, identified by its index.
+/// What an incident is about: a monitor, agent or region, identified by its index.
 pub type Subject = (SubjectKind, usize);
 
 /// An agent's latest heartbeat.
@@ -61,8 +61,8 @@ pub struct BatchRow {
     pub outdated: u32,
 }
 
-/// The primary key of a result: monitor, region, revision, slot, confirmation ID and index within
-/// the confirmation.
+/// The primary key of a result: monitor, region, revision, position in the schedule, confirmation
+/// request ID and check index within that request.
 pub type ResultKey = (MonitorIndex, RegionIndex, i64, i64, u128, u32);
 
 /// A row of the `incidents` table.
@@ -87,7 +87,7 @@ pub struct IncidentRow {
     /// Whether the incident's resolution has ever been delayed by flapping.
     pub is_flapping: bool,
     pub announcement: Option<Announcement>,
-    /// Whether the incident was announced as an outage.
+    /// Whether the incident was reported to users as an outage.
     pub paged: bool,
     /// Whether the incident has been sent as a warning alert.
     pub alerted_as_warning: bool,
@@ -191,10 +191,10 @@ tables! {
     heartbeats: AgentIndex => HeartbeatRow,
     /// The time at which each offline agent was marked offline.
     offline_since: AgentIndex => Timestamp,
-    /// When each agent that is suspected of being faulty was excluded from verdicts.
+    /// When the control plane started ignoring results from each agent that it suspects is faulty.
     distrusted: AgentIndex => Timestamp,
-    /// When each agent's exclusion from verdicts ended, keyed by agent and the start of the
-    /// exclusion.
+    /// Periods in which an agent's results were ignored. Maps the agent and start time to the end
+    /// time.
     distrust_periods: (AgentIndex, Timestamp) => Option<Timestamp>,
     /// The time up to which each agent has reported all of its scheduled checks.
     complete_through: AgentIndex => Timestamp,
@@ -220,9 +220,9 @@ tables! {
     monitor_states: MonitorIndex => MonitorState,
     recent_checks: MonitorIndex => RecentChecks,
     incidents: IncidentId => IncidentRow,
-    /// The open incident that tracks each subject's verdict.
+    /// The open incident about the health of each monitor, agent or region.
     open_incidents: Subject => IncidentId,
-    /// Warning incidents that are suspended while their subject has an open outage.
+    /// Warning incidents that are suspended while the same resource has an open outage.
     suspended_warnings: Subject => IncidentId,
     intents: (IncidentId, i64) => IntentRow,
     /// Keys of the notification requests in `intents` that are still pending.

@@ -23,14 +23,14 @@ pub(super) fn uuid_to_number(id: impl Id) -> u64 {
     u64::try_from(id.as_uuid().as_u128()).unwrap_or(0)
 }
 
-/// Returns a subject's ID in the format stored in production.
+/// Returns the ID of a monitor, agent or region in the format stored in production.
 pub(super) fn subject_id(topology: &Topology, (kind, index): Subject) -> String {
     match kind {
         SubjectKind::Monitor => topology.monitors[index].id.to_string(),
         SubjectKind::Agent => topology.agents[index].name.clone(),
         SubjectKind::Region => topology.regions[index].id.to_string(),
-        // These subjects never fail in the simulator: disk space is unlimited and receivers always
-        // respond.
+        // These resources never fail in the simulator, because disk space is unlimited and
+        // notification receivers always respond.
         SubjectKind::Database
         | SubjectKind::Channel
         | SubjectKind::Secret
@@ -39,7 +39,7 @@ pub(super) fn subject_id(topology: &Topology, (kind, index): Subject) -> String 
     }
 }
 
-/// Looks up a subject by its stored ID.
+/// Looks up a monitor, agent or region by its stored ID.
 pub(super) fn find_subject(topology: &Topology, kind: SubjectKind, id: &str) -> Option<Subject> {
     let index = match kind {
         SubjectKind::Monitor => *topology.monitor_by_id.get(&id.parse().ok()?)?,
@@ -54,7 +54,7 @@ pub(super) fn find_subject(topology: &Topology, kind: SubjectKind, id: &str) -> 
     Some((kind, index))
 }
 
-/// Returns the subject and cause of each open agent or region incident.
+/// Returns the agents and regions that have an open incident, with each incident's cause.
 pub(super) fn platform_incidents(
     db: &Database,
 ) -> impl Iterator<Item = (Subject, Option<&String>)> {
@@ -64,7 +64,8 @@ pub(super) fn platform_incidents(
         .map(|(subject, id)| (*subject, db.incidents.get(id).and_then(|row| row.cause.as_ref())))
 }
 
-/// Locks and returns the subject's open incident, with the state needed to update it.
+/// Locks and returns the open incident of a monitor, agent or region, with the state needed to
+/// update it.
 pub(super) fn lock_open_incident(
     db: &mut Database,
     subject: Subject,
@@ -97,8 +98,7 @@ pub(super) fn lock_open_incident(
     Some((id, open_incident))
 }
 
-/// Opens, updates or resolves the subject's incident to match the health state that `condition`
-/// returns.
+/// Opens, updates or resolves a resource's incident to match the health that `condition` returns.
 pub(super) fn apply_condition(
     db: &mut Database,
     subject: Subject,
@@ -114,8 +114,7 @@ pub(super) fn apply_condition(
     }
 }
 
-/// Stores a change to the subject's incident. `recovered_at` is when checks showed that the failure
-/// had ended.
+/// Stores a change to an incident. `recovered_at` is when checks showed that the failure had ended.
 pub(super) fn store_change(
     db: &mut Database,
     subject: Subject,

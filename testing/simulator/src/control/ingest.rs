@@ -113,8 +113,8 @@ fn store_batch(
 
 /// Returns `true` if the batch was produced under the agent's current assignments.
 ///
-/// An older batch must not advance the agent's completeness watermark, because that would imply
-/// success for newly assigned monitors that haven't been checked yet.
+/// Only such a batch may advance the time up to which the agent's results count as complete.
+/// Otherwise, newly assigned monitors would appear healthy before they had been checked.
 fn uses_current_assignment_set(db: &Database, agent: AgentIndex, batch: &ResultBatch) -> bool {
     let current_version = db.assignment_sets.get(&agent).map(|set| set.content_version);
     current_version.is_none_or(|current| batch.set_version.cast_signed() >= current)
@@ -211,8 +211,8 @@ impl BatchRow {
     }
 }
 
-/// Records when a region was first able to check the target, after which it counts towards the
-/// quorum. Mirrors `control-plane/gateway/src/ingest/abilities.rs`.
+/// Records when a region was first able to check the target. From then on, the region counts when
+/// deciding whether the monitor is down. Mirrors `control-plane/gateway/src/ingest/abilities.rs`.
 fn record_first_check(
     db: &mut Database,
     key: (MonitorIndex, RegionIndex),

@@ -41,7 +41,7 @@ pub struct SentNotice {
     pub incident: IncidentId,
     /// The incidents covered by the notification: a single incident or the members of a group.
     pub members: Vec<IncidentId>,
-    /// The incidents in `members` that this notification announces for the first time.
+    /// The incidents that users first learn about from this notification. A subset of `members`.
     pub newly_announced: Vec<IncidentId>,
     pub group: Option<u64>,
     pub channels: Vec<usize>,
@@ -50,7 +50,7 @@ pub struct SentNotice {
     pub group_wait_ms: i64,
     /// Whether this notification also reports the incident's opening, which was never sent.
     pub opening_included: bool,
-    /// Whether too few regions are failing to reach the quorum.
+    /// Whether too few regions are failing to confirm an outage.
     pub is_low_priority: bool,
     /// The content of the notification.
     pub notice: Option<Box<Notice>>,
@@ -61,12 +61,12 @@ pub struct SentNotice {
 pub enum GroupRole {
     /// The group's notifications are sent through this incident.
     Leader,
-    /// The group's notification announces this incident.
+    /// Users are told about this incident in the group's notification.
     Notified,
-    /// The group's notification announces this incident, although it only requested a low-priority
-    /// notification.
+    /// Users are told about this incident in the group's notification. On its own, the incident
+    /// would only have had a low-priority notification.
     LowPriority,
-    /// The incident is listed in the group, but not announced.
+    /// The incident is listed in the group, but users are not notified about it.
     ListedOnly,
 }
 
@@ -155,7 +155,7 @@ pub enum ControlEvent {
         id: u64,
         cause: Cause,
         lead_incident: IncidentId,
-        /// Whether the group's monitors fail in too few regions to reach the quorum.
+        /// Whether the group's monitors fail in too few regions to confirm an outage.
         is_low_priority: bool,
     },
     GroupJoined {

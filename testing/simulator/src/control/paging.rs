@@ -25,7 +25,7 @@ pub(super) fn open_groups(db: &Database) -> impl Iterator<Item = (u64, &StoredGr
     unresolved_groups.map(|(id, group)| (*id, group))
 }
 
-/// Returns `true` if no unresolved member is keeping the group open.
+/// Returns `true` if the group can close because it is not waiting for any incident to resolve.
 pub(super) fn can_resolve_group(db: &Database, id: u64, group: &StoredGroup) -> bool {
     unresolved_members(db, id, group).next().is_none()
 }
@@ -216,7 +216,7 @@ fn last_outage(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
     })
 }
 
-/// Counts the monitors that share each possible common cause of the candidate incidents.
+/// For each possible common cause of the candidate incidents, counts the monitors that share it.
 pub(super) fn count_monitors_by_cause(
     db: &Database,
     topology: &Topology,

@@ -49,8 +49,8 @@ impl Task {
 impl ControlPlane {
     /// Starts an iteration of `task` and returns the work to perform, if any.
     pub fn start_task(&mut self, replica: usize, task: Task, now: i64) -> Vec<Work> {
-        // Every replica that can reach the database records that it is able to receive heartbeats,
-        // even if it doesn't hold the liveness lease.
+        // Record that this replica can receive agent heartbeats. Every replica that can reach the
+        // database does this, not just the one holding the lease for the liveness task.
         if task == Task::Liveness && self.is_database_reachable(now) {
             let clock = self.clock(now);
             self.replicas[replica].record_liveness_run(clock);

@@ -265,8 +265,9 @@ impl ControlPlane {
             Work::Ingest(_) if reachable && attempt < MAX_ATTEMPTS => {
                 outcome.retry = Some((work, attempt + 1, 20));
             }
-            // Retry promptly, to match production. There, a lease query that was blocked by a lock
-            // rereads the row, and the correlator runs again immediately after a conflict.
+            // Retry promptly, because production doesn't wait in either case. A blocked lease query
+            // rereads the row once it is unlocked, and the correlator reruns immediately after a
+            // conflict.
             Work::AcquireLease(_) | Work::Correlate { .. }
                 if reachable && attempt < MAX_ATTEMPTS =>
             {

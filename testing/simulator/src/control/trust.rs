@@ -1,4 +1,5 @@
-//! Detects faulty agents, excludes them from verdicts until they recover, and stores these changes.
+//! Detects faulty agents and ignores their results until they recover. Stores each change in an
+//! agent's status.
 
 use super::database::{Database, Subject};
 use super::incidents::{apply_condition, find_subject, platform_incidents, subject_id};

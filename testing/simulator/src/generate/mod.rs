@@ -1,10 +1,13 @@
 //! Generates random scenarios from a seed, with small fleets, unusual policies, overlapping faults
 //! and monitor changes.
 //!
-//! The scenarios satisfy the preconditions of HyperVerge's guarantees. Agent faults are confined to
-//! one region, because a quorum of faulty agents is indistinguishable from an outage. Most targets
-//! share neither a site nor a network, so that a faulty agent can be identified. Some scenarios
-//! have enough monitors to reach the confirmation limits.
+//! Scenarios stay within the conditions that HyperVerge's guarantees assume:
+//!
+//! - Agent faults affect only one region, because faulty agents in enough regions look like a real
+//!   outage.
+//! - Most targets have their own site and network, so that a faulty agent can be identified.
+//!
+//! Some scenarios have enough monitors to reach the limits on confirmation checks.
 
 mod changes;
 mod pick;

@@ -79,7 +79,7 @@ impl GuaranteeChecker {
                 .collect()
         };
         let announced_incidents: Vec<IncidentId> = match notice.kind {
-            // Exclude the group's primary incident, because it was announced earlier.
+            // Skip the group's primary incident, because recipients already know about it.
             NoticeKind::Widened => {
                 notice.newly_announced.iter().copied().filter(|id| *id != notice.incident).collect()
             }
@@ -101,7 +101,7 @@ impl GuaranteeChecker {
             let recent_alert_at = previous_alert_at.filter(|previous| {
                 ctx.now - previous < MIN_GROUP_UPDATE_INTERVAL.as_millis() - DECISION_LAG_MS
             });
-            // An update that announces more failing monitors is not a repeat.
+            // An update that reports additional failing monitors doesn't count as a repeated alert.
             let recent_alert_at = recent_alert_at
                 .filter(|_| notice.kind == NoticeKind::Opened || announced_incidents.is_empty());
             if let Some(previous) = recent_alert_at
@@ -116,9 +116,11 @@ impl GuaranteeChecker {
         violations
     }
 
-    /// Returns the name of a monitor that `child` depends on and that has been down for longer than
-    /// `DECISION_LAG_MS`. Monitors with dependencies of their own are ignored, because they may be
-    /// part of a cycle.
+    /// Returns the name of a dependency of `child` that has been down for longer than
+    /// `DECISION_LAG_MS`.
+    ///
+    /// Dependencies that themselves depend on other monitors are ignored, because they may be part
+    /// of a cycle.
     fn find_down_parent<'a>(&self, ctx: &CheckContext<'a>, child: MonitorIndex) -> Option<&'a str> {
         let parents = &ctx.topology.monitors[child].spec.depends_on;
         let mut monitors = ctx.topology.monitors.iter().enumerate();
@@ -131,8 +133,8 @@ impl GuaranteeChecker {
         down_parent.map(|(_, parent)| parent.name())
     }
 
-    /// Checks that unknown verdicts are reported in time. The deadline is reset while the control
-    /// plane is unavailable.
+    /// Checks that users are notified in time when a monitor's status is unknown. The deadline is
+    /// reset while the control plane is unavailable.
     pub(super) fn tick(
         &mut self,
         ctx: &CheckContext<'_>,

@@ -102,9 +102,11 @@ fn was_recently_changed(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
     })
 }
 
-/// Returns the minimum number of voting regions and the corresponding quorum.
+/// Returns the minimum number of regions that decide the monitor's status, and how many of them
+/// must fail for it to be down.
 ///
-/// Once any region has checked the target, regions that never have may be excluded from the vote.
+/// A region that has never checked the target may be left out, but only once another region has
+/// checked it.
 fn min_voters_and_quorum(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> (usize, usize) {
     let config = &ctx.topology.monitors[monitor];
     let has_checked =
@@ -223,8 +225,8 @@ impl ReferenceModel {
         self.record_violations(ctx.now, violations);
     }
 
-    /// Checks that each incident in `announced` is backed by a quorum of failing regions, either
-    /// now or while the incident was open.
+    /// Checks that enough regions failed to justify the outage alert for each incident in
+    /// `announced`. They must be failing now, or have failed while the incident was open.
     fn check_announced_quorums(
         &self,
         ctx: &CheckContext<'_>,
@@ -272,7 +274,8 @@ impl ReferenceModel {
         self.clock_rewinds.iter().any(|(from, until)| (*from..*until).contains(&ctx.now))
     }
 
-    /// Returns a violation if the monitor is down or alerted without a quorum.
+    /// Returns a violation if too few regions are failing to justify the monitor's down status or
+    /// alert.
     fn check_quorum(&self, ctx: &CheckContext<'_>, monitor: usize, claim: &str) -> Option<String> {
         if self.is_clock_rewound(ctx)
             || was_recently_changed(ctx, monitor)
@@ -285,8 +288,8 @@ impl ReferenceModel {
             .map(|reason| format!("{} {claim} {reason}", ctx.topology.monitors[monitor].name()))
     }
 
-    /// Returns a violation if a monitor is marked down, but only reaches its quorum by counting
-    /// regions whose latest check succeeded.
+    /// Returns a violation if a monitor is marked down but too few regions are still failing.
+    /// Regions whose latest check succeeded don't count as failing.
     fn check_current_quorum(
         &self,
         ctx: &CheckContext<'_>,
@@ -341,8 +344,8 @@ impl ReferenceModel {
         self.record_violations(ctx.now, violations);
     }
 
-    /// Compares the run's verdict history with the ground truth. Skipped if the scenario steps the
-    /// database clock.
+    /// Compares the recorded status history with what really happened in the simulation. Skipped if
+    /// the scenario makes the database clock jump.
     pub(crate) fn compare_history(&mut self, ctx: &CheckContext<'_>) {
         if !self.has_clock_step {
             let (outages, violations) = uptime::compare_all(ctx);

@@ -1,5 +1,8 @@
-//! Checks incidents and notifications. A subject has at most one open incident besides a warning,
-//! each alert is resolved exactly once, and flapping causes no alert storm.
+//! Checks these invariants for incidents and notifications:
+//!
+//! - A monitor, agent or region has at most one open incident, plus a warning.
+//! - Each alert is resolved exactly once.
+//! - Flapping doesn't cause an alert storm.
 
 use super::CheckContext;
 use crate::control::database::{IncidentId, Subject};
@@ -14,11 +17,12 @@ use hyperverge_protocol::monitor::Flap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Maximum delay between a verdict change and its notification, excluding the group wait, in
-/// milliseconds.
+/// Maximum delay between a status change and its notification, in milliseconds. Excludes the time
+/// spent waiting to group related alerts.
 const MAX_NOTIFY_DELAY_MS: i64 = 5_000;
 
-/// Maximum number of alerts for an incident that keeps getting worse without reaching the quorum.
+/// Maximum number of alerts for an incident that keeps getting worse, but affects too few regions
+/// to count as an outage.
 const MAX_LOW_PRIORITY_ALERTS: usize = 4;
 
 /// Notification counts for one incident, keyed by channel.
@@ -37,14 +41,14 @@ struct TrackedIncident {
     subject: Subject,
     opened_at: i64,
     resolved_at: Option<i64>,
-    /// When the incident was announced as an outage with a quorum.
+    /// When the incident was reported to users as an outage confirmed by enough regions.
     announced_at: Option<i64>,
 }
 
 /// Checks the lifecycle of incidents and their notifications.
 #[derive(Debug, Default)]
 pub(super) struct NoticeChecker {
-    /// Each subject's open incidents, oldest first.
+    /// The open incidents of each monitor, agent or region, oldest first.
     open_incidents: BTreeMap<Subject, Vec<IncidentId>>,
     incidents: BTreeMap<IncidentId, TrackedIncident>,
     by_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
@@ -129,8 +133,8 @@ impl NoticeChecker {
         }
     }
 
-    /// Records a sent notification. Returns any violations, and the incidents that it announces as
-    /// outages.
+    /// Records a sent notification. Returns any invariant violations, and the incidents that the
+    /// notification reports as outages.
     pub(super) fn on_notification(
         &mut self,
         ctx: &CheckContext<'_>,
@@ -153,8 +157,8 @@ impl NoticeChecker {
                 .for_each(|channel| *counts.opened.entry(*channel).or_default() += 1);
         }
         if notice.kind == NoticeKind::Widened {
-            // A route may only match after the scope escalates, so count this as the opening alert
-            // for its channels.
+            // This update may be a channel's first alert, because some routing rules only match
+            // once the outage has spread. Count it as the initial alert for such channels.
             for channel in
                 notice.channels.iter().filter(|channel| !counts.low_priority.contains_key(channel))
             {
@@ -175,8 +179,8 @@ impl NoticeChecker {
             self.outage_alert_times.push(ctx.now);
         }
 
-        // When a group forms around an already announced incident, only the new members count as
-        // state changes.
+        // If recipients already know about the group's first incident, only count the incidents
+        // that this notification adds as state changes.
         let only_adds_members = notice.kind == NoticeKind::Widened
             && !notice.newly_announced.contains(&notice.incident);
         for member in if only_adds_members { &notice.newly_announced } else { &notice.members } {
@@ -192,8 +196,8 @@ impl NoticeChecker {
         }
 
         let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
-        // Only the group's primary incident is marked as announced here, because the other members
-        // were marked when they joined.
+        // Only record the alert for the group's primary incident. Alerts for the other incidents
+        // were recorded when they joined the group.
         let announces_primary_incident =
             is_opening && notice.newly_announced.contains(&notice.incident);
         let violation =
@@ -205,8 +209,8 @@ impl NoticeChecker {
         )
     }
 
-    /// Records that an incident joined a group. Returns any violation, and the incident's ID if it
-    /// is announced as an outage.
+    /// Records that an incident joined a group. Returns any invariant violation. Also returns the
+    /// incident's ID if the group reports it to users as an outage.
     pub(super) fn on_group_joined(
         &mut self,
         ctx: &CheckContext<'_>,
@@ -221,7 +225,8 @@ impl NoticeChecker {
         (self.mark_announced(ctx, incident), Some(incident))
     }
 
-    /// Marks an incident as announced, and returns a violation if it already was.
+    /// Records that users were alerted about an incident. Returns a violation if they had already
+    /// been alerted about it.
     fn mark_announced(&mut self, ctx: &CheckContext<'_>, incident: IncidentId) -> Option<String> {
         let tracked = self.incidents.get_mut(&incident)?;
         let previous = tracked.announced_at.replace(ctx.now);
@@ -230,11 +235,12 @@ impl NoticeChecker {
         })
     }
 
-    /// Splits the monitors of the `announced` incidents into two collections:
+    /// Returns the monitors of the `announced` incidents, split by when enough regions must have
+    /// failed to justify the alert:
     ///
-    /// - Monitors with an open incident, which must have a quorum of failing regions now.
-    /// - Monitors with a resolved incident, paired with its opening time. These must have had a
-    ///   quorum since that time.
+    /// - Open incidents: the regions must be failing now.
+    /// - Resolved incidents: the regions must have failed at some point since the incident opened.
+    ///   The opening time is returned with the monitor.
     pub(super) fn monitors_requiring_quorum(
         &self,
         announced: &[IncidentId],
@@ -251,16 +257,16 @@ impl NoticeChecker {
         (open_monitors, resolved_monitors)
     }
 
-    /// Returns `true` if an outage alert was sent in the minute before `deadline`. Related
-    /// incidents are delayed until that minute has passed.
+    /// Returns `true` if an outage alert was sent in the minute before `deadline`. Such an alert
+    /// delays notifications about related incidents until a minute has passed.
     pub(super) fn has_recent_outage_alert(&self, deadline: i64) -> bool {
         self.outage_alert_times
             .iter()
             .any(|at| (deadline - MIN_GROUP_UPDATE_INTERVAL.as_millis()..=deadline).contains(at))
     }
 
-    /// Returns `true` if the monitor's incident that was open at `down_at` was announced by
-    /// `deadline`.
+    /// Returns `true` if users were alerted about the monitor's incident by `deadline`. The
+    /// incident checked is the one that was open at `down_at`.
     pub(super) fn was_announced_by(
         &self,
         monitor: MonitorIndex,
@@ -278,8 +284,8 @@ impl NoticeChecker {
         })
     }
 
-    /// Returns a violation if a flapping monitor's incident resolved before the monitor had been
-    /// healthy for the policy's settle time.
+    /// Returns a violation if a flapping monitor's incident resolved too early. The monitor must
+    /// first stay healthy for the period set by `flap.settle`.
     fn check_premature_resolution(
         &self,
         ctx: &CheckContext<'_>,

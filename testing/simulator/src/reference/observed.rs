@@ -1,5 +1,5 @@
-//! Independently recomputes each region's state and each monitor's quorum from the results that
-//! reached the control plane.
+//! Independently recomputes each region's state, and whether enough regions are failing for each
+//! monitor to be down. Uses the results that reached the control plane.
 
 use super::related::count_unrelated;
 use super::trust::TrustChecker;
@@ -12,8 +12,8 @@ use hyperverge_protocol::outcome::Outcome;
 /// Maximum age at which an arriving result still affects the live state, in milliseconds. Older
 /// results only affect history.
 const MAX_LIVE_AGE_MS: i64 = 600_000;
-/// Extra age allowed for a region's result, to cover the time since the control plane evaluated it,
-/// in milliseconds.
+/// Tolerance added to the maximum age of a region's result, in milliseconds. It allows for the time
+/// that has passed since the control plane evaluated the result.
 const SLACK_MS: i64 = 10_000;
 /// Maximum error in an agent's estimate of control plane time, in milliseconds.
 const MAX_CLOCK_ERROR_MS: i64 = 500;
@@ -56,9 +56,13 @@ impl RegionState {
         self.last_conclusive_at.is_some_and(|latest| now - latest <= stale_after)
     }
 
-    /// Returns `true` if this region's results can confirm or contradict the failures in `suspect`.
-    /// This region must either be failing too, or have been healthy by the last of those failures
-    /// and have run a check since the first.
+    /// Returns `true` if this region's results can confirm or contradict the failures seen by
+    /// `suspect`.
+    ///
+    /// A failing region always qualifies. Any other region must meet both conditions:
+    ///
+    /// - It has run a check since the suspect's first failure.
+    /// - It was healthy by the time of the suspect's last failure.
     fn is_comparable_with(&self, suspect: &Self) -> bool {
         let checked_since = self.last_conclusive_at >= suspect.streak_started_at;
         let was_healthy = self.streak_started_at.zip(suspect.last_conclusive_at).is_some_and(
@@ -67,11 +71,11 @@ impl RegionState {
         self.failures > 0 || (checked_since && was_healthy)
     }
 
-    /// Records a check that overlapped with, but started before, the already processed check that
-    /// started at `latest_started_at`.
+    /// Records a check that arrived out of order. It overlaps a later check that was already
+    /// processed, which started at `latest_started_at`.
     ///
-    /// A failure adds to the consecutive failures, unless a non-failing check started after it. Any
-    /// other result interrupts the consecutive failures.
+    /// A failure extends the run of consecutive failures, unless a later check didn't fail. Any
+    /// other result interrupts the run.
     fn record_out_of_order(
         &mut self,
         ctx: &CheckContext<'_>,
@@ -122,7 +126,8 @@ impl RegionState {
     }
 }
 
-/// How old a region's latest result may be for the region to count towards the quorum.
+/// How old a region's latest result may be and still count when deciding whether the monitor is
+/// down.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum MaxVoteAge {
     Any,
@@ -135,7 +140,7 @@ pub(super) enum MaxVoteAge {
 pub(super) struct Observations {
     /// Indexed by monitor and then by region.
     states: Vec<Vec<RegionState>>,
-    /// Virtual time at which each monitor last had a quorum of failing regions.
+    /// The last simulated time at which each monitor was failing in enough regions to be down.
     last_quorum_times: Vec<Option<i64>>,
 }
 
@@ -262,8 +267,8 @@ impl Observations {
         }
     }
 
-    /// Returns the regions that see the monitor as down and whose latest check did not succeed,
-    /// excluding those with faulty agents.
+    /// Returns the regions that still see the monitor as down. A region is excluded if its latest
+    /// check succeeded or its agent is faulty.
     pub(super) fn current_down_votes(
         &self,
         ctx: &CheckContext<'_>,
@@ -321,12 +326,14 @@ impl Observations {
         })
     }
 
-    /// Returns the virtual time at which the monitor last had a quorum.
+    /// Returns the last simulated time at which the monitor was failing in enough regions to be
+    /// down.
     pub(super) fn last_quorum_at(&self, monitor: MonitorIndex) -> Option<i64> {
         self.last_quorum_times[monitor]
     }
 
-    /// Explains why the monitor lacks a valid quorum, or returns `None` if it has one.
+    /// Explains why too few regions count as failing for the monitor to be down. Returns `None` if
+    /// there are enough.
     pub(super) fn explain_missing_quorum(
         &self,
         ctx: &CheckContext<'_>,
@@ -359,11 +366,14 @@ impl Observations {
         })
     }
 
-    /// Counts the unrelated targets that fail for `agent` while other regions see them as healthy.
+    /// Counts the unrelated targets that fail for `agent` but are healthy in other regions.
     ///
-    /// Returns 0 unless these are most of the agent's targets and the other regions see few
-    /// failures. Monitors with a quorum of failing regions are excluded, whatever the cause: with a
-    /// quorum of two, a faulty region and a region with a real failure look the same.
+    /// The count is only returned if it covers most of the agent's targets and other regions see
+    /// few failures. Otherwise, returns 0.
+    ///
+    /// Monitors that fail in enough regions to be down are excluded, whatever the cause. For
+    /// example, if two regions are enough, a region with a faulty agent can't be told apart from a
+    /// region with a real failure.
     pub(super) fn count_isolated_failures(
         &self,
         ctx: &CheckContext<'_>,

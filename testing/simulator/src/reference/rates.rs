@@ -10,8 +10,8 @@ use hyperverge_control_core::correlation::Verdict;
 
 /// Number of checks per region within which a failure rate of at least 20% must be detected.
 const MAX_CHECKS_TO_DETECT: i64 = 60;
-/// Number of checks, across all regions, within which a recovered monitor must stop being reported
-/// as failing intermittently.
+/// Maximum number of checks after a recovery until the monitor is no longer reported as failing
+/// intermittently. Checks from all regions count.
 const MAX_CHECKS_TO_CLEAR: i64 = 110;
 
 /// Returns `true` if HyperVerge reports the monitor as failing intermittently, and the injected
@@ -47,8 +47,8 @@ fn intermittent_faults<'a>(
         .filter(move |fault| fault.monitors.contains(&monitor) && is_intermittent(fault))
 }
 
-/// Returns `true` if any monitor may still be flagged for confirmed or suspected intermittent
-/// failures, because too few checks have run since the last fault.
+/// Returns `true` if too few checks have run since the last fault to clear every monitor's
+/// intermittent failure status. This covers both confirmed and suspected intermittent failures.
 pub(super) fn is_failure_rate_still_clearing(ctx: &CheckContext<'_>) -> bool {
     let faults_end_at = ctx.truth.effects.iter().map(|effect| effect.end_ms).max().unwrap_or(0);
     ctx.control.db.recent_checks.iter().any(|(monitor, recent)| {

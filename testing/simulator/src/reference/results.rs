@@ -45,9 +45,11 @@ impl ResultChecker {
 
     /// Records a committed batch, and returns a violation if rows were unexpectedly rejected.
     ///
-    /// Agents only report assigned checks, so rows may only be rejected after a clock step or a
-    /// reassignment. The exception is `outdated` rows, because an agent may learn of a new revision
-    /// late.
+    /// Agents only report assigned checks, so a rejection is only expected in these cases:
+    ///
+    /// - The clock jumped.
+    /// - The monitor was reassigned.
+    /// - The row is `outdated`, because the agent learnt of a new monitor revision late.
     pub(super) fn on_batch_committed(
         &mut self,
         ctx: &CheckContext<'_>,

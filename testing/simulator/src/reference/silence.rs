@@ -7,7 +7,7 @@ use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::TimeDelta;
 
-/// Maximum time for an agent to seal and deliver a batch, in milliseconds.
+/// Maximum time for an agent to finalise and deliver a result batch, in milliseconds.
 const SLACK_MS: i64 = 30_000;
 /// Maximum time that a monitor may stay up without enough data, in milliseconds.
 const VERDICT_DEADLINE_MS: i64 = 5_000;

@@ -21,7 +21,8 @@ use std::collections::BTreeMap;
 const SLACK_MS: i64 = 4_000;
 /// Interval between consecutive confirmation checks, in milliseconds.
 const CONFIRMATION_INTERVAL_MS: i64 = 1_000;
-/// Maximum delay between a verdict and its alert, excluding the group wait, in milliseconds.
+/// Maximum delay between a status change and its alert, in milliseconds. Excludes the time spent
+/// waiting to group related alerts.
 const MAX_NOTIFY_DELAY_MS: i64 = 3_000;
 /// How long an alert for a single-region monitor waits for that region's other results, in
 /// milliseconds.
@@ -47,7 +48,7 @@ pub struct CheckCoverage {
     pub notified: u64,
     /// Number of checked faults whose recovery had to be detected.
     pub recovered: u64,
-    /// Number of faulty agents that were correctly excluded from verdicts.
+    /// Number of faulty agents whose results were correctly ignored.
     pub agents: u64,
     /// Number of offline regions that correctly had an incident.
     pub regions: u64,

@@ -11,10 +11,10 @@ use crate::world::truth::FaultEffect;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 
-/// Maximum time to mark an agent as faulty once the evidence exists, in milliseconds.
+/// Maximum time to flag an agent as faulty once the evidence exists, in milliseconds.
 ///
-/// Other agents take up to 10 seconds to report their progress, and a target that really was
-/// failing needs another check before the agents' results differ.
+/// This allows for two delays. Other agents take up to 10 seconds to report their progress. Also,
+/// if a target really was failing, the agents only disagree after it has been checked again.
 const DISTRUST_DEADLINE_MS: i64 = 30_000;
 /// Maximum time between the end of an agent's fault and its detection, in milliseconds.
 const LOOKBACK_MS: i64 = 180_000;
@@ -50,8 +50,8 @@ impl TrustChecker {
         self.detectable_since[agent].is_some_and(|since| ctx.now - since > DISTRUST_DEADLINE_MS)
     }
 
-    /// Checks that faulty agents are excluded from verdicts in time. The deadline is reset while
-    /// the control plane is unavailable.
+    /// Checks that the control plane starts ignoring a faulty agent's results in time. The deadline
+    /// is reset while the control plane is unavailable.
     pub(super) fn tick(
         &mut self,
         ctx: &CheckContext<'_>,
@@ -162,11 +162,12 @@ pub(super) fn disrupts_reporting(kind: FaultKind) -> bool {
     )
 }
 
-/// Returns `true` if recent target failures are indistinguishable from a fault in the region's
-/// agents.
+/// Returns `true` if recent real failures could be mistaken for a fault in the region's agents.
 ///
-/// This happens when enough unrelated targets really fail in this region, and they either fail in
-/// few other regions or fail only intermittently.
+/// Both conditions must hold:
+///
+/// - Enough unrelated targets fail in this region.
+/// - Those targets fail in few other regions, or fail only intermittently.
 fn resembles_agent_fault(ctx: &CheckContext<'_>, region: RegionIndex) -> bool {
     let window_start = ctx.now - LOOKBACK_MS;
     let is_intermittent =

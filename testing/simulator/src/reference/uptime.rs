@@ -1,8 +1,11 @@
-//! Checks that verdict history matches the true downtime to within two intervals per outage.
+//! Checks that recorded downtime matches the true downtime to within two check intervals per
+//! outage.
 //!
-//! For each second, the history must be down if a quorum is certainly failing, and must not be down
-//! if no quorum can be failing. Either transition may lag by two intervals. A late start shortens
-//! an outage and a late end lengthens it, so the two errors never add up.
+//! Each second of history is checked. It must be down if enough regions were certainly failing to
+//! count as an outage. It must not be down if too few could have been failing.
+//!
+//! An outage's start and end may each be recorded two intervals late. A late start shortens the
+//! outage and a late end lengthens it, so the two errors never add up.
 
 use super::CheckContext;
 use super::rates::may_have_failure_rate;
@@ -24,8 +27,8 @@ const GAP_MARGIN_MS: i64 = 60_000;
 /// Maximum number of consecutive failures that may be treated as intermittent failures instead of
 /// an outage.
 const MAX_CONSECUTIVE_INTERMITTENT_FAILURES: i64 = 20;
-/// Number of check intervals by which the start of an intermittent outage can be backdated to an
-/// earlier, possibly unrelated, failure.
+/// How far the start of an intermittent outage can be backdated, in check intervals. The start may
+/// move to an earlier failure, even an unrelated one.
 const MAX_BACKDATE_INTERVALS: i64 = 15;
 
 /// Checks every monitor's history. Returns the number of definite outages and any violations.
@@ -66,8 +69,8 @@ pub(super) fn compare(
     let outages =
         ranges_where(ctx, |now| timeline.has_quorum(now, |region| definitely_fails(region, now)));
 
-    // A monitor that fails intermittently may be recorded as down between failures, and a few
-    // consecutive failures need not be recorded as an outage.
+    // Intermittent failures need looser checks. The history may show the monitor as down between
+    // failures, or show no outage despite a few consecutive failures.
     let may_be_intermittent = |now: i64| {
         may_have_failure_rate(ctx, monitor, now + MAX_BACKDATE_INTERVALS * timeline.max_interval)
     };
@@ -173,8 +176,8 @@ impl<'a> MonitorTimeline<'a> {
         long_failures.map(|span| span.start + 2 * self.max_interval..span.end - STEP_MS).collect()
     }
 
-    /// Returns `true` if the region may be down, or hasn't checked the target yet and therefore
-    /// lowers the quorum.
+    /// Returns `true` if the region may be down or hasn't checked the target yet. A region without
+    /// checks matters because it lowers the number of failing regions needed for an outage.
     fn may_fail(&self, region: RegionIndex, now: i64) -> bool {
         let Self { ctx, monitor, .. } = *self;
         let Some(policy) = self.active_config(now).map(|config| config.thresholds) else {

@@ -9,11 +9,12 @@ use crate::world::topology::{MonitorIndex, Topology};
 use crate::world::truth::FailureLevel;
 use hyperverge_control_core::correlation::Verdict;
 
-/// Maximum time that a verdict may lag behind the results, excluding transaction time, in
-/// milliseconds. A region that has cleared its backlog isn't evaluated until a later periodic run.
+/// Maximum time that a monitor's status may lag behind its results, in milliseconds, excluding
+/// transaction time. The lag arises because a region that has uploaded its backlog must wait for a
+/// periodic evaluation.
 const MAX_LAG_MS: i64 = 10_000;
-/// A result within this many milliseconds of becoming stale may or may not count towards the
-/// quorum.
+/// Tolerance around the time at which a result becomes stale, in milliseconds. Within this margin,
+/// the control plane may either count or ignore the result.
 const STALENESS_MARGIN_MS: i64 = 5_000;
 
 /// The time at which each kind of verdict mismatch started.
@@ -126,8 +127,8 @@ impl VerdictChecker {
             })
     }
 
-    /// Returns a violation if the target really fails in a quorum of regions and is still not down
-    /// after the detection deadline.
+    /// Returns a violation if a real outage is still not reported as down after the detection
+    /// deadline. An outage means that the target fails in the required number of regions.
     fn check_against_truth(
         &mut self,
         ctx: &CheckContext<'_>,

@@ -78,7 +78,7 @@ fn trust_records(world: &World) -> Vec<TrustRecord> {
     records.collect()
 }
 
-/// Returns a subject's display name.
+/// Returns the display name of the resource that an incident is about.
 pub(crate) fn subject_name(topology: &Topology, (kind, index): Subject) -> String {
     match kind {
         SubjectKind::Monitor => topology.monitors[index].name().to_owned(),

@@ -37,7 +37,7 @@ fn detection_cutoff(world: &World, monitor: MonitorIndex, effect: &FaultEffect) 
     effect.end_ms + world.topology.monitors[monitor].timeout + 5_000
 }
 
-/// Returns `true` if the fault makes the monitor fail in a quorum of regions.
+/// Returns `true` if the fault makes the monitor fail in enough regions to count as down.
 pub(crate) fn reaches_quorum(world: &World, monitor: MonitorIndex, effect: &FaultEffect) -> bool {
     let config = &world.topology.monitors[monitor];
     let failing_regions =
@@ -107,7 +107,8 @@ fn measure_fault(
     }
 }
 
-/// Returns when the verdict first matched the fault, or the fault's start time if it already did.
+/// Returns when the monitor's status first reflected the fault. If the monitor already had that
+/// status, returns the fault's start time.
 fn detection_time(changes: &[(i64, Verdict)], effect: &FaultEffect, until: i64) -> Option<i64> {
     let matches_fault = |verdict: Verdict| match effect.failure {
         FailureLevel::Down => verdict == Verdict::Down,

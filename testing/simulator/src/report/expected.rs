@@ -38,8 +38,8 @@ pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation
     results
 }
 
-/// Checks the `detected_within` expectation. It fails if no fault reaches a quorum, because the run
-/// then proves nothing.
+/// Checks the `detected_within` expectation. It fails if no fault affects enough regions to cause
+/// an outage, because there is then nothing to detect.
 fn check_detection_time(limit_ms: i64, report: &Report) -> Expectation {
     let detectable_faults = report.detections.iter().filter(|fault| fault.detectable_count > 0);
     let missed_count: usize =

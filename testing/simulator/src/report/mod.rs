@@ -106,7 +106,7 @@ pub struct IncidentRecord {
     /// The incident's latest verdict.
     pub verdict: String,
     pub scope: String,
-    /// The widest scope that the incident had while it was down.
+    /// How widely the outage spread at its peak, counting only the time when the status was down.
     pub widest_scope: Option<String>,
     pub severity: String,
     pub cause: Option<String>,
@@ -135,8 +135,8 @@ pub struct GroupRecord {
     /// One of `parent`, `certificate`, `host`, `address`, `network` or `region`.
     pub cause_kind: String,
     pub cause: String,
-    /// Whether too few regions are failing to reach the quorum. Such a group is only sent to routes
-    /// that explicitly match it.
+    /// Whether too few regions are failing to confirm an outage. If so, only routing rules that
+    /// explicitly match the group send notifications.
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
     pub opened_ms: i64,
@@ -159,8 +159,9 @@ pub struct NotificationRecord {
     /// The part of the notification's delay that was spent waiting for related incidents.
     pub group_wait_ms: i64,
     pub opening_included: bool,
-    /// Whether the incident is below quorum or about HyperVerge itself. Only routes that explicitly
-    /// match such incidents are notified.
+    /// Whether the incident is low priority: it affects too few regions to be an outage, or is
+    /// about HyperVerge itself. Only routing rules that explicitly match such incidents send
+    /// notifications.
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
 }
@@ -193,7 +194,7 @@ pub struct Detection {
     pub failure: &'static str,
     pub from_ms: i64,
     pub until_ms: i64,
-    /// Number of monitors that fail in a quorum of regions.
+    /// Number of monitors that fail in enough regions to count as down.
     #[serde(rename = "reach_quorum")]
     pub detectable_count: usize,
     /// Number of detectable failures that were actually detected.

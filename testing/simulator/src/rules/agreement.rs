@@ -26,7 +26,8 @@ const CONNECTION_TIMEOUT_MS: i64 = 180_000;
 #[derive(Debug)]
 pub struct ProbeAgreement {
     name: &'static str,
-    /// Whether the monitor's quorum is sufficient. If `false`, all connected probes must agree.
+    /// If `true`, only the monitor's configured number of regions must agree on a failure. If
+    /// `false`, all connected probes must agree.
     use_quorum: bool,
     last_check_failed: BTreeMap<(MonitorIndex, RegionIndex), bool>,
     last_seen_at: BTreeMap<AgentIndex, i64>,

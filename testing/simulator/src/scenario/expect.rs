@@ -14,7 +14,8 @@ pub struct Expectations {
     pub widened: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resolved: Option<ExpectedCount>,
-    /// Expected number of monitor incidents, including those below quorum.
+    /// Expected number of monitor incidents, including those that affect too few regions to count
+    /// as an outage.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub monitor_incidents: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -23,7 +24,8 @@ pub struct Expectations {
     pub region_incidents: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<ExpectedCount>,
-    /// Maximum time to detect each fault that reaches a quorum, excluding the group wait.
+    /// Maximum time to detect each fault that affects enough regions to cause an outage. Excludes
+    /// the time spent waiting to group related alerts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detected_within: Option<Span>,
 }

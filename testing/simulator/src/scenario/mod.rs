@@ -43,7 +43,8 @@ pub struct ScenarioFile {
     pub description: Option<String>,
     #[serde(default = "default_seed")]
     pub seed: u64,
-    /// Length of the run. By default, the run ends `settle` after the last fault.
+    /// Length of the run. By default, the run lasts until the end of the last fault plus the
+    /// recovery period (`settle`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duration: Option<Span>,
     /// Time after the last fault by which the system must have fully recovered. Defaults to 15

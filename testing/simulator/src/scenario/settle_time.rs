@@ -1,9 +1,11 @@
-//! Calculates how long the system needs to settle after the last fault.
+//! Calculates how long the system needs to recover after the last fault.
 //!
-//! This depends on the monitors' policies: a region recovers after `recover_after` checks, and a
-//! flapping incident resolves only after being healthy for `flap.settle`. An offline agent reports
-//! again at its next check, so `stale_after` only determines which infrastructure faults can change
-//! an incident's state.
+//! This depends on the monitors' policies:
+//!
+//! - `recover_after` is the number of checks that a region needs to recover.
+//! - `flap.settle` is how long a flapping monitor must be healthy before its incident resolves.
+//! - `stale_after` only determines which infrastructure faults can change an incident's state. It
+//!   adds no time itself, because an agent that was offline reports again at its next check.
 
 use super::faults::MAX_CLOCK_STEP_MS;
 use super::{Component, Fault, FaultKind, Scenario, to_millis};
@@ -122,8 +124,8 @@ fn monitor_settle_time(
     }
 }
 
-/// Returns `true` if the fault makes the monitor's agents report false failures. Even without a
-/// quorum, these failures open an incident that counts towards flapping.
+/// Returns `true` if the fault makes the monitor's agents report false failures. These open an
+/// incident that counts towards flapping, even if too few regions fail for the monitor to be down.
 fn causes_false_failures(topology: &Topology, fault: &FaultEffect, config: &MonitorConfig) -> bool {
     matches!(fault.kind, FaultKind::AgentDns | FaultKind::AgentEgress)
         && agent_regions(topology, &fault.agents)
@@ -141,8 +143,8 @@ fn may_flap(truth: &GroundTruth, faults: &[&FaultEffect], flap: &Flap, stale_aft
     }
 
     let mut transitions = transition_times(faults);
-    // An infrastructure fault can break the quorum during an outage, and regaining the quorum
-    // counts as a transition.
+    // Infrastructure faults can add state changes. During an outage, they can leave too few regions
+    // reporting the failure, and the monitor then goes down again when those regions return.
     let disruptions =
         truth.effects.iter().filter(|disruption| may_break_quorum(disruption, stale_after));
     for disruption in disruptions {
@@ -160,8 +162,9 @@ fn may_flap(truth: &GroundTruth, faults: &[&FaultEffect], flap: &Flap, stale_aft
     })
 }
 
-/// Returns `true` if the fault can stop agents from counting towards the quorum, by causing false
-/// failures or by keeping them offline until their results are stale.
+/// Returns `true` if the fault can cause agents' results to be ignored when deciding whether a
+/// monitor is down. This happens if the agents report false failures, or stay offline until their
+/// results are stale.
 fn may_break_quorum(fault: &FaultEffect, stale_after: i64) -> bool {
     let breaks_checks = matches!(
         fault.kind,

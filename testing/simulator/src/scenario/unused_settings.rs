@@ -274,7 +274,8 @@ fn check_suppressions(scenario: &Scenario, errors: &mut ValidationErrors) {
     }
 }
 
-/// Checks that `settle` fits within the run and is long enough for the monitors' policies.
+/// Checks that the recovery period (`settle`) fits within the run and is long enough for the
+/// monitors' policies.
 fn check_settle_time(scenario: &Scenario, errors: &mut ValidationErrors) {
     let remaining_ms = scenario.duration - scenario.last_disruption_at();
     if let Some(settle) = scenario.file.settle {

@@ -72,7 +72,7 @@ pub struct MonitorConfig {
     /// Time of the last change, in milliseconds since the start of the run.
     pub changed_at: Option<i64>,
     pub thresholds: Thresholds,
-    /// The regions that check this monitor and count towards its quorum, sorted by name.
+    /// The regions that check this monitor and decide its status, sorted by name.
     pub regions: Vec<RegionIndex>,
     /// Number of failing regions needed to mark the monitor as down.
     pub quorum: usize,

@@ -95,7 +95,7 @@ fn result_row(reason: Reason, message: FailureMessage, sample: &'static str) -> 
     row
 }
 
-/// Ingests the row, and returns its report as if the check had run in `slot`.
+/// Ingests the result row and returns its report. `slot` sets the check's position in the schedule.
 fn ingest(row: &ResultRow, slot: i64) -> CheckReport {
     let slots = Slots::new(Timestamp::UNIX_EPOCH, INTERVAL);
     let assigned_slots =

@@ -336,8 +336,8 @@ fn build_summary(
     let outage_notifications: Vec<&StoredNotificationRequest> =
         failure_notifications.iter().copied().filter(|intent| !intent.quiet).collect();
 
-    // Once a notification has been sent, ignore pending low-priority ones. Only a pending outage
-    // notification is worth reporting.
+    // If a notification has already been sent, only report a pending notification if it is about an
+    // outage. Ignore low-priority ones.
     let pending_notification =
         find_pending_notification(planned_notifications, incident.verdict, Timestamp::MAX)
             .filter(|intent| !intent.quiet || notices.is_empty());

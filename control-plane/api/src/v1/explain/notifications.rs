@@ -145,8 +145,8 @@ fn notification_state_at(
     }
 
     match accepted_deliveries().next() {
-        // A low-priority notification doesn't report an outage, so it only counts if the monitor
-        // was not down.
+        // Only report a low-priority notification as sent if the monitor was not down, because it
+        // doesn't tell users about an outage.
         Some(first_delivery) if verdict != Verdict::Down => {
             OwnedNotificationState::SentLowPriority(describe_delivery(first_delivery))
         }
@@ -172,8 +172,8 @@ fn undelivered_state(
 
 /// Returns the notification that was pending at time `at`, preferring outage notifications.
 ///
-/// Low-priority notifications are ignored while the monitor is up, because they are then only sent
-/// if a notification route matches them.
+/// Ignores low-priority notifications while the monitor is up. In that state, they aren't sent
+/// unless a notification route matches them.
 pub(super) fn find_pending_notification(
     planned_notifications: &[StoredNotificationRequest],
     verdict: Verdict,

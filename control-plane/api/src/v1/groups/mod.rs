@@ -30,7 +30,7 @@ struct GroupView {
     cause: types::GroupCause,
     /// A one-sentence description of the cause.
     summary: String,
-    /// `open` until the last member resolves, then `resolved`.
+    /// `open` until every incident in the group has resolved, then `resolved`.
     state: GroupState,
     opened_at: ApiTimestamp,
     resolved_at: Option<ApiTimestamp>,

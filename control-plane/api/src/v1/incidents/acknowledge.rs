@@ -60,8 +60,8 @@ pub(super) async fn unacknowledge(
     Ok(Json(view))
 }
 
-/// Loads an incident, returning an error unless it is open or is the primary incident of a group
-/// that has an open member.
+/// Loads an incident, returning an error if it is resolved. As an exception, a group's primary
+/// incident is accepted while any incident in the group is open.
 async fn load_unresolved_incident(
     tx: &mut Tx,
     organisation: OrganisationId,

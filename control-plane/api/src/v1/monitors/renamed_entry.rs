@@ -10,7 +10,8 @@ use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::{monitors, states};
 use hyperverge_protocol::monitor::MonitorSpec;
 
-/// A monitor field that holds a list of names, given as an audit field constructor and an accessor.
+/// Describes a monitor field that holds a list of names. The first function wraps the list for the
+/// audit log, and the second gives mutable access to it.
 pub(in crate::v1) type NameListField =
     (fn(&[String]) -> Field<'_>, fn(&mut MonitorSpec) -> &mut Vec<String>);
 

@@ -164,8 +164,8 @@ pub(in crate::v1) fn result_view(
         agent_id: result.agent_id,
         revision: result.revision,
         slot: result.slot,
-        // Only expose the ID for confirmation checks, because results without a reliable timestamp
-        // store the agent's boot ID in this column.
+        // Only return this ID for confirmation checks. The same column has a second use: it stores
+        // the agent's boot ID for results without a reliable timestamp.
         burst_id: (result.confirmation_index > 0)
             .then_some(result.position.confirmation_id.as_uuid()),
         burst_index: result.confirmation_index,

@@ -23,8 +23,9 @@ pub(in crate::v1) struct ResolvedSecrets {
 
 /// Loads the secrets named in `references`.
 ///
-/// `stored_resource` holds the ID and current references of the resource being updated. An existing
-/// reference with no usage record predates named secrets, so it is treated as literal text.
+/// `stored_resource` holds the ID and current references of the resource being updated. Text saved
+/// before named secrets existed may look like a reference. It has no record of using the secret,
+/// and is treated as literal text.
 pub(in crate::v1) async fn load_referenced_secrets(
     tx: &mut Tx,
     keys: &Keys,

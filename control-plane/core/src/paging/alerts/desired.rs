@@ -8,8 +8,9 @@ use crate::incident::{Finding, Incident, IncidentState, Track, severity_with_cau
 use crate::notification::suppression::{ActiveSuppression, incident_suppression};
 use crate::time::{TimeDelta, Timestamp};
 
-/// How often to re-examine the alerts of an incident that is flapping or now affects fewer regions,
-/// because no pending notification will trigger that.
+/// How often to re-examine an incident's alerts while it is flapping or affects fewer regions than
+/// before. Polling is needed because these incidents have no pending notification to trigger an
+/// update.
 pub(super) const UNSTABLE_RECHECK_DELAY: TimeDelta = TimeDelta::from_secs(15);
 
 /// Whether an incident may currently trigger a notification.
@@ -21,8 +22,8 @@ pub(super) enum MuteState {
 }
 
 impl AlertSnapshot {
-    /// Returns `true` if the incident was announced since the last reconciliation. Such an incident
-    /// needs an alert even if it is already resolved.
+    /// Returns `true` if the incident became ready to notify users about since alerts were last
+    /// updated. It then needs an alert, even if it has already resolved.
     fn is_newly_announced(&self, incident: &Incident) -> bool {
         incident
             .announcement
@@ -98,7 +99,8 @@ pub(super) fn update_severities(
         incident.severity = change.severity;
         if change.needs_acknowledgement {
             incident.state = IncidentState::Open;
-            // Reset the announcement time, so that escalation restarts from its first step.
+            // Escalation delays are measured from this time, so reset it to restart from the first
+            // step.
             incident.announcement.iter_mut().for_each(|announcement| announcement.at = now);
         }
     }
@@ -140,8 +142,8 @@ impl Reconciler<'_> {
         }
     }
 
-    /// Returns the incident as it was when announced. In a large group, an outage may narrow in
-    /// scope before its alerts are reconciled.
+    /// Returns the incident as it was when its alert was triggered. In a large group of incidents,
+    /// some regions may recover before the alert is processed.
     fn incident_at_announcement(&self, incident: &Incident) -> Incident {
         let mut announced_incident = incident.clone();
         if incident.paged && incident.finding() != Finding::Down {
@@ -155,8 +157,8 @@ impl Reconciler<'_> {
 
     /// Returns the channels to notify of `incident`.
     ///
-    /// A global outage narrows in scope as regions recover. Routes that only match the narrower
-    /// scope are not notified.
+    /// A global outage affects fewer and fewer regions as it recovers. This doesn't notify routes
+    /// that only match such smaller outages.
     fn channels_to_notify(&self, incident: &Incident, sent_alerts: &SentAlerts) -> Vec<ChannelId> {
         let mut channels = self.recipients.channels_for_incident(&self.snapshot.paging, incident);
         if incident.scope != Scope::Global

@@ -17,9 +17,11 @@ use crate::notification::{NoticeFollowUp, NoticeKind};
 use crate::paging::{MIN_GROUP_UPDATE_INTERVAL, StoredGroup};
 use crate::time::{TimeDelta, Timestamp};
 
-/// Time allowed for a group's remaining members to recover, in addition to one check interval.
+/// How long to wait for the other incidents in a group to recover, in addition to one check
+/// interval.
 const GROUP_RECOVERY_MARGIN: TimeDelta = TimeDelta::from_secs(10);
-/// Cap on the check interval used when waiting for a group's remaining members to recover.
+/// The wait for a group's other incidents to recover includes one check interval, capped at this
+/// value.
 const MAX_GROUP_RECOVERY_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 
 /// An alert on one channel, with the current state of its member incidents.
@@ -231,9 +233,11 @@ impl<'a> Reconciler<'a> {
     }
 }
 
-/// Returns `true` if an incident is the first in the alert to fail in every region. Also returns
-/// `true` if an incident has failed again, provided that it is the primary incident or no other is
-/// down.
+/// Returns `true` if the outage has got worse in any of these ways:
+///
+/// - An incident is the first in this alert to fail in every region.
+/// - The alert's primary incident is failing again.
+/// - Another incident is failing again, and is the only one that is down.
 fn has_widened(alert: &Alert<'_>) -> bool {
     let notified_members = || alert.members.iter().filter(|member| !member.is_new());
     let worsened_members =

@@ -106,8 +106,8 @@ impl<'a> Reconciler<'a> {
         }
     }
 
-    /// Returns the reminder that is due for an alert, if any. The tuple gives the time of the
-    /// alert's latest message, and whether any message is still undelivered.
+    /// Returns the reminder that is due for an alert, if any. `last_message_at` is when the alert
+    /// last had a message, and `is_pending` is whether any message is still undelivered.
     pub(super) fn due_reminder(
         &mut self,
         channel_id: ChannelId,

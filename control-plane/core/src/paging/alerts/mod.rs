@@ -51,11 +51,13 @@ pub struct AlertSnapshot {
     pub groups: BTreeMap<GroupId, StoredGroup>,
     pub sent_alerts: Vec<AlertMembership>,
     pub outbox: BTreeMap<AlertKey, Outbox>,
-    /// Incidents with a change that hasn't been announced yet.
+    /// Incidents with a change whose notification is still pending.
     pub pending_incidents: BTreeSet<IncidentId>,
-    /// Incidents announced at or after this time haven't had their alerts created yet.
+    /// Incidents that were approved for notification at or after this time still need their alerts
+    /// created.
     pub announced_since: Option<Timestamp>,
-    /// Announcement times for incidents that an older version announced, keyed by incident ID.
+    /// When an older version of the server decided to notify users of each incident, keyed by
+    /// incident ID.
     pub legacy_announcements: BTreeMap<IncidentId, Timestamp>,
     /// The periods covered by silences and maintenance windows, keyed by monitor ID or by the ID of
     /// a directly silenced incident.
@@ -63,11 +65,11 @@ pub struct AlertSnapshot {
     /// When the control plane resumed after downtime, if that was within the last
     /// [`RESUME_GRACE_PERIOD`].
     pub resumed_at: Option<Timestamp>,
-    /// The evidence for each incident's announcement (see
+    /// The data behind the decision to notify users of each incident (see
     /// [`PagingChanges::evidence`](super::PagingChanges)).
     pub evidence: BTreeMap<IncidentId, Value>,
-    /// Whether to assume that no verdict will change, and so skip polling for changes. Used for
-    /// forecasts.
+    /// Whether to assume that every monitor keeps its current status. Forecasts set this to skip
+    /// polling for status changes.
     pub is_frozen: bool,
 }
 
@@ -81,7 +83,7 @@ pub struct AlertChanges {
     /// latest event.
     pub notes: Vec<TimelineNote>,
     pub severity_changes: Vec<SeverityChange>,
-    /// Announcements made by an older version, converted to the current format.
+    /// Notification decisions that an older version stored, converted to the current format.
     pub migrated_announcements: BTreeMap<IncidentId, Announcement>,
     /// Warning incidents that have been included in an alert for the first time.
     pub new_warnings: BTreeSet<IncidentId>,
@@ -101,8 +103,8 @@ pub struct AlertMessage {
     pub new_incidents: Vec<IncidentId>,
 }
 
-/// An open incident whose severity differs from the stored value, or exceeds the severity at which
-/// it was acknowledged.
+/// A change in an open incident's severity. The new severity either differs from the stored value,
+/// or is higher than when a user acknowledged the incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SeverityChange {
     pub incident_id: IncidentId,
@@ -278,7 +280,7 @@ impl<'a> Reconciler<'a> {
 }
 
 impl AlertSnapshot {
-    /// Returns the group with which `incident` was announced, if any.
+    /// Returns the group that `incident` was part of when users were notified of it, if any.
     fn group_of(&self, incident: &Incident) -> Option<&StoredGroup> {
         self.groups.get(&incident.group_id?).filter(|group| group.has_member(incident))
     }
@@ -289,7 +291,8 @@ impl AlertSnapshot {
         self.group_of(incident).map_or(incident.id, |group| group.lead_incident_id)
     }
 
-    /// Returns `true` if the incident is resolved and its resolution has been announced.
+    /// Returns `true` if the incident is resolved and its recovery notification is no longer
+    /// pending.
     fn is_resolution_announced(&self, incident: &Incident) -> bool {
         incident.resolved_at.is_some() && !self.pending_incidents.contains(&incident.id)
     }

@@ -8,8 +8,8 @@ use crate::ids::IncidentId;
 use crate::incident::{Announcement, Finding};
 use crate::paging::RecipientResolver;
 
-/// Returns the members of all open alerts, adding any reconstructed or newly ended memberships to
-/// `changes`.
+/// Returns the incidents that each open alert covers. Entries that had to be reconstructed, or that
+/// have just ended, are also added to `changes`.
 pub(super) fn reconstruct_sent_alerts(
     snapshot: &mut AlertSnapshot,
     recipients: &RecipientResolver,
@@ -69,8 +69,8 @@ pub(super) fn reconstruct_sent_alerts(
             let announcement =
                 Announcement::new(!incident.paged, incident.finding(), *announced_at);
             incident.announcement = Some(announcement);
-            // Leave a resolved incident unmigrated if it belongs to no alert, because its legacy
-            // flags are then the only record that users were notified.
+            // Don't migrate a resolved incident that has no alert. Its old-format flags are the
+            // only remaining record that users were notified.
             if incident.resolved_at.is_none() || sent_alerts.for_incident(*id).next().is_some() {
                 changes.migrated_announcements.insert(*id, announcement);
             }

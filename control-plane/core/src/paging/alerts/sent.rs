@@ -22,8 +22,9 @@ pub struct AlertMembership {
     pub incident_id: IncidentId,
     pub key: AlertKey,
     pub level: AlertLevel,
-    /// Event number, on the primary incident's timeline, of the first message that mentioned this
-    /// incident. `None` if that message hasn't been created yet.
+    /// Identifies the first message that mentioned this incident, or `None` if that message hasn't
+    /// been created yet. The value is an event number on the timeline of the alert's primary
+    /// incident.
     pub event_number: Option<i64>,
     pub is_ended: bool,
 }
@@ -43,9 +44,9 @@ pub struct AlertLevel {
 
 impl AlertLevel {
     pub(super) fn from_incident(incident: &Incident) -> Self {
-        // Only a monitor's kind of problem can raise the alert level. An offline region is
-        // announced again to reach more channels, which must not notify the original channels
-        // twice.
+        // Use a fixed `finding` for incidents that aren't about a monitor, so that it can't raise
+        // the alert level. Otherwise, reporting an offline region to more channels would also
+        // notify the original channels again.
         let finding = incident.monitor_id().map_or(Finding::Local, |_| incident.finding());
         let is_full_outage =
             finding == Finding::Down && incident.cause.as_deref() != Some(FAILURE_RATE);
@@ -80,8 +81,8 @@ impl AlertLevel {
             || self.relapses > previous.relapses
     }
 
-    /// Returns this level with its finding, severity and stage raised to at least those of
-    /// `previous`.
+    /// Returns this level with `finding`, `severity` and `stage` each raised to its value in
+    /// `previous`, if that is higher.
     pub(super) fn at_least(self, previous: Self) -> Self {
         Self {
             finding: self.finding.max(previous.finding),
@@ -109,7 +110,7 @@ pub struct Outbox {
 pub struct ReconcileRequest {
     pub incident_id: IncidentId,
     pub due_at: Timestamp,
-    /// Incidents announced at or after this time count as newly announced. See
+    /// Incidents count as new if they were approved for notification at or after this time. See
     /// [`AlertSnapshot::announced_since`](super::AlertSnapshot).
     pub announced_since: Option<Timestamp>,
 }

@@ -1,4 +1,4 @@
-//! Builds a notification from the current state of an alert's members.
+//! Builds a notification from the current state of the incidents that an alert covers.
 
 use super::difference::{Alert, Member};
 use super::{AlertMembership, Reconciler};
@@ -13,8 +13,8 @@ use crate::recovery::StoredResolution;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of new members that a notification highlights, in addition to the full member
-/// list.
+/// Maximum number of incidents that a notification highlights as new to the group. The full list of
+/// incidents is shown separately.
 const MAX_NEW_MEMBERS_LISTED: usize = 5;
 
 impl<'a> Reconciler<'a> {
@@ -44,8 +44,8 @@ impl<'a> Reconciler<'a> {
         let group_incidents = self.incidents_by_group.get(&group.id).into_iter().flatten().copied();
         let incidents: Vec<&Incident> = alert_incidents().chain(group_incidents).collect();
 
-        // A recovery notification lists only resolved incidents, so include the members routed to
-        // other channels only once the whole group is resolved.
+        // A recovery notification must list only resolved incidents. If part of the group is still
+        // open, leave out the incidents that were routed to other channels.
         notice.is_partial =
             is_resolution && incidents.iter().any(|incident| incident.resolved_at.is_none());
         let incidents = if notice.is_partial { alert_incidents().collect() } else { incidents };
@@ -75,8 +75,8 @@ impl<'a> Reconciler<'a> {
         notice
     }
 
-    /// Returns the IDs of failing group members that have no alert on this channel, and so are
-    /// shown only for context.
+    /// Returns the IDs of the incidents that the message lists only for context. These belong to
+    /// the group and are failing, but have no alert on this channel.
     fn context_member_ids(&self, alert: &Alert<'a>, members: &[&Incident]) -> BTreeSet<IncidentId> {
         let is_open_on_channel =
             |row: &&AlertMembership| row.key.channel_id == alert.key.channel_id && !row.is_ended;
@@ -132,7 +132,8 @@ fn primary_incident<'a>(alert: &Alert<'a>, is_resolution: bool) -> &'a Incident 
     alert.members.iter().min_by_key(rank).map_or(alert.lead_incident, |member| member.incident)
 }
 
-/// Keeps only each subject's latest incident, so that a monitor that failed again is counted once.
+/// Keeps only the latest incident of each monitor or other resource, so that a monitor that failed
+/// twice is counted once.
 fn latest_per_subject(mut incidents: Vec<&Incident>) -> Vec<&Incident> {
     incidents.sort_by_key(|incident| incident.id);
     let by_subject: BTreeMap<&str, &Incident> =
@@ -144,14 +145,14 @@ fn is_open(incident: &Incident) -> bool {
     incident.resolved_at.is_none()
 }
 
-/// Returns `true` if the incident is in the group only because it depends on a member, and was not
-/// announced itself.
+/// Returns `true` if the group lists the incident only because its monitor depends on another
+/// monitor in the group. Such an incident triggered no notification itself.
 fn is_suppressed_dependant(group: &StoredGroup, incident: &Incident) -> bool {
     incident.group_id == Some(group.id) && !group.has_member(incident)
 }
 
-/// Returns the group's title and summary. Both count the failing members, or all members once the
-/// whole group is resolved.
+/// Returns the group's title and summary, which both state how many incidents are still failing.
+/// Once the whole group is resolved, they state the total instead.
 fn title_and_summary(
     group: &StoredGroup,
     incidents: &[&Incident],

@@ -1,4 +1,5 @@
-//! Plans new groups, their new members, and the announcements of incidents without a group.
+//! Plans which groups to create, which incidents to add to them, and the notifications for
+//! ungrouped incidents.
 
 use super::{Planner, pending_event_numbers};
 use crate::correlation::Verdict;
@@ -13,8 +14,8 @@ impl Planner<'_> {
     pub(super) fn create_group(&mut self, cause: &Cause, members: &[usize], low_priority: bool) {
         let candidates =
             || members.iter().map(|position| (*position, &self.input.candidates[*position]));
-        // Choose the group's primary incident: prefer an incident that was already announced, then
-        // the first that is still failing.
+        // Choose the group's primary incident. Prefer one that users already know about, and
+        // otherwise take the first that is still failing.
         let notified_member = candidates().find(|(_, member)| member.paged);
         let failing_member =
             candidates().find(|(position, _)| self.is_unannounced_failure(*position));
@@ -35,7 +36,8 @@ impl Planner<'_> {
             self.plan_notification(lead, event, kind, all_resolved, low_priority, Some(group));
         }
 
-        // Skip members that were announced individually, because they keep their own alerts.
+        // Skip incidents that have already had their own notification, because they keep their
+        // separate alerts.
         let other_members =
             candidates().filter(|(position, member)| *position != lead_position && !member.paged);
         let other_members: Vec<&Candidate> = other_members.map(|(_, member)| member).collect();
@@ -77,11 +79,11 @@ impl Planner<'_> {
         });
     }
 
-    /// Adds an incident to the group of `parent`, the monitor whose outage suppresses the
-    /// incident's notifications.
+    /// Adds an incident to the same group as `parent`, the failing dependency that suppresses its
+    /// notifications.
     ///
-    /// Low-priority groups are skipped, because the parent leaves such a group when its failure
-    /// reaches the quorum.
+    /// Does nothing if that group is low-priority. The parent will leave such a group once it fails
+    /// in enough regions to count as down.
     pub(super) fn list_in_parent_group(&mut self, candidate: &Candidate, parent: Option<&str>) {
         let parent = parent.and_then(|name| self.graph.get(name));
         let group = parent.and_then(|parent| self.current_group(parent));
@@ -97,7 +99,8 @@ impl Planner<'_> {
         }
     }
 
-    /// Announces a candidate that has no common cause, listing any suppressed dependants with it.
+    /// Plans a notification for an incident that shares no cause with others. The notification also
+    /// lists any incidents that are suppressed because they depend on this one.
     pub(super) fn announce_individually(&mut self, position: usize, low_priority: bool) {
         let candidate = &self.input.candidates[position];
         let NotificationStep::Announce { event_number, resolved, .. } = self.steps[position] else {
@@ -123,8 +126,8 @@ impl Planner<'_> {
         self.plan_notification(candidate, event_number, kind, resolved, low_priority, group);
     }
 
-    /// Returns the ungrouped incidents that are suppressed, directly or transitively, because one
-    /// of `members` is down.
+    /// Returns the incidents that are suppressed because they depend, directly or indirectly, on
+    /// one of `members`. Incidents that already have a group are excluded.
     fn suppressed_dependants(&self, members: &[usize]) -> Vec<IncidentId> {
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (position, stage) in self.steps.iter().enumerate() {
@@ -132,7 +135,7 @@ impl Planner<'_> {
             let parent = match stage {
                 _ if candidate.group.is_some() => None,
                 NotificationStep::Suppressed { down_parent, .. } => *down_parent,
-                // The candidate has only just failed, so its own announcement isn't due yet.
+                // The monitor has only just failed, so its own notification isn't due yet.
                 NotificationStep::Idle
                     if candidate.verdict == Verdict::Down && !candidate.paged =>
                 {

@@ -1,4 +1,4 @@
-//! Plans the groups and announcements of all incidents.
+//! Decides how to group incidents and which of them to notify users about.
 
 mod members;
 mod opening;
@@ -20,7 +20,7 @@ pub(super) struct Planner<'a> {
     graph: DependencyGraph<'a>,
     steps: Vec<NotificationStep<'a>>,
     groups: BTreeMap<GroupId, &'a Group>,
-    /// IDs of the groups to which this plan adds a member that is still failing.
+    /// IDs of the groups that gain a still-failing incident in this plan.
     extended_groups: BTreeSet<GroupId>,
     plan: Plan,
 }
@@ -160,8 +160,8 @@ impl<'a> Planner<'a> {
         });
     }
 
-    /// Closes groups whose members are all resolved, unless a member's recovery notification is
-    /// still waiting for its verdict history.
+    /// Closes groups whose incidents are all resolved. A group stays open while any of its recovery
+    /// notifications is waiting for the monitor's history to be recomputed.
     fn close_resolved_groups(&mut self) {
         let candidates = self.input.candidates.iter().zip(&self.steps);
         let awaiting_history = candidates

@@ -1,5 +1,5 @@
-//! Decides whether each incident that is due for announcement forms a new group or joins an open
-//! group.
+//! Decides whether an incident starts a new group or joins an open group when its notification is
+//! due.
 
 use super::Planner;
 use crate::paging::cause::{self, CauseKind, find_clusters, started_together};
@@ -39,8 +39,8 @@ impl<'a> Planner<'a> {
         due_indices
     }
 
-    /// Announces each severity separately. A group can't mix severities, because an alert keeps the
-    /// severity that it opened with.
+    /// Plans notifications separately for each severity. A group can't mix severities, because its
+    /// alert keeps the severity that it opened with.
     pub(super) fn announce_by_severity(&mut self, due_indices: Vec<usize>, low_priority: bool) {
         let mut by_severity: BTreeMap<Option<Severity>, Vec<usize>> = BTreeMap::new();
         for position in due_indices {
@@ -51,7 +51,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Announces the candidates at `due_indices`, grouping those that share a cause.
+    /// Plans notifications for the incidents at `due_indices`, grouping those that share a cause.
     fn announce(&mut self, due_indices: &[usize], severity: Option<Severity>, low_priority: bool) {
         let mut pool = Vec::new();
         for position in due_indices {
@@ -60,8 +60,9 @@ impl<'a> Planner<'a> {
             let group = group.filter(|group| candidate.group != Some(group.id));
             let is_resolved =
                 matches!(self.steps[*position], NotificationStep::Announce { resolved: true, .. });
-            // The candidate needs its own notification, so remove it from its current group. That
-            // group was either low-priority or only listed the candidate as a dependant.
+            // Remove the incident from its current group, because it now needs its own
+            // notification. That group was either low-priority, or only listed the incident as
+            // affected by a failing dependency.
             if self.current_group(candidate).is_some() {
                 self.plan.ungrouped.push(candidate.incident_id);
             }
@@ -94,8 +95,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Announces outages that were detected late. They are grouped only with each other, because
-    /// the notification for an ongoing group couldn't report them as resolved.
+    /// Plans notifications for outages that were detected late. These are grouped only with each
+    /// other, because a notification about an ongoing outage couldn't report them as resolved.
     pub(super) fn announce_late_outages(&mut self, mut late_outages: Vec<usize>) {
         for cluster in find_clusters(self.input, &late_outages) {
             self.create_group(&cluster.cause, &cluster.members, false);
@@ -129,8 +130,8 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns `true` if the group consists of one failing monitor and the monitors that depend on
-    /// it. A dependent monitor that is still failing after its parent recovers is announced
-    /// separately.
+    /// it. When that monitor recovers, any of the others that still fail get a separate
+    /// notification.
     fn is_dependency_group(&self, group: &Group) -> bool {
         let mut primary_candidates =
             self.input.candidates.iter().filter(|candidate| candidate.incident_id == group.lead);
@@ -138,8 +139,8 @@ impl<'a> Planner<'a> {
             && primary_candidates.next().is_none_or(|lead| lead.name == group.cause.value)
     }
 
-    /// Returns the indices of other failing incidents that could join a new group, because they
-    /// were announced individually or are due to be announced soon.
+    /// Returns the indices of other failing incidents that could join a new group. An incident
+    /// qualifies if it has had its own notification, or if its notification is due soon.
     fn groupable_candidates(
         &self,
         low_priority: bool,

@@ -99,11 +99,11 @@ pub fn substitute_monitor_secrets(
     if problems.is_empty() { Ok(substituted_spec) } else { Err(problems) }
 }
 
-/// Returns an error if saving `spec` requires an admin, because a secret or a token obtained with
-/// it could reach a host outside the secret's allowlist.
+/// Returns an error if only an admin may save `spec`. This is the case if a secret, or a token
+/// obtained with it, could reach a host outside the secret's allowlist.
 ///
-/// An editor may modify a monitor that an admin saved, provided that the way its secrets are sent
-/// doesn't change.
+/// Once an admin has saved the monitor, an editor may modify it, but may not change how its secrets
+/// are sent.
 pub fn admin_required_error(
     spec: &MonitorSpec,
     stored_spec: Option<&MonitorSpec>,

@@ -106,8 +106,8 @@ async fn backtest_of_current_policy_reproduces_stored_incidents() {
             let stored_incidents = monitor_incidents(&fleet, monitor).await;
             assert_eq!(report.current, report.proposed);
 
-            // Compare verdicts only for resolved incidents, because a backtest always reports the
-            // worst verdict of an outage, while an open incident doesn't.
+            // Compare verdicts only for resolved incidents. A backtest always reports an outage's
+            // worst verdict, but a real incident only does so once it is resolved.
             let summarise = |incident: &Incident| {
                 let worst_verdict = incident.resolved_at.map(|_| incident.verdict);
                 (incident.opened_at, incident.resolved_at, worst_verdict, incident.cause.clone())

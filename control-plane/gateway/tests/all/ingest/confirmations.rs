@@ -187,8 +187,8 @@ async fn transient_failure_stores_state_only_for_failing_region() {
                 .all(|order| (order.failures, order.successes) == (0, 1))
         );
 
-        // A scheduled check that ran before the confirmation checks only affects history, even if
-        // its result arrives later.
+        // This scheduled check ran before the confirmation checks, but its result arrives after
+        // them. It must only affect history, not the current state.
         fleet.report(0, vec![row(monitor, fleet.slot + 3, Outcome::Fail)]).await;
         assert_eq!(
             (fleet.count(COUNT_REGION_STATES).await, fleet.count(COUNT_CONFIRMATIONS).await),
@@ -348,8 +348,8 @@ async fn confirmation_stops_when_expired_or_monitor_is_disabled() {
             Some("expired")
         );
 
-        // Once the last confirmation is old and a check has succeeded, a new failure triggers
-        // another confirmation.
+        // A new failure triggers confirmation checks again, provided that enough time has passed
+        // and a check has succeeded in between.
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 3600000").await;
         let slot = fleet.slot;
         fleet.report(0, vec![row(other_monitor, slot + 2, Outcome::Ok)]).await;
@@ -418,8 +418,8 @@ async fn confirmation_limits_apply_across_replicas() {
             for agent in 0..4 {
                 let (replica, ingest_future) = ingest_task(fleet.shared.clone(), stop.clone());
                 tokio::spawn(ingest_future);
-                // Each replica ingests different monitors, so that the replicas contend only for
-                // the confirmation limits.
+                // Give each replica different monitors, so that they compete only for the shared
+                // limits on confirmation checks.
                 let replica_monitors = &monitors[2 * agent..2 * agent + 2];
                 let slot = fleet.slot + round;
                 let rows =

@@ -143,8 +143,8 @@ async fn explain_endpoint_describes_current_and_past_monitor_state() {
     .await;
 }
 
-/// Replaying results up to the time of a stored incident event must reproduce that event's quorum
-/// evaluation.
+/// Each incident event stores an evaluation of whether enough regions were failing. Replaying the
+/// results up to that event must give the same evaluation.
 #[tokio::test]
 async fn replaying_results_reproduces_stored_evaluations() {
     on_both_databases(async |store| {

@@ -404,8 +404,8 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         for seed in 0..4 {
-            // Clear earlier invalidations, because each run of the recalculation task is
-            // time-limited and may not reach a second monitor.
+            // Clear earlier requests to recalculate history. Each run of that task has a time
+            // limit, so it might otherwise not reach this monitor.
             fleet.execute("DELETE FROM outdated_records").await;
             let mut rng = StdRng::seed_from_u64(seed);
             let monitor = fleet.add_monitor(&format!("shop-{seed}")).await;

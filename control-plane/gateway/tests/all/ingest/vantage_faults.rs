@@ -34,8 +34,8 @@ struct FaultyRegionFixture {
 
 impl FaultyRegionFixture {
     async fn new(mut fleet: Fleet) -> Self {
-        // Keep the agents close to the current time, because nothing is inferred from the silence
-        // of an agent that lags far behind.
+        // Move the agents' checks close to the current time. If an agent lags far behind, the
+        // server draws no conclusions from its lack of reports.
         fleet.slot += 80;
         let mut monitors = Vec::new();
         for number in 0..2 * MONITORS_PER_AGENT {
@@ -60,7 +60,7 @@ impl FaultyRegionFixture {
         fixture
     }
 
-    /// Sets every monitor's quorum to a single region.
+    /// Configures every monitor to count as down as soon as one region fails.
     async fn set_quorum_to_any(&mut self) {
         let mut tx = self.fleet.shared.store.begin().await.unwrap();
         for monitor in &self.monitors {

@@ -1,4 +1,4 @@
-//! Tests for which regions count towards the quorum.
+//! Tests which regions take part in deciding whether a monitor is down.
 
 use crate::ingest::fleet::{Fleet, row};
 use crate::ingest::record::{recalculate_history, report, time_by_verdict};

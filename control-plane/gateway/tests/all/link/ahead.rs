@@ -51,8 +51,8 @@ fn next_numbers(welcome: &Welcome) -> [u64; 2] {
     })
 }
 
-/// Covers gaps on both sides of 10,000 batches: released agents fill gaps up to that size with
-/// empty batches, and give up on larger gaps.
+/// Tests gaps in the batch numbers both smaller and larger than 10,000. Released agents fill gaps
+/// up to that size with empty batches, and give up on larger gaps.
 #[tokio::test]
 async fn batch_numbering_resumes_from_agent_after_database_restore() {
     on_both_databases(async |store| {

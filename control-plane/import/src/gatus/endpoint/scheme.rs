@@ -19,8 +19,8 @@ pub(super) fn create_draft(endpoint: &mut Endpoint) -> Result<Draft, String> {
 
     if url.starts_with("${") {
         let mut draft = create_http_draft(endpoint, &url);
-        // The scheme is unknown, so infer it from the conditions. Without a login, status and JSON
-        // body conditions only apply to HTTP.
+        // The URL scheme is unknown, so infer it from the conditions. If the endpoint has no login,
+        // a condition on the status or JSON body implies HTTP.
         let is_http_condition =
             |condition: &String| condition.contains("[STATUS]") || condition.contains("[BODY].");
         if !endpoint.conditions.iter().any(is_http_condition) {

@@ -162,9 +162,10 @@ fn type_check_expression(subject: &str, type_name: &str) -> Option<String> {
     })
 }
 
-/// Builds a containment test for a subject that may be a string or a list.
+/// Builds a test for whether `subject` contains `needle`.
 ///
-/// Both forms are joined with `||`, which ignores the error from the form that doesn't apply.
+/// `subject` may be a string or a list, so a test for each type is joined with `||`. That operator
+/// ignores the error from the test for the wrong type.
 fn containment_test(subject: &str, needle: &Term, is_negated: bool) -> Option<ResponseTest> {
     let negation = if is_negated { "!" } else { "" };
     let needle_source = needle.to_cel();

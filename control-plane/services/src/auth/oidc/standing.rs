@@ -81,7 +81,8 @@ pub(super) async fn apply_decision(
 
 /// Suspends a user whose refresh token was rejected, and returns the email to send them.
 ///
-/// Providers reject expired tokens with the same error, so signing in again restores access.
+/// Signing in again restores access. The token may simply have expired, and providers return the
+/// same error in that case.
 pub(super) async fn suspend_user(
     tx: &mut Tx,
     user: &User,

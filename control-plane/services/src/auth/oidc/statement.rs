@@ -65,8 +65,8 @@ impl Provider {
         id_token: Option<Value>,
     ) -> Claims {
         let groups_claim = &self.settings.groups_claim;
-        // Without an ID token, a missing claim is inconclusive, because some providers only list
-        // groups in the ID token.
+        // Some providers list groups only in the ID token. Without that token, a missing claim
+        // doesn't prove that the user has no groups.
         let mut is_complete = id_token.is_some();
         let mut sources = Vec::from_iter(id_token);
 

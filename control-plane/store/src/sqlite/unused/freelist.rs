@@ -48,7 +48,8 @@ pub(super) async fn overwrite(
     deadline: Deadline,
 ) -> Result<u64, StoreError> {
     let (layout, _) = pages::read_layout(tx).await?;
-    // Skip trunks that have left the freelist since the scan, because they may now hold live data.
+    // Only overwrite freelist trunk pages that are still free. Pages reused since the scan may now
+    // hold live data.
     let trunks = pages::freelist_trunks(tx).await?;
     dirty_pages.retain(|trunk| trunks.contains(trunk));
 

@@ -87,7 +87,8 @@ async fn set_failing_target(testbed: &Testbed, name: &str) -> Result<()> {
     wait_for_outcome(testbed, &monitor_id, REGIONS[0], &since, "fail").await
 }
 
-/// Checks that the group is still open, and sends one resolution when its members resolve.
+/// Checks that the incident group is still open, and that one recovery notification is sent when
+/// its incidents resolve.
 async fn check_group_resolves(testbed: &Testbed) -> Result<()> {
     let lead_incident_id = wait_for_group(testbed, "open").await?;
     for (name, _) in GROUPED_MONITORS {

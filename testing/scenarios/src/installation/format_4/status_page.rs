@@ -1,5 +1,5 @@
-//! A password-protected status page that was renamed, shows response times, and has announced and
-//! cancelled maintenance.
+//! A password-protected status page that has been renamed. It shows response times, scheduled
+//! maintenance and cancelled maintenance.
 
 use super::monitors::{GRAPHQL_MONITOR, STREAM_MONITOR};
 use crate::installation::REGIONS;
@@ -37,7 +37,8 @@ pub(super) async fn create(testbed: &Testbed) -> Result<()> {
     create_maintenance(testbed).await
 }
 
-/// Creates a cancelled maintenance post, and a repeating window that the page announces.
+/// Creates a cancelled maintenance post, and a recurring maintenance window that is shown on the
+/// status page.
 async fn create_maintenance(testbed: &Testbed) -> Result<()> {
     let start = clock::now() + SignedDuration::from_hours(24);
     let starts_at = format!("{start:.0}");

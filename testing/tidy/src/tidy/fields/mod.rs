@@ -68,7 +68,8 @@ fn check_pages(tree: &Tree, schemas: &Value, table: &[(&str, &[&str])]) -> Vec<F
     findings
 }
 
-/// Returns a finding on `page` for each `required` field of `owner` that none of `texts` mentions.
+/// Reports each `required` field of `owner` that isn't mentioned in `texts`. The findings are
+/// attributed to `page`.
 fn find_undocumented(
     page: &str,
     texts: &[&str],
