@@ -150,18 +150,26 @@ pub(crate) fn assert_outcome(observation: &Observation, outcome: Outcome, reason
     assert_eq!((observation.outcome, observation.reason), (outcome, reason), "{observation:?}");
 }
 
-#[tokio::test]
-async fn invalid_certificates_report_specific_reasons() {
-    let pki = TestPki::new();
+/// Issues a certificate from an expired intermediate that the trusted root has signed.
+fn issue_from_expired_intermediate(pki: &TestPki) -> Identity {
+    let mut params = ca_params("Old Intermediate");
+    params.not_after = date_time_ymd(2020, 1, 1);
+    let expired_intermediate =
+        Issuer::signed_by(params, generate_key(), &pki.root).expect("an intermediate");
+    TestPki::issue_with_chain(
+        leaf_params(SERVER_NAME),
+        &expired_intermediate,
+        &[&expired_intermediate],
+    )
+}
+
+/// Returns each identity with its expected failure reason and a substring of the expected message.
+fn certificate_cases(pki: &TestPki) -> Vec<(Identity, Option<Reason>, &'static str)> {
     let untrusted_root =
         Issuer::self_signed(ca_params("Stranger"), generate_key()).expect("a root");
     let untrusted_intermediate =
         Issuer::signed_by(ca_params("Her Intermediate"), generate_key(), &untrusted_root)
             .expect("an authority");
-    let mut params = ca_params("Old Intermediate");
-    params.not_after = date_time_ymd(2020, 1, 1);
-    let expired_intermediate =
-        Issuer::signed_by(params, generate_key(), &pki.root).expect("an intermediate");
     let mut expired_params = leaf_params(SERVER_NAME);
     expired_params.not_after = date_time_ymd(2020, 1, 1);
     let mut not_yet_valid_params = leaf_params(SERVER_NAME);
@@ -170,7 +178,7 @@ async fn invalid_certificates_report_specific_reasons() {
     let self_signed_cert =
         leaf_params(SERVER_NAME).self_signed(&self_signed_key).expect("a certificate");
 
-    let cases = [
+    vec![
         (pki.issue(leaf_params(SERVER_NAME)), None, ""),
         (pki.issue(expired_params), Some(Reason::TlsExpired), "has expired"),
         (pki.issue(not_yet_valid_params), Some(Reason::TlsNotYetValid), "is not valid yet"),
@@ -210,15 +218,17 @@ async fn invalid_certificates_report_specific_reasons() {
             "\"Her Intermediate\", which the server did not send",
         ),
         (
-            TestPki::issue_with_chain(
-                leaf_params(SERVER_NAME),
-                &expired_intermediate,
-                &[&expired_intermediate],
-            ),
+            issue_from_expired_intermediate(pki),
             Some(Reason::TlsExpired),
             "\"Old Intermediate\", which has expired",
         ),
-    ];
+    ]
+}
+
+#[tokio::test]
+async fn invalid_certificates_report_specific_reasons() {
+    let pki = TestPki::new();
+    let cases = certificate_cases(&pki);
 
     let identities: Vec<&Identity> = cases.iter().map(|(identity, ..)| identity).collect();
     let (_nginx, addresses) = serve_identities(&identities);

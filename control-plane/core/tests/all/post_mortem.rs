@@ -38,9 +38,46 @@ fn event(number: i64, at: Timestamp, kind: &str, scope: &str, regions: Vec<Regio
     }
 }
 
+/// Builds the events of an outage that spreads to a second region and then resolves.
+fn events_with_text(text: &str) -> Vec<Event> {
+    use RegionState::{Down, Up};
+    vec![
+        event(
+            1,
+            STARTED_AT + ms(12_000),
+            "opened",
+            "local",
+            vec![region("eu", Down, STARTED_AT, text)],
+        ),
+        event(
+            2,
+            STARTED_AT + ms(20_000),
+            "widened",
+            "global",
+            vec![
+                region("eu", Down, STARTED_AT, text),
+                region("us", Down, STARTED_AT + ms(10_000), text),
+            ],
+        ),
+        Event {
+            summary: text.into(),
+            ..event(3, STARTED_AT + ms(25_000), "paged", "global", vec![])
+        },
+        event(
+            4,
+            STARTED_AT + ms(725_000),
+            "resolved",
+            "global",
+            vec![
+                region("eu", Up, STARTED_AT + ms(700_000), ""),
+                region("us", Up, STARTED_AT + ms(720_000), ""),
+            ],
+        ),
+    ]
+}
+
 /// Builds an incident that uses `text` for every untrusted string.
 fn incident_with_text(text: &str) -> PostMortemData {
-    use RegionState::{Down, Up};
     let delivery =
         |kind: &str, number: i64, state: &str, settled_at: Option<Timestamp>| DeliveryRecord {
             event_number: number,
@@ -67,39 +104,7 @@ fn incident_with_text(text: &str) -> PostMortemData {
         resolved_at: Some(STARTED_AT + ms(725_000)),
         is_settling: false,
         acknowledged: Some((STARTED_AT + ms(90_000), text.into())),
-        events: vec![
-            event(
-                1,
-                STARTED_AT + ms(12_000),
-                "opened",
-                "local",
-                vec![region("eu", Down, STARTED_AT, text)],
-            ),
-            event(
-                2,
-                STARTED_AT + ms(20_000),
-                "widened",
-                "global",
-                vec![
-                    region("eu", Down, STARTED_AT, text),
-                    region("us", Down, STARTED_AT + ms(10_000), text),
-                ],
-            ),
-            Event {
-                summary: text.into(),
-                ..event(3, STARTED_AT + ms(25_000), "paged", "global", vec![])
-            },
-            event(
-                4,
-                STARTED_AT + ms(725_000),
-                "resolved",
-                "global",
-                vec![
-                    region("eu", Up, STARTED_AT + ms(700_000), ""),
-                    region("us", Up, STARTED_AT + ms(720_000), ""),
-                ],
-            ),
-        ],
+        events: events_with_text(text),
         evidence: Some(Evidence {
             success_predates_failure: false,
             facts: vec![("Message", [text.into(), text.into()])],

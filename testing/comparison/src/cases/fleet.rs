@@ -6,6 +6,7 @@
 
 use super::Fixture;
 use super::requests::{http_spec, summarise_run};
+use crate::agent::AgentRun;
 use crate::monitors::Workload;
 use crate::nginx::Arrival;
 use crate::table::{Table, format_decimal};
@@ -32,58 +33,22 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let requested_paths: BTreeSet<&str> =
         first_interval.iter().map(|arrival| arrival.uri.as_str()).collect();
     let arrivals = fixture.nginx.arrivals(run.window_start_ms, run.window_end_ms).await?;
-    let rows = run.rows();
-    let reported_delay = |fraction| quantile(rows.iter().map(|row| row.start_delay_ms()), fraction);
     let arrival_delays = run.arrival_delays_ms(&fixture.nginx, |_| true).await?;
-    let arrival_delay = |fraction| quantile(arrival_delays.iter().copied(), fraction);
     let variation = arrival_variation(&arrivals, run.window_start_ms as f64);
 
     let mut table = Table::new("10,000 monitors every 10 s", &["", "figure"]);
+    add_coverage_results(&mut table, &run, requested_paths.len());
+    add_lateness_results(&mut table, &run, &arrival_delays);
+
     let mut add_row = |name: &str, value: String| table.add_row([name.to_owned(), value]);
-    add_row("monitors asked within the first interval", requested_paths.len().to_string());
-    add_row("slots missed", run.missed_slots().to_string());
-    add_row("start lateness p50, ms: as reported", format_decimal(reported_delay(0.5), 2));
-    add_row("start lateness p99, ms: as reported", format_decimal(reported_delay(0.99), 2));
-    add_row("start lateness at most, ms: as reported", format_decimal(reported_delay(1.0), 2));
-    add_row(
-        "answered after it was due p50, ms: the target's log",
-        format_decimal(arrival_delay(0.5), 2),
-    );
-    add_row(
-        "answered after it was due p99, ms: the target's log",
-        format_decimal(arrival_delay(0.99), 2),
-    );
-    add_row(
-        "answered after it was due at most, ms: the target's log",
-        format_decimal(arrival_delay(1.0), 2),
-    );
     add_row("arrivals for 100 ms, coefficient of variation", format_decimal(variation, 3));
     add_row("resident memory, at most, MB", format_decimal(run.memory_mb.1, 1));
     add_row("CPU µs for a check", format_decimal(run.window.cpu_us_per_request(), 1));
     add_row("core %", format_decimal(run.window.cpu_percent(), 1));
 
     let mut add_goal = |name: &str, expected: &str, actual: String, met: bool| {
-        table.add_goal(format!("10,000 at 10 s: {name}"), expected, actual, met);
+        table.add_goal(goal_name(name), expected, actual, met);
     };
-    let all_started = requested_paths.len() >= MONITOR_COUNT as usize;
-    add_goal(
-        "asked within the first interval",
-        "all",
-        requested_paths.len().to_string(),
-        all_started,
-    );
-    add_goal("slots missed", "0", run.missed_slots().to_string(), run.missed_slots() == 0);
-    let delay_summary = format!(
-        "{:.2} reported, {:.2} by the target's log",
-        reported_delay(0.99),
-        arrival_delay(0.99)
-    );
-    add_goal(
-        "late by p99, ms",
-        "under 5",
-        delay_summary,
-        reported_delay(0.99) < 5.0 && arrival_delay(0.99) < 5.0,
-    );
     add_goal(
         "arrivals, variation for 100 ms",
         "under 0.25",
@@ -108,6 +73,67 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     );
     table.add_note(summarise_run(&run));
     Ok(table)
+}
+
+fn goal_name(name: &str) -> String {
+    format!("10,000 at 10 s: {name}")
+}
+
+/// Adds the rows and goals for monitors started in the first interval and for missed checks.
+fn add_coverage_results(table: &mut Table, run: &AgentRun, started_count: usize) {
+    let mut add_row = |name: &str, value: String| table.add_row([name.to_owned(), value]);
+    add_row("monitors asked within the first interval", started_count.to_string());
+    add_row("slots missed", run.missed_slots().to_string());
+
+    let all_started = started_count >= MONITOR_COUNT as usize;
+    table.add_goal(
+        goal_name("asked within the first interval"),
+        "all",
+        started_count.to_string(),
+        all_started,
+    );
+    table.add_goal(
+        goal_name("slots missed"),
+        "0",
+        run.missed_slots().to_string(),
+        run.missed_slots() == 0,
+    );
+}
+
+/// Adds the rows and goal for lateness, as reported by the agent and as logged by the target.
+fn add_lateness_results(table: &mut Table, run: &AgentRun, arrival_delays_ms: &[f64]) {
+    let rows = run.rows();
+    let reported_delay = |fraction| quantile(rows.iter().map(|row| row.start_delay_ms()), fraction);
+    let arrival_delay = |fraction| quantile(arrival_delays_ms.iter().copied(), fraction);
+
+    let mut add_row = |name: &str, value: String| table.add_row([name.to_owned(), value]);
+    add_row("start lateness p50, ms: as reported", format_decimal(reported_delay(0.5), 2));
+    add_row("start lateness p99, ms: as reported", format_decimal(reported_delay(0.99), 2));
+    add_row("start lateness at most, ms: as reported", format_decimal(reported_delay(1.0), 2));
+    add_row(
+        "answered after it was due p50, ms: the target's log",
+        format_decimal(arrival_delay(0.5), 2),
+    );
+    add_row(
+        "answered after it was due p99, ms: the target's log",
+        format_decimal(arrival_delay(0.99), 2),
+    );
+    add_row(
+        "answered after it was due at most, ms: the target's log",
+        format_decimal(arrival_delay(1.0), 2),
+    );
+
+    let delay_summary = format!(
+        "{:.2} reported, {:.2} by the target's log",
+        reported_delay(0.99),
+        arrival_delay(0.99)
+    );
+    table.add_goal(
+        goal_name("late by p99, ms"),
+        "under 5",
+        delay_summary,
+        reported_delay(0.99) < 5.0 && arrival_delay(0.99) < 5.0,
+    );
 }
 
 /// Returns the coefficient of variation of arrivals per 100 ms, excluding the first and last bins.

@@ -6,6 +6,7 @@
 
 use super::Fixture;
 use super::requests::summarise_run;
+use crate::agent::AgentRun;
 use crate::measure::echo_request_count;
 use crate::monitors::Workload;
 use crate::process::{PROBER_CORE, pinned_command};
@@ -91,15 +92,7 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         table.add_goal(goal_name, "at most 2", format_spread(&ratios, 2), median(&ratios) <= 2.0);
     }
 
-    let rows: Vec<CheckRow> = runs.iter().flat_map(crate::agent::AgentRun::rows).collect();
-    let failed_checks = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
-    let goal_name = "icmp: pings of a host that answers that are not ok";
-    table.add_goal(
-        goal_name,
-        "0",
-        format!("{failed_checks} of {}", rows.len()),
-        failed_checks == 0 && !rows.is_empty(),
-    );
+    add_failed_checks_goal(&mut table, &runs);
 
     for (name, samples) in [
         ("fping, 10,000 at once every second", &fping_burst),
@@ -122,14 +115,30 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
             format_spread(&ratios_to(&fping_paced), 2),
         ]);
     }
-    for run in &runs {
+    add_run_notes(&mut table, &runs);
+    Ok(table)
+}
+
+fn add_failed_checks_goal(table: &mut Table, runs: &[AgentRun]) {
+    let rows: Vec<CheckRow> = runs.iter().flat_map(AgentRun::rows).collect();
+    let failed_checks = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
+    let goal_name = "icmp: pings of a host that answers that are not ok";
+    table.add_goal(
+        goal_name,
+        "0",
+        format!("{failed_checks} of {}", rows.len()),
+        failed_checks == 0 && !rows.is_empty(),
+    );
+}
+
+fn add_run_notes(table: &mut Table, runs: &[AgentRun]) {
+    for run in runs {
         table.add_note(format!(
             "{} Pings left through {}.",
             summarise_run(run),
             run.ping_socket_kind
         ));
     }
-    Ok(table)
 }
 
 /// Runs fping against all targets once per second, with `interval` milliseconds between pings.

@@ -3,6 +3,7 @@
 use super::Fixture;
 use super::accuracy::{self, measure_accuracy, mixed_spec};
 use super::requests::{http_spec, summarise_run};
+use crate::agent::AgentRun;
 use crate::delay_server::DelayServer;
 use crate::monitors::Workload;
 use crate::table::{Table, format_decimal};
@@ -28,12 +29,6 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let accuracy = measure_accuracy(&run, &server.stop().await?, accuracy::processing_ms);
 
     let rows = run.rows();
-    let mut checks_per_monitor: BTreeMap<u32, f64> =
-        (0..offered_rate).map(|monitor| (monitor, 0.0)).collect();
-    for row in &rows {
-        *checks_per_monitor.entry(row.monitor).or_default() += 1.0;
-    }
-    let check_count_at = |fraction| quantile(checks_per_monitor.values().copied(), fraction);
 
     let mut table = Table::new("overload: twice the capacity is offered", &["", "figure"]);
     let mut add_row = |name: &str, value: String| table.add_row([name.to_owned(), value]);
@@ -50,25 +45,6 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         f64::from(offered_rate) * (run.window_end_ms - run.window_start_ms) as f64 / 1_000.0;
     let unaccounted_checks = scheduled_checks - rows.len() as f64 - run.missed_slots() as f64;
     add_row("slots unaccounted for", unaccounted_checks.round().to_string());
-    add_row(
-        "checks of one monitor, of the slots due: least, p1, p50, p99, most",
-        format!(
-            "{} {} {} {} {} of {:.0}",
-            check_count_at(0.0),
-            check_count_at(0.01),
-            check_count_at(0.5),
-            check_count_at(0.99),
-            check_count_at(1.0),
-            run.window.seconds
-        ),
-    );
-    add_row(
-        "reported against the target's own time",
-        format!(
-            "off by p50 {:.3}, p99 {:.3}, at most {:.2} ms; {:.2} % within 1 ms or 2 %",
-            accuracy.p50_ms, accuracy.p99_ms, accuracy.worst_ms, accuracy.accurate_percent
-        ),
-    );
 
     let failed_checks = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
     table.add_goal(
@@ -83,14 +59,47 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         format!("{:.3} %", 100.0 * unaccounted_checks / scheduled_checks),
         unaccounted_checks.abs() < scheduled_checks * 0.001,
     );
+
+    add_fairness_results(&mut table, &run, offered_rate);
+
+    table.add_row([
+        "reported against the target's own time".to_owned(),
+        format!(
+            "off by p50 {:.3}, p99 {:.3}, at most {:.2} ms; {:.2} % within 1 ms or 2 %",
+            accuracy.p50_ms, accuracy.p99_ms, accuracy.worst_ms, accuracy.accurate_percent
+        ),
+    ]);
+    let goal_name = "overload: processing within 1 ms or 2 %";
+    table.add_goal(goal_name, accuracy::ACCURACY_GOAL, accuracy.describe(), accuracy.meets_goal());
+    table.add_note(summarise_run(&run));
+    Ok(table)
+}
+
+/// Adds the row and goal for how evenly the checks were distributed across monitors.
+fn add_fairness_results(table: &mut Table, run: &AgentRun, monitor_count: u32) {
+    let mut checks_per_monitor: BTreeMap<u32, f64> =
+        (0..monitor_count).map(|monitor| (monitor, 0.0)).collect();
+    for row in run.rows() {
+        *checks_per_monitor.entry(row.monitor).or_default() += 1.0;
+    }
+    let check_count_at = |fraction| quantile(checks_per_monitor.values().copied(), fraction);
+
+    table.add_row([
+        "checks of one monitor, of the slots due: least, p1, p50, p99, most".to_owned(),
+        format!(
+            "{} {} {} {} {} of {:.0}",
+            check_count_at(0.0),
+            check_count_at(0.01),
+            check_count_at(0.5),
+            check_count_at(0.99),
+            check_count_at(1.0),
+            run.window.seconds
+        ),
+    ]);
     table.add_goal(
         "overload: checks of one monitor, least and most",
         "within 2 of each other",
         format!("{} and {} of {:.0}", check_count_at(0.0), check_count_at(1.0), run.window.seconds),
         check_count_at(1.0) - check_count_at(0.0) <= 2.0,
     );
-    let goal_name = "overload: processing within 1 ms or 2 %";
-    table.add_goal(goal_name, accuracy::ACCURACY_GOAL, accuracy.describe(), accuracy.meets_goal());
-    table.add_note(summarise_run(&run));
-    Ok(table)
 }

@@ -136,18 +136,7 @@ async fn check_incident_commands(cli: &CliRunner, client: &Client) -> Result<()>
     let incident_json = cli.run_json(&["incidents", "show", id]).await?;
     ensure!(incident_json["state"] == "acknowledged", "{incident_json}");
 
-    ensure!(cli.run_ok(&["incidents", "timeline", id]).await?.contains("opened"));
-    let explanation = cli.run_ok(&["incidents", "explain", id]).await?;
-    for expected in ["1 of 1 regions down", "decided again: same", "eu-west: down"] {
-        ensure!(explanation.contains(expected), "{expected} is not in {explanation}");
-    }
-    let post_mortem = cli.run_ok(&["incidents", "post-mortem", id]).await?;
-    ensure!(post_mortem.contains("the disk is full"), "{post_mortem}");
-    let explanation_json = cli.run_json(&["monitors", "explain", "checkout"]).await?;
-    ensure!(
-        explanation_json["source"] == "stored" && explanation_json["vote"]["down"] == 1,
-        "{explanation_json}"
-    );
+    check_incident_reports(cli, id).await?;
 
     let args = ["backtest", "checkout", "--fail-after", "50", "--recover-after", "3"];
     let backtest = cli.run_json(&args).await?;
@@ -163,6 +152,23 @@ async fn check_incident_commands(cli: &CliRunner, client: &Client) -> Result<()>
     cli.expect_failure(&unknown_id_args, 4, &["Not found"]).await?;
     cli.expect_failure(&["incidents", "show", "../monitors"], 4, &["Not found"]).await?;
     cli.expect_failure(&["incidents", "shwo"], 2, &["shwo"]).await
+}
+
+/// Checks the timeline, explanations and post-mortem of the `checkout` outage.
+async fn check_incident_reports(cli: &CliRunner, id: &str) -> Result<()> {
+    ensure!(cli.run_ok(&["incidents", "timeline", id]).await?.contains("opened"));
+    let explanation = cli.run_ok(&["incidents", "explain", id]).await?;
+    for expected in ["1 of 1 regions down", "decided again: same", "eu-west: down"] {
+        ensure!(explanation.contains(expected), "{expected} is not in {explanation}");
+    }
+    let post_mortem = cli.run_ok(&["incidents", "post-mortem", id]).await?;
+    ensure!(post_mortem.contains("the disk is full"), "{post_mortem}");
+    let explanation_json = cli.run_json(&["monitors", "explain", "checkout"]).await?;
+    ensure!(
+        explanation_json["source"] == "stored" && explanation_json["vote"]["down"] == 1,
+        "{explanation_json}"
+    );
+    Ok(())
 }
 
 /// Checks selecting incidents by monitor name. An outage during an acknowledged warning opens a

@@ -61,28 +61,8 @@ async fn detects_differences_between_regions() -> Result<()> {
         let is_degraded =
             |incident: &hyperverge_cli::client::Incident| incident.verdict == "degraded";
         testbed.wait_for_incident(monitor, reason, TIMEOUT, is_degraded).await?;
-        // Poll, because the incident can open before the third region has reported.
-        poll_until("each region says what it sees", TIMEOUT, async || {
-            let response: Value =
-                testbed.client.get(&format!("monitors/{monitor}/regions")).await?;
-            let message_for = |region: &str| {
-                let items = response["items"].as_array().into_iter().flatten();
-                let item = items.clone().find(|item| item["region"] == region)?;
-                let message = item["message"].as_str()?.to_owned();
-                (item["state"] == "degraded" && item["reason"] == reason).then_some(message)
-            };
-            let [us, eu, ap] = ["us-east", "eu-west", "ap-south"].map(message_for);
-            let is_described = us.as_deref().is_some_and(|text| text.starts_with(divergent_prefix))
-                && eu.as_deref().is_some_and(|text| text.starts_with(majority_prefix))
-                && eu == ap
-                && us != eu;
-            Ok(if is_described {
-                PollStatus::Ready(())
-            } else {
-                PollStatus::Pending(response.to_string())
-            })
-        })
-        .await?;
+        wait_for_region_messages(&testbed, monitor, reason, divergent_prefix, majority_prefix)
+            .await?;
     }
 
     poll_until("the mail says who sees what", TIMEOUT, async || {
@@ -100,4 +80,35 @@ async fn detects_differences_between_regions() -> Result<()> {
         testbed.wait_until_up(monitor, 3, TIMEOUT).await?;
     }
     testbed.finish().await
+}
+
+/// Waits until every region is degraded with `reason`, and only `us-east` has a different message.
+async fn wait_for_region_messages(
+    testbed: &Testbed,
+    monitor: &str,
+    reason: &str,
+    divergent_prefix: &str,
+    majority_prefix: &str,
+) -> Result<()> {
+    // Poll, because the incident can open before the third region has reported.
+    poll_until("each region says what it sees", TIMEOUT, async || {
+        let response: Value = testbed.client.get(&format!("monitors/{monitor}/regions")).await?;
+        let message_for = |region: &str| {
+            let items = response["items"].as_array().into_iter().flatten();
+            let item = items.clone().find(|item| item["region"] == region)?;
+            let message = item["message"].as_str()?.to_owned();
+            (item["state"] == "degraded" && item["reason"] == reason).then_some(message)
+        };
+        let [us, eu, ap] = ["us-east", "eu-west", "ap-south"].map(message_for);
+        let is_described = us.as_deref().is_some_and(|text| text.starts_with(divergent_prefix))
+            && eu.as_deref().is_some_and(|text| text.starts_with(majority_prefix))
+            && eu == ap
+            && us != eu;
+        Ok(if is_described {
+            PollStatus::Ready(())
+        } else {
+            PollStatus::Pending(response.to_string())
+        })
+    })
+    .await
 }

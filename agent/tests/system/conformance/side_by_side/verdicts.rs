@@ -20,96 +20,108 @@ fn http_case(
     TestCase { module, target: url.to_owned(), monitor, expected_failure: expected_failure.into() }
 }
 
+fn http_url(port: u16, path: &str) -> String {
+    format!("http://127.0.0.1:{port}{path}")
+}
+
 #[test]
 fn http_results_match_blackbox_exporter() {
     run_comparison("side_by_side::verdicts::http_results_match_blackbox_exporter", || {
-        let http_url = |port: u16, path: &str| format!("http://127.0.0.1:{port}{path}");
-        let https_url = |port: u16| format!("https://127.0.0.1:{port}/");
-        let server_name = || json!({ "tls": { "server_name": "good.test" } });
-        let expect = |expect: Value| json!({ "expect": expect });
-        let defaults = || json!({});
-        let no_redirects = json!({ "http": { "redirects": 0 } });
-        vec![
-            http_case("http", &http_url(HTTP_PORT, "/"), defaults(), None),
-            http_case("http", &format!("http://good.test:{HTTP_PORT}/"), defaults(), None),
-            http_case("http", &http_url(HTTP_PORT, "/empty"), defaults(), None),
-            http_case(
-                "http_204",
-                &http_url(HTTP_PORT, "/empty"),
-                expect(json!({ "status": ["204"] })),
-                None,
-            ),
-            http_case(
-                "http_204",
-                &http_url(HTTP_PORT, "/"),
-                expect(json!({ "status": ["204"] })),
-                Reason::Status,
-            ),
-            http_case("http", &http_url(HTTP_PORT, "/missing"), defaults(), Reason::Status),
-            http_case("http", &http_url(HTTP_PORT, "/broken"), defaults(), Reason::Status),
-            http_case("http", &http_url(HTTP_PORT, "/moved"), defaults(), None),
-            http_case("http_stay", &http_url(HTTP_PORT, "/moved"), no_redirects, Reason::Status),
-            http_case("http", &http_url(HTTP_PORT, "/round"), defaults(), Reason::RedirectLimit),
-            http_case("http", &http_url(HTTP_PORT, "/away"), defaults(), Reason::ConnectRefused),
-            http_case(
-                "http_body",
-                &http_url(HTTP_PORT, "/"),
-                expect(json!({ "body_regex": "we(ll|st)" })),
-                None,
-            ),
-            http_case(
-                "http_body",
-                &http_url(HTTP_PORT, "/empty"),
-                expect(json!({ "body_regex": "we(ll|st)" })),
-                Reason::Body,
-            ),
-            http_case(
-                "http_no_body",
-                &http_url(HTTP_PORT, "/"),
-                expect(json!({ "body_without": "well" })),
-                Reason::Body,
-            ),
-            http_case(
-                "http_header",
-                &http_url(HTTP_PORT, "/"),
-                expect(json!({ "headers": { "x-state": "^fine$" } })),
-                None,
-            ),
-            http_case(
-                "http_header",
-                &http_url(HTTP_PORT, "/empty"),
-                expect(json!({ "headers": { "x-state": "^fine$" } })),
-                Reason::Header,
-            ),
-            http_case("http", &http_url(CLOSED_PORT, "/"), defaults(), Reason::ConnectRefused),
-            http_case("http", &http_url(SILENT_PORT, "/"), defaults(), Reason::TimeoutProcessing),
-            http_case(
-                "http",
-                &http_url(PARTIAL_RESPONSE_PORT, "/"),
-                defaults(),
-                Reason::TimeoutTransfer,
-            ),
-            http_case("http", &http_url(RESET_PORT, "/"), defaults(), Reason::ResetProcessing),
-            http_case("http", &http_url(DISCONNECT_PORT, "/"), defaults(), Reason::ResetProcessing),
-            http_case("http", &http_url(GARBAGE_PORT, "/"), defaults(), Reason::HttpMalformed),
-            http_case("http", "http://nothing.test/", defaults(), Reason::DnsNxdomain),
-            http_case("http", "http://refused.example/", defaults(), Reason::DnsRefused),
-            http_case("http", "http://203.0.113.2/", defaults(), Reason::ConnectUnreachable),
-            http_case("http", "http://203.0.113.3/", defaults(), Reason::TimeoutConnect),
-            http_case("https", &https_url(HTTPS_PORT), server_name(), None),
-            http_case("https", &https_url(EXPIRED_CERT_PORT), server_name(), Reason::TlsExpired),
-            http_case("https", &https_url(WRONG_HOST_PORT), server_name(), Reason::TlsWrongHost),
-            http_case(
-                "https",
-                &https_url(UNKNOWN_ROOT_PORT),
-                server_name(),
-                Reason::TlsUnknownIssuer,
-            ),
-            http_case("https", &https_url(SELF_SIGNED_PORT), server_name(), Reason::TlsSelfSigned),
-            http_case("https", &https_url(HTTP_PORT), server_name(), Reason::TlsHandshake),
-            http_case("https", &https_url(SILENT_PORT), server_name(), Reason::TimeoutTls),
-        ]
+        let mut cases = http_response_cases();
+        cases.extend(http_transport_cases());
+        cases
     });
+}
+
+/// Returns the cases for status codes, redirects, bodies and headers.
+fn http_response_cases() -> Vec<TestCase> {
+    let expect = |expect: Value| json!({ "expect": expect });
+    let defaults = || json!({});
+    let no_redirects = json!({ "http": { "redirects": 0 } });
+    vec![
+        http_case("http", &http_url(HTTP_PORT, "/"), defaults(), None),
+        http_case("http", &format!("http://good.test:{HTTP_PORT}/"), defaults(), None),
+        http_case("http", &http_url(HTTP_PORT, "/empty"), defaults(), None),
+        http_case(
+            "http_204",
+            &http_url(HTTP_PORT, "/empty"),
+            expect(json!({ "status": ["204"] })),
+            None,
+        ),
+        http_case(
+            "http_204",
+            &http_url(HTTP_PORT, "/"),
+            expect(json!({ "status": ["204"] })),
+            Reason::Status,
+        ),
+        http_case("http", &http_url(HTTP_PORT, "/missing"), defaults(), Reason::Status),
+        http_case("http", &http_url(HTTP_PORT, "/broken"), defaults(), Reason::Status),
+        http_case("http", &http_url(HTTP_PORT, "/moved"), defaults(), None),
+        http_case("http_stay", &http_url(HTTP_PORT, "/moved"), no_redirects, Reason::Status),
+        http_case("http", &http_url(HTTP_PORT, "/round"), defaults(), Reason::RedirectLimit),
+        http_case("http", &http_url(HTTP_PORT, "/away"), defaults(), Reason::ConnectRefused),
+        http_case(
+            "http_body",
+            &http_url(HTTP_PORT, "/"),
+            expect(json!({ "body_regex": "we(ll|st)" })),
+            None,
+        ),
+        http_case(
+            "http_body",
+            &http_url(HTTP_PORT, "/empty"),
+            expect(json!({ "body_regex": "we(ll|st)" })),
+            Reason::Body,
+        ),
+        http_case(
+            "http_no_body",
+            &http_url(HTTP_PORT, "/"),
+            expect(json!({ "body_without": "well" })),
+            Reason::Body,
+        ),
+        http_case(
+            "http_header",
+            &http_url(HTTP_PORT, "/"),
+            expect(json!({ "headers": { "x-state": "^fine$" } })),
+            None,
+        ),
+        http_case(
+            "http_header",
+            &http_url(HTTP_PORT, "/empty"),
+            expect(json!({ "headers": { "x-state": "^fine$" } })),
+            Reason::Header,
+        ),
+    ]
+}
+
+/// Returns the cases for DNS resolution, connections, malformed responses and TLS.
+fn http_transport_cases() -> Vec<TestCase> {
+    let https_url = |port: u16| format!("https://127.0.0.1:{port}/");
+    let server_name = || json!({ "tls": { "server_name": "good.test" } });
+    let defaults = || json!({});
+    vec![
+        http_case("http", &http_url(CLOSED_PORT, "/"), defaults(), Reason::ConnectRefused),
+        http_case("http", &http_url(SILENT_PORT, "/"), defaults(), Reason::TimeoutProcessing),
+        http_case(
+            "http",
+            &http_url(PARTIAL_RESPONSE_PORT, "/"),
+            defaults(),
+            Reason::TimeoutTransfer,
+        ),
+        http_case("http", &http_url(RESET_PORT, "/"), defaults(), Reason::ResetProcessing),
+        http_case("http", &http_url(DISCONNECT_PORT, "/"), defaults(), Reason::ResetProcessing),
+        http_case("http", &http_url(GARBAGE_PORT, "/"), defaults(), Reason::HttpMalformed),
+        http_case("http", "http://nothing.test/", defaults(), Reason::DnsNxdomain),
+        http_case("http", "http://refused.example/", defaults(), Reason::DnsRefused),
+        http_case("http", "http://203.0.113.2/", defaults(), Reason::ConnectUnreachable),
+        http_case("http", "http://203.0.113.3/", defaults(), Reason::TimeoutConnect),
+        http_case("https", &https_url(HTTPS_PORT), server_name(), None),
+        http_case("https", &https_url(EXPIRED_CERT_PORT), server_name(), Reason::TlsExpired),
+        http_case("https", &https_url(WRONG_HOST_PORT), server_name(), Reason::TlsWrongHost),
+        http_case("https", &https_url(UNKNOWN_ROOT_PORT), server_name(), Reason::TlsUnknownIssuer),
+        http_case("https", &https_url(SELF_SIGNED_PORT), server_name(), Reason::TlsSelfSigned),
+        http_case("https", &https_url(HTTP_PORT), server_name(), Reason::TlsHandshake),
+        http_case("https", &https_url(SILENT_PORT), server_name(), Reason::TimeoutTls),
+    ]
 }
 
 #[test]
