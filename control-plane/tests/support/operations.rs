@@ -329,20 +329,26 @@ fn resource_cases() -> Vec<RouteCase> {
     for path in ["/api/v1/monitors/{id}/results", "/monitors/{id}/results"] {
         cases.push(case(get.clone(), path, Viewer, no_body, 200));
     }
+    cases.extend(aliased_auth_cases());
+    cases
+}
+
+fn aliased_auth_cases() -> Vec<RouteCase> {
+    let mut cases = Vec::new();
     for path in ["/api/v1/auth/login", "/auth/login"] {
-        cases.push(public_case(post.clone(), path, login_body, 401));
+        cases.push(public_case(Method::POST, path, login_body, 401));
     }
     for path in ["/api/v1/auth/register", "/auth/register"] {
         // Only check that no token is required. Registration itself is tested separately.
         cases.push(public_case(
-            post.clone(),
+            Method::POST,
             path,
             || json!({ "email": "x", "password": "x" }),
             422,
         ));
     }
     for path in ["/api/v1/auth/refresh", "/auth/refresh"] {
-        cases.push(public_case(post.clone(), path, || json!({ "refresh_token": "x" }), 401));
+        cases.push(public_case(Method::POST, path, || json!({ "refresh_token": "x" }), 401));
     }
     cases
 }

@@ -59,30 +59,7 @@ async fn protected_status_page_requires_password_except_for_subscriber_links() {
         let cookie = unlock_page(app).await;
         editor.rename(&path, "shop").await;
         shared.status_pages.refresh(&shared.store, &shared.settings().server).await.unwrap();
-        for (host, prefix) in [("hv.example", "/status"), (HOST_NAME, "")] {
-            for suffix in ["", ".json", ".atom", ".svg", ".shields.json", "/subscribe"] {
-                for name in ["shop", "store"] {
-                    let path = format!("{prefix}/{name}{suffix}");
-                    let status = if name == "shop" || suffix == "/subscribe" { 200 } else { 308 };
-                    let rejection = send_form(app, Request::get(&path).header(HOST, host), "")
-                        .await
-                        .assert_status(401);
-                    assert!(
-                        has_private_cache_control(&rejection) && !rejection.text.contains(TITLE),
-                        "{rejection:?}"
-                    );
-                    for request in [
-                        basic_auth_request(&path, PASSWORD),
-                        Request::get(&path).header(COOKIE, &cookie),
-                    ] {
-                        let response = send_form(app, request.header(HOST, host), "")
-                            .await
-                            .assert_status(status);
-                        assert!(has_private_cache_control(&response), "{path}");
-                    }
-                }
-            }
-        }
+        assert_page_urls_require_password(app, &cookie).await;
         send_form(app, Request::get("/").header(HOST, HOST_NAME), "").await.assert_status(401);
         send_form(app, Request::post("/status/shop/subscribe"), "address=a%40example.com")
             .await
@@ -125,6 +102,33 @@ async fn protected_status_page_requires_password_except_for_subscriber_links() {
             .assert_status(200);
     })
     .await;
+}
+
+/// Checks every format on both hosts, under the page's current and previous names.
+async fn assert_page_urls_require_password(app: &TestApp, cookie: &str) {
+    for (host, prefix) in [("hv.example", "/status"), (HOST_NAME, "")] {
+        for suffix in ["", ".json", ".atom", ".svg", ".shields.json", "/subscribe"] {
+            for name in ["shop", "store"] {
+                let path = format!("{prefix}/{name}{suffix}");
+                let status = if name == "shop" || suffix == "/subscribe" { 200 } else { 308 };
+                let rejection = send_form(app, Request::get(&path).header(HOST, host), "")
+                    .await
+                    .assert_status(401);
+                assert!(
+                    has_private_cache_control(&rejection) && !rejection.text.contains(TITLE),
+                    "{rejection:?}"
+                );
+                for request in [
+                    basic_auth_request(&path, PASSWORD),
+                    Request::get(&path).header(COOKIE, cookie),
+                ] {
+                    let response =
+                        send_form(app, request.header(HOST, host), "").await.assert_status(status);
+                    assert!(has_private_cache_control(&response), "{path}");
+                }
+            }
+        }
+    }
 }
 
 #[tokio::test]

@@ -226,6 +226,10 @@ async fn routing_dry_run_reports_recipients_and_reasons() {
         (&json!("defaults"), &json!(["mail"]))
     );
 
+    assert_invalid_dry_runs_are_rejected(&app, &token).await;
+}
+
+async fn assert_invalid_dry_runs_are_rejected(app: &TestApp, token: &str) {
     for (body, field) in [
         (json!({ "monitor": "nobody" }), "monitor"),
         (json!({ "monitor": "shop", "subject": "region" }), "subject"),
@@ -233,7 +237,7 @@ async fn routing_dry_run_reports_recipients_and_reasons() {
         (json!({ "verdict": "up" }), "verdict"),
         (json!({ "team": "web" }), "team"),
     ] {
-        app.post("/api/v1/routes/test", &token, body)
+        app.post("/api/v1/routes/test", token, body)
             .await
             .assert_status(422)
             .assert_field_error(field);

@@ -123,15 +123,7 @@ impl ApiFixture {
         assert_eq!(channels_for("resolved"), ["hook", "late", "shop"]);
         let summary = explanation["summary"].as_str().unwrap();
         assert!(summary.contains("late was notified with one"), "{summary}");
-        let lead_explanation = self.explain(primary_incident_id).await;
-        assert_eq!(lead_explanation["group"]["role"], "lead");
-        assert!(
-            lead_explanation["deliveries"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .all(|delivery| delivery["through"].is_null())
-        );
+        self.assert_explained_as_group_lead(primary_incident_id).await;
 
         self.assert_history_has_notifications([second_monitor, late_monitor]).await;
         let resolved_at = self.env.incident_for("two").await.resolved_at.unwrap();
@@ -161,6 +153,18 @@ impl ApiFixture {
             explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await["group"]["lead"]
                 ["name"],
             "one"
+        );
+    }
+
+    async fn assert_explained_as_group_lead(&self, primary_incident_id: IncidentId) {
+        let lead_explanation = self.explain(primary_incident_id).await;
+        assert_eq!(lead_explanation["group"]["role"], "lead");
+        assert!(
+            lead_explanation["deliveries"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .all(|delivery| delivery["through"].is_null())
         );
     }
 

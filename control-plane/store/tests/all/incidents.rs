@@ -5,7 +5,7 @@ use crate::fleet::{TestFleet, create_test_fleet};
 use crate::monitor::{advance_watermarks, insert_assigned_monitor};
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::correlation::{RegionState, Scope, StateRow, Verdict};
-use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::ids::{IncidentId, MonitorId, UserId};
 use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::incident::{IncidentCloseReason, IncidentState};
 use hyperverge_control_core::notification::NoticeKind;
@@ -91,15 +91,7 @@ async fn local_incident_escalates_to_global_then_resolves() {
     on_both_databases(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
-        assert_eq!(
-            evaluate(&mut tx, &fleet, monitor, at(51_000)).await.changed_verdicts,
-            1,
-            "now up"
-        );
-        assert_eq!(
-            evaluate(&mut tx, &fleet, monitor, at(51_000)).await,
-            EvaluationSummary::default()
-        );
+        assert_verdict_settles_as_up(&mut tx, &fleet, monitor).await;
 
         fail_region(&mut tx, &fleet, monitor, 0, at(40_000)).await;
         let summary = evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
@@ -141,16 +133,7 @@ async fn local_incident_escalates_to_global_then_resolves() {
         );
 
         let user_id = new_id();
-        let acknowledged =
-            incidents::acknowledge(&mut tx, organisation, global_incident.id, user_id, at(54_000))
-                .await
-                .unwrap();
-        assert!(acknowledged);
-        assert!(
-            !incidents::acknowledge(&mut tx, organisation, global_incident.id, user_id, at(1))
-                .await
-                .unwrap()
-        );
+        assert_acknowledges_once(&mut tx, &fleet, global_incident.id, user_id).await;
 
         recover_all_regions(&mut tx, &fleet, monitor).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(55_000)).await.queued_notifications, 1);
@@ -166,44 +149,71 @@ async fn local_incident_escalates_to_global_then_resolves() {
         );
         assert_eq!(resolved_incident.acknowledged_by, Some(user_id));
 
-        let notifications = pending_notifications(&mut tx, &fleet).await;
-        let notification_kinds: Vec<_> =
-            notifications.iter().map(|intent| (intent.kind, intent.quiet)).collect();
-        let resolved_kind = NoticeKind::Resolved;
-        let opened_kind = NoticeKind::Opened;
-        assert_eq!(
-            notification_kinds,
-            [(resolved_kind, false), (opened_kind, true), (opened_kind, false)]
-        );
-        let timeline =
-            incidents::timeline(&mut tx, organisation, resolved_incident.id, 0, 9).await.unwrap();
-        let events: Vec<_> =
-            timeline.iter().map(|event| (event.number, event.kind.as_str())).collect();
-        assert_eq!(events, [(1, "opened"), (2, "widened"), (3, "acknowledged"), (4, "resolved")]);
-        assert_eq!(timeline[1].evidence["input"]["evaluation"]["down"], 3);
+        assert_lifecycle_is_recorded(&mut tx, &fleet, resolved_incident.id).await;
 
-        fail_region(&mut tx, &fleet, monitor, 0, at(56_000)).await;
-        evaluate(&mut tx, &fleet, monitor, at(57_000)).await;
-        let open_filter = Filter { resolved: Some(false), ..Filter::default() };
-        let open_incidents =
-            incidents::list_page(&mut tx, organisation, &open_filter, None, 9).await.unwrap();
-        assert_eq!(open_incidents.len(), 1);
-        assert_ne!(open_incidents[0].id, resolved_incident.id, "the next time is another incident");
-        let subject = (SubjectKind::Monitor, monitor.to_string());
-        let resolved_filter =
-            Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
-        let earlier_incidents = incidents::list_page(
-            &mut tx,
-            organisation,
-            &resolved_filter,
-            Some(open_incidents[0].id),
-            9,
-        )
-        .await
-        .unwrap();
-        assert_eq!(earlier_incidents[0].id, resolved_incident.id);
+        assert_next_failure_opens_new_incident(&mut tx, &fleet, monitor, resolved_incident.id)
+            .await;
     })
     .await;
+}
+
+async fn assert_verdict_settles_as_up(tx: &mut Tx, fleet: &TestFleet, monitor: MonitorId) {
+    assert_eq!(evaluate(tx, fleet, monitor, at(51_000)).await.changed_verdicts, 1, "now up");
+    assert_eq!(evaluate(tx, fleet, monitor, at(51_000)).await, EvaluationSummary::default());
+}
+
+async fn assert_acknowledges_once(
+    tx: &mut Tx,
+    fleet: &TestFleet,
+    incident_id: IncidentId,
+    user_id: UserId,
+) {
+    let organisation = fleet.organisation_id;
+    let acknowledged =
+        incidents::acknowledge(tx, organisation, incident_id, user_id, at(54_000)).await.unwrap();
+    assert!(acknowledged);
+    assert!(!incidents::acknowledge(tx, organisation, incident_id, user_id, at(1)).await.unwrap());
+}
+
+async fn assert_lifecycle_is_recorded(tx: &mut Tx, fleet: &TestFleet, resolved_id: IncidentId) {
+    let organisation = fleet.organisation_id;
+    let notifications = pending_notifications(tx, fleet).await;
+    let notification_kinds: Vec<_> =
+        notifications.iter().map(|intent| (intent.kind, intent.quiet)).collect();
+    let resolved_kind = NoticeKind::Resolved;
+    let opened_kind = NoticeKind::Opened;
+    assert_eq!(
+        notification_kinds,
+        [(resolved_kind, false), (opened_kind, true), (opened_kind, false)]
+    );
+    let timeline = incidents::timeline(tx, organisation, resolved_id, 0, 9).await.unwrap();
+    let events: Vec<_> = timeline.iter().map(|event| (event.number, event.kind.as_str())).collect();
+    assert_eq!(events, [(1, "opened"), (2, "widened"), (3, "acknowledged"), (4, "resolved")]);
+    assert_eq!(timeline[1].evidence["input"]["evaluation"]["down"], 3);
+}
+
+async fn assert_next_failure_opens_new_incident(
+    tx: &mut Tx,
+    fleet: &TestFleet,
+    monitor: MonitorId,
+    resolved_id: IncidentId,
+) {
+    let organisation = fleet.organisation_id;
+    fail_region(tx, fleet, monitor, 0, at(56_000)).await;
+    evaluate(tx, fleet, monitor, at(57_000)).await;
+    let open_filter = Filter { resolved: Some(false), ..Filter::default() };
+    let open_incidents =
+        incidents::list_page(tx, organisation, &open_filter, None, 9).await.unwrap();
+    assert_eq!(open_incidents.len(), 1);
+    assert_ne!(open_incidents[0].id, resolved_id, "the next time is another incident");
+    let subject = (SubjectKind::Monitor, monitor.to_string());
+    let resolved_filter =
+        Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
+    let earlier_incidents =
+        incidents::list_page(tx, organisation, &resolved_filter, Some(open_incidents[0].id), 9)
+            .await
+            .unwrap();
+    assert_eq!(earlier_incidents[0].id, resolved_id);
 }
 
 #[tokio::test]

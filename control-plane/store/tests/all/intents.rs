@@ -2,7 +2,7 @@
 
 use crate::at;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{PostponedNotification, ProcessedNotification, Settlement};
 use hyperverge_control_core::time::Timestamp;
@@ -72,27 +72,34 @@ async fn pending_notification_can_be_postponed_and_completes_once() {
         assert_eq!(due_times, [800, 900].map(at));
         assert_eq!(pending_rows[0].suppression_reason.as_deref(), Some("a \"silence\""));
 
-        let make_completion = |event_number| ProcessedNotification {
-            incident_id: opening_notification.incident_id,
-            event_number,
-            outcome: "told 2 channels".to_owned(),
-            settlement: Settlement::Sent,
-        };
-        let batch = [make_completion(1), make_completion(2)];
-        assert_eq!(
-            intents::complete(&mut tx, organisation_id, &batch[..1], at(900)).await.unwrap(),
-            1
-        );
-        assert_eq!(intents::complete(&mut tx, organisation_id, &batch, at(950)).await.unwrap(), 1);
-        assert!(organisations_with_work(&mut tx, at(10_000)).await.is_empty());
-        let incident = opening_notification.incident_id;
-        let decision_times =
-            intents::opening_decision_times(&mut tx, organisation_id, vec![incident])
-                .await
-                .unwrap();
-        assert_eq!(decision_times, [(incident, at(900))].into());
+        assert_notifications_complete_once(
+            &mut tx,
+            organisation_id,
+            opening_notification.incident_id,
+        )
+        .await;
     })
     .await;
+}
+
+async fn assert_notifications_complete_once(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    incident: IncidentId,
+) {
+    let make_completion = |event_number| ProcessedNotification {
+        incident_id: incident,
+        event_number,
+        outcome: "told 2 channels".to_owned(),
+        settlement: Settlement::Sent,
+    };
+    let batch = [make_completion(1), make_completion(2)];
+    assert_eq!(intents::complete(tx, organisation_id, &batch[..1], at(900)).await.unwrap(), 1);
+    assert_eq!(intents::complete(tx, organisation_id, &batch, at(950)).await.unwrap(), 1);
+    assert!(organisations_with_work(tx, at(10_000)).await.is_empty());
+    let decision_times =
+        intents::opening_decision_times(tx, organisation_id, vec![incident]).await.unwrap();
+    assert_eq!(decision_times, [(incident, at(900))].into());
 }
 
 async fn organisations_with_work(tx: &mut Tx, now: Timestamp) -> Vec<OrganisationId> {

@@ -1,16 +1,16 @@
 //! Tests for region states, verdicts and the monitor overview.
 
 use crate::at;
-use crate::fleet::create_test_fleet;
+use crate::fleet::{TestFleet, create_test_fleet};
 use crate::monitor::{advance_watermarks, insert_assigned_monitor};
 use hyperverge_control_core::correlation::{
     ConfirmationDedup, RegionState, Scope, StateRow, Verdict,
 };
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
-use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::states::{self, MonitorState};
+use hyperverge_control_store::{Tx, params};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use std::time::Duration;
 
@@ -167,27 +167,7 @@ async fn overview_lists_each_region_with_latest_result() {
         .await
         .unwrap();
 
-        let origin = Origin {
-            organisation_id: organisation,
-            region_id: fleet.regions[0],
-            agent_id: fleet.agents[0].clone(),
-            undated: false,
-            received_at: at(1),
-            complete_through: None,
-        };
-        let result = NewResult {
-            monitor_id: monitor,
-            revision: 1,
-            slot: 60,
-            due: TimestampMicros::from_micros(60_000_000),
-            started: TimestampMicros::from_micros(60_001_000),
-            ended: TimestampMicros::from_micros(60_003_000),
-            outcome: 1,
-            connect: Some(Micros::from_micros(5)),
-            details: Some(b"as sent".to_vec()),
-            ..NewResult::default()
-        };
-        results::insert(&mut tx, &origin, &[result]).await.unwrap();
+        insert_first_region_result(&mut tx, &fleet, monitor).await;
 
         let overview =
             states::load_overview(&mut tx, organisation, monitor, at(61_000)).await.unwrap();
@@ -227,6 +207,30 @@ async fn overview_lists_each_region_with_latest_result() {
         assert!(missing_overview.is_none());
     })
     .await;
+}
+
+async fn insert_first_region_result(tx: &mut Tx, fleet: &TestFleet, monitor: MonitorId) {
+    let origin = Origin {
+        organisation_id: fleet.organisation_id,
+        region_id: fleet.regions[0],
+        agent_id: fleet.agents[0].clone(),
+        undated: false,
+        received_at: at(1),
+        complete_through: None,
+    };
+    let result = NewResult {
+        monitor_id: monitor,
+        revision: 1,
+        slot: 60,
+        due: TimestampMicros::from_micros(60_000_000),
+        started: TimestampMicros::from_micros(60_001_000),
+        ended: TimestampMicros::from_micros(60_003_000),
+        outcome: 1,
+        connect: Some(Micros::from_micros(5)),
+        details: Some(b"as sent".to_vec()),
+        ..NewResult::default()
+    };
+    results::insert(tx, &origin, &[result]).await.unwrap();
 }
 
 #[tokio::test]

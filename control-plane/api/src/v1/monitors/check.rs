@@ -15,13 +15,16 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::assignment;
-use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trial::predict_verdict;
 use hyperverge_control_store::confirmations::{self, NewConfirmation};
-use hyperverge_control_store::{assignments, history, monitors, results};
+use hyperverge_control_store::results::{self, StoredResult};
+use hyperverge_control_store::{Tx, assignments, history, monitors};
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// Checks a monitor immediately, once from each of its regions. The results are treated like
 /// scheduled checks, so a failure may open an incident.
@@ -47,12 +50,7 @@ pub(super) async fn check(
     }
 
     let now = tx.now().await?;
-    if confirmations::count_manual_checks(&mut tx, organisation, now - to_time_delta(MINUTE))
-        .await?
-        >= MAX_MANUAL_CHECKS_PER_MINUTE
-    {
-        return Err(Problem::too_many_requests(MINUTE / 4));
-    }
+    enforce_rate_limit(&mut tx, organisation, now).await?;
 
     let timeout = monitor.spec.timeout().0 + TEST_RUN_GRACE_PERIOD;
     let request = NewConfirmation {
@@ -73,32 +71,10 @@ pub(super) async fn check(
     tx.commit().await?;
     api.shared.wake_signals.confirmations.notify_one();
 
-    let start = clock::monotonic();
-    let (mut tx, progress_by_region) = loop {
-        let mut tx = api.shared.store.read().await?;
-        let progress_by_region =
-            confirmations::load_round_progress(&mut tx, organisation, confirmation_id).await?;
-        if progress_by_region.values().all(|has_responded| *has_responded)
-            || start.elapsed() >= timeout
-        {
-            break (tx, progress_by_region);
-        }
-        drop(tx);
-        tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
-    };
+    let (mut tx, progress_by_region) =
+        wait_for_regions(&api, organisation, confirmation_id, timeout).await?;
 
-    let recent_results =
-        results::list_page(&mut tx, organisation, id, None, None, MANUAL_CHECK_SEARCH_LIMIT)
-            .await?;
-    // A region may check several times to confirm a failure. Results are sorted newest first, so
-    // keep each region's first entry.
-    let mut latest_by_region = BTreeMap::new();
-    for result in recent_results
-        .into_iter()
-        .filter(|result| result.position.confirmation_id == confirmation_id)
-    {
-        latest_by_region.entry(result.region.clone()).or_insert(result);
-    }
+    let latest_by_region = load_latest_results(&mut tx, organisation, id, confirmation_id).await?;
 
     let assigned_monitor = assignment::Monitor::from_spec(id, monitor.revision, &monitor.spec);
     let region_names = regions
@@ -126,6 +102,63 @@ pub(super) async fn check(
     let items =
         latest_by_region.into_values().map(|result| result_view(result, trace_url)).collect();
     Ok(Json(types::Check { verdict, items, missing: missing_regions, preview: None }))
+}
+
+async fn enforce_rate_limit(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    now: Timestamp,
+) -> Result<(), Problem> {
+    if confirmations::count_manual_checks(tx, organisation, now - to_time_delta(MINUTE)).await?
+        >= MAX_MANUAL_CHECKS_PER_MINUTE
+    {
+        return Err(Problem::too_many_requests(MINUTE / 4));
+    }
+    Ok(())
+}
+
+/// Polls until every region has responded or the timeout expires. Returns the last read transaction
+/// and whether each region responded, keyed by region name.
+async fn wait_for_regions(
+    api: &Api,
+    organisation: OrganisationId,
+    confirmation_id: ConfirmationId,
+    timeout: Duration,
+) -> Result<(Tx, BTreeMap<String, bool>), Problem> {
+    let start = clock::monotonic();
+    loop {
+        let mut tx = api.shared.store.read().await?;
+        let progress_by_region =
+            confirmations::load_round_progress(&mut tx, organisation, confirmation_id).await?;
+        if progress_by_region.values().all(|has_responded| *has_responded)
+            || start.elapsed() >= timeout
+        {
+            return Ok((tx, progress_by_region));
+        }
+        drop(tx);
+        tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
+    }
+}
+
+/// Returns each region's latest result for a manual check, keyed by region name.
+async fn load_latest_results(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: MonitorId,
+    confirmation_id: ConfirmationId,
+) -> Result<BTreeMap<String, StoredResult>, Problem> {
+    let recent_results =
+        results::list_page(tx, organisation, id, None, None, MANUAL_CHECK_SEARCH_LIMIT).await?;
+    // A region may check several times to confirm a failure. Results are sorted newest first, so
+    // keep each region's first entry.
+    let mut latest_by_region = BTreeMap::new();
+    for result in recent_results
+        .into_iter()
+        .filter(|result| result.position.confirmation_id == confirmation_id)
+    {
+        latest_by_region.entry(result.region.clone()).or_insert(result);
+    }
+    Ok(latest_by_region)
 }
 
 /// Waits for a recent monitor change to reach the agents, because they can only check monitors that

@@ -18,12 +18,12 @@ use http::header::CONTENT_TYPE;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::assignment::Monitor;
-use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::people::Role;
-use hyperverge_control_core::time::TimeDelta;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::assignments::{self, Fleet};
-use hyperverge_control_store::monitors;
 use hyperverge_control_store::trials::{self, NewTrial};
+use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::TRIAL_CAPABILITY;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeSet;
@@ -53,12 +53,7 @@ pub(super) async fn check(
     let organisation = caller.organisation;
     let keys = &api.shared.keys;
     let mut tx = api.shared.store.begin().await?;
-    let stored_monitor = match source_monitor_id {
-        Some(id) => monitors::get(&mut tx, organisation, id).await?,
-        None => None,
-    };
-    let stored_spec =
-        stored_monitor.and_then(|monitor| monitor.decrypt_spec(keys, organisation).ok());
+    let stored_spec = load_stored_spec(&mut tx, &api, organisation, source_monitor_id).await?;
 
     let submitted_spec = draft.value.clone();
     let draft = validate_draft(draft, stored_spec.as_ref());
@@ -78,12 +73,7 @@ pub(super) async fn check(
     }
 
     let now = tx.now().await?;
-    let minute = to_time_delta(MINUTE);
-    if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await?
-        >= MAX_TEST_RUNS_PER_MINUTE
-    {
-        return Err(Problem::too_many_requests(MINUTE / 4));
-    }
+    enforce_rate_limit(&mut tx, caller, now).await?;
 
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let (agents, missing_regions) = select_agents(&fleet, &spec);
@@ -100,7 +90,7 @@ pub(super) async fn check(
         wants_preview: query.preview,
         spec_json: &spec_json,
     };
-    trials::delete_expired(&mut tx, organisation, now - minute).await?;
+    trials::delete_expired(&mut tx, organisation, now - to_time_delta(MINUTE)).await?;
     trials::enqueue(&mut tx, keys, &test_run, &agents).await?;
     tx.commit().await?;
     api.shared.wake_signals.test_runs.notify_one();
@@ -126,6 +116,30 @@ pub(super) async fn check(
             .into_response());
     }
     Ok(Json(pending_check.wait_for_all().await?).into_response())
+}
+
+/// Returns `None` if there is no such monitor or its specification cannot be decrypted.
+async fn load_stored_spec(
+    tx: &mut Tx,
+    api: &Api,
+    organisation: OrganisationId,
+    source_monitor_id: Option<MonitorId>,
+) -> Result<Option<MonitorSpec>, Problem> {
+    let stored_monitor = match source_monitor_id {
+        Some(id) => monitors::get(tx, organisation, id).await?,
+        None => None,
+    };
+    Ok(stored_monitor.and_then(|monitor| monitor.decrypt_spec(&api.shared.keys, organisation).ok()))
+}
+
+async fn enforce_rate_limit(tx: &mut Tx, caller: Caller, now: Timestamp) -> Result<(), Problem> {
+    let minute = to_time_delta(MINUTE);
+    if trials::count_recent_by_user(tx, caller.organisation, caller.user, now - minute).await?
+        >= MAX_TEST_RUNS_PER_MINUTE
+    {
+        return Err(Problem::too_many_requests(MINUTE / 4));
+    }
+    Ok(())
 }
 
 /// Selects an agent in each of the monitor's regions. Returns `(region, agent ID)` pairs, and the

@@ -23,9 +23,11 @@ use http::HeaderMap;
 use http::header::CONTENT_TYPE;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::named::NamedSecrets;
 use hyperverge_control_core::secrets::redact_target;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trial::retarget_monitor;
 use hyperverge_control_store::trials::{self, NewTrial};
 use hyperverge_control_store::{Tx, assignments};
@@ -61,14 +63,7 @@ pub(super) async fn test(
     let selected_monitors = select_monitors(&mut tx, &api, organisation, request).await?;
     let now = tx.now().await?;
     let total = selected_monitors.len();
-    let recent_count =
-        trials::count_recent_automated_runs(&mut tx, organisation, now - to_time_delta(MINUTE))
-            .await?;
-    if recent_count + i64::try_from(total).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE)
-        > MAX_TESTED_MONITORS_PER_MINUTE
-    {
-        return Err(Problem::too_many_requests(MINUTE / 4));
-    }
+    enforce_rate_limit(&mut tx, organisation, total, now).await?;
     trials::delete_expired(&mut tx, organisation, now - to_time_delta(MINUTE)).await?;
 
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
@@ -122,6 +117,22 @@ pub(super) async fn test(
     } else {
         Json(progress.wait_for_all().await?).into_response()
     })
+}
+
+async fn enforce_rate_limit(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    monitor_count: usize,
+    now: Timestamp,
+) -> Result<(), Problem> {
+    let recent_count =
+        trials::count_recent_automated_runs(tx, organisation, now - to_time_delta(MINUTE)).await?;
+    if recent_count + i64::try_from(monitor_count).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE)
+        > MAX_TESTED_MONITORS_PER_MINUTE
+    {
+        return Err(Problem::too_many_requests(MINUTE / 4));
+    }
+    Ok(())
 }
 
 /// Prepares a monitor for testing. Returns its result entry and, if the monitor can be checked, its
