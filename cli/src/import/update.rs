@@ -7,7 +7,7 @@ use super::state::{GeneratedMonitor, ImportState};
 use super::text;
 use crate::print::stderr_line;
 use hyperverge_import::{ImportOutput, ImportedMonitor};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -145,19 +145,7 @@ fn update_file(
         let action = if previous.is_some() { "changed" } else { "overwritten" };
         stderr_line(&format!("{action}: {name}: {}", merged.changed_fields.join(", ")));
     }
-    if !merged.conflicts.is_empty() {
-        stderr_line(&format!(
-            "kept your edit: {name}: the source has changed {} too",
-            merged.conflicts.join(", ")
-        ));
-    }
-    if let Some(target) = resource["target"].as_str()
-        && merged.conflicts.iter().any(|field| field == "target")
-    {
-        stderr_line(&format!(
-            "warning: {name}: its edited target stays, but the source has {target}"
-        ));
-    }
+    report_conflicts(&name, &merged.conflicts, &resource);
 
     let is_paused = merged.fields["enabled"] == false;
     let status = if is_paused && previous.is_some_and(|(_, entry)| entry.failed_test_run) {
@@ -169,6 +157,23 @@ fn update_file(
         previous_file: Some((old_name, old_yaml)),
         ..OutputFile::new(name, merged.fields, status)
     })
+}
+
+/// Reports the fields that changed both locally and in the imported `resource`.
+fn report_conflicts(name: &str, conflicts: &[String], resource: &Value) {
+    if !conflicts.is_empty() {
+        stderr_line(&format!(
+            "kept your edit: {name}: the source has changed {} too",
+            conflicts.join(", ")
+        ));
+    }
+    if let Some(target) = resource["target"].as_str()
+        && conflicts.iter().any(|field| field == "target")
+    {
+        stderr_line(&format!(
+            "warning: {name}: its edited target stays, but the source has {target}"
+        ));
+    }
 }
 
 /// Pauses a monitor that the import no longer generates. This preserves its history, and doesn't

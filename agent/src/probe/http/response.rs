@@ -8,7 +8,7 @@ use crate::probe::dial::add_duration;
 use crate::probe::failure::Failure;
 use crate::probe::{ProbeContext, limits};
 use ::http::response::Parts;
-use hyperverge_agent_core::evaluator::ResponseData;
+use hyperverge_agent_core::evaluator::{BodyReader, ResponseData};
 use hyperverge_protocol::limits::{DEFAULT_BODY_LIMIT, MAX_SAMPLE_BYTES};
 use hyperverge_protocol::outcome::Observation;
 
@@ -33,20 +33,13 @@ impl HttpProbe {
         {
             observation.sample =
                 exchange.read_sample(&head.headers, &mut reservation, deadline).await;
-            session.record_preview(
-                step,
-                head,
-                &observation.sample,
-                observation.sample.len() >= MAX_SAMPLE_BYTES,
-            );
+            let is_truncated = observation.sample.len() >= MAX_SAMPLE_BYTES;
+            session.record_preview(step, head, &observation.sample, is_truncated);
             return Err(error.into());
         }
 
         exchange.raise_body_limit(self.body_limit.saturating_sub(DEFAULT_BODY_LIMIT) as u64);
-        let reader = self.evaluator.body_reader();
-        let keep_body = session.captured_response.is_some() || session.preview.is_some();
-        let reader = if keep_body { reader.buffer_all() } else { reader };
-        let mut decoder = BodyDecoder::new(&head.headers, reader, self.body_limit);
+        let mut decoder = self.body_decoder(head, session);
         let headers =
             if self.evaluator.capture_options().headers { header_pairs(head) } else { Vec::new() };
         let read_result = if self.measures_first_byte {
@@ -73,12 +66,9 @@ impl HttpProbe {
             read_result.map_err(|failure| events::add_stream_hint(failure, head, self));
 
         let reader = decoder.into_reader();
-        observation.body_bytes = reader.bytes_read();
+        record_body_size_and_hash(&reader, observation);
         let body = reader.response_data(&[]).body;
         session.record_preview(step, head, body, reader.is_truncated() || read_result.is_err());
-        if let Some(http) = observation.details.as_mut().and_then(|details| details.http.as_mut()) {
-            http.body_sha256 = reader.sha256();
-        }
         if let Some(captured_response) = session.captured_response.as_mut()
             && read_result.is_ok()
         {
@@ -91,20 +81,7 @@ impl HttpProbe {
             if body.len() > DEFAULT_BODY_LIMIT {
                 reservation.grow_to(body.len() * limits::JSON_MEMORY_FACTOR)?;
             }
-            let response =
-                ResponseData { values: Some(&session.values), ..reader.response_data(&headers) };
-            let evaluation = self.evaluator.evaluate_and_extract(
-                observation,
-                &response,
-                context.0.time.unix_ms(),
-            );
-            observation.details_mut().measurements = evaluation.measurements;
-            session.is_pending = evaluation.is_pending;
-            evaluation
-                .extracted_values
-                .into_iter()
-                .for_each(|(name, value)| session.store_value(name, value));
-            Ok(evaluation.result?)
+            self.evaluate_response(context, &reader, &headers, session, observation)
         });
 
         let result = status_result.map_err(Failure::from).and(result);
@@ -112,5 +89,41 @@ impl HttpProbe {
             observation.sample = reader.into_sample();
         }
         result
+    }
+
+    fn body_decoder(&self, head: &Parts, session: &Session) -> BodyDecoder<'_> {
+        let reader = self.evaluator.body_reader();
+        let keep_body = session.captured_response.is_some() || session.preview.is_some();
+        let reader = if keep_body { reader.buffer_all() } else { reader };
+        BodyDecoder::new(&head.headers, reader, self.body_limit)
+    }
+
+    /// Evaluates a response whose body has been read, and stores the extracted values in `session`.
+    fn evaluate_response(
+        &self,
+        context: &ProbeContext,
+        reader: &BodyReader<'_>,
+        headers: &[(String, String)],
+        session: &mut Session,
+        observation: &mut Observation,
+    ) -> Result<(), Failure> {
+        let response =
+            ResponseData { values: Some(&session.values), ..reader.response_data(headers) };
+        let evaluation =
+            self.evaluator.evaluate_and_extract(observation, &response, context.0.time.unix_ms());
+        observation.details_mut().measurements = evaluation.measurements;
+        session.is_pending = evaluation.is_pending;
+        evaluation
+            .extracted_values
+            .into_iter()
+            .for_each(|(name, value)| session.store_value(name, value));
+        Ok(evaluation.result?)
+    }
+}
+
+fn record_body_size_and_hash(reader: &BodyReader<'_>, observation: &mut Observation) {
+    observation.body_bytes = reader.bytes_read();
+    if let Some(http) = observation.details.as_mut().and_then(|details| details.http.as_mut()) {
+        http.body_sha256 = reader.sha256();
     }
 }

@@ -1,7 +1,7 @@
 //! Sends a request, following redirects and responding to authentication challenges.
 
 use super::exchange::version_str;
-use super::redirect::{self, Hop};
+use super::redirect::{self, Hop, Redirect};
 use super::{HttpProbe, PreparedRequest, Session, header_pairs};
 use crate::probe::auth::AuthSession;
 use crate::probe::deadline::Deadline;
@@ -74,9 +74,7 @@ impl HttpProbe {
             let result = exchange.send(request, deadline).await;
             add_duration(&mut observation.phases.processing, exchange.processing_time());
             let head = result?;
-            observation.status = Some(head.status.as_u16());
-            let version = version_str(&head).to_owned();
-            observation.details_mut().http = Some(HttpFacts { version, ..HttpFacts::default() });
+            record_status_line(&head, observation);
 
             if head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
                 && let Some(proxy) = proxy.filter(|proxy| proxy.forwards_requests(&hop.target))
@@ -99,11 +97,8 @@ impl HttpProbe {
                 }
             }
 
-            let next_redirect = match self.max_redirects {
-                0 => None,
-                _ => redirect::parse(&hop, &head, !template.body.is_empty())
-                    .map_err(|failure| record_headers(failure, &head, observation))?,
-            };
+            let next_redirect =
+                self.parse_redirect(&hop, &head, !template.body.is_empty(), observation)?;
             let Some(next_redirect) = next_redirect else {
                 if self.step_name.is_some() || session.preview.is_some() {
                     session.record_response(&hop.target.url, &head);
@@ -111,23 +106,11 @@ impl HttpProbe {
                 let result = self
                     .handle_response(context, exchange, &head, session, deadline, observation)
                     .await;
-                if result.is_err() {
-                    session.secrets.extend(secrets_in_headers(&header_pairs(&head)));
-                }
-                return result.map_err(|failure| {
-                    record_headers(self.annotate_with_node(failure, &head), &head, observation)
-                });
+                return result
+                    .map_err(|failure| self.record_failure(failure, &head, session, observation));
             };
 
-            if observation.redirects >= self.max_redirects {
-                let message = format!("redirected more than {} times", self.max_redirects);
-                return Err(record_headers(
-                    Failure::target(Reason::RedirectLimit, message),
-                    &head,
-                    observation,
-                ));
-            }
-
+            self.check_redirect_limit(&head, observation)?;
             let next_hop = next_redirect
                 .into_hop(self.allowed_redirect_prefix.as_deref(), &context.0.egress)?;
             session.jar.store_cookies(&hop.target.url, &head.headers);
@@ -136,12 +119,61 @@ impl HttpProbe {
         }
     }
 
+    /// Returns `None` if the response isn't a redirect or the monitor doesn't follow redirects.
+    fn parse_redirect<'a>(
+        &self,
+        hop: &'a Hop,
+        head: &Parts,
+        has_body: bool,
+        observation: &mut Observation,
+    ) -> Result<Option<Redirect<'a>>, Failure> {
+        if self.max_redirects == 0 {
+            return Ok(None);
+        }
+        redirect::parse(hop, head, has_body)
+            .map_err(|failure| record_headers(failure, head, observation))
+    }
+
+    /// Records a failed response's headers and the secrets to redact, and annotates `failure`.
+    fn record_failure(
+        &self,
+        failure: Failure,
+        head: &Parts,
+        session: &mut Session,
+        observation: &mut Observation,
+    ) -> Failure {
+        session.secrets.extend(secrets_in_headers(&header_pairs(head)));
+        record_headers(self.annotate_with_node(failure, head), head, observation)
+    }
+
+    fn check_redirect_limit(
+        &self,
+        head: &Parts,
+        observation: &mut Observation,
+    ) -> Result<(), Failure> {
+        if observation.redirects >= self.max_redirects {
+            let message = format!("redirected more than {} times", self.max_redirects);
+            return Err(record_headers(
+                Failure::target(Reason::RedirectLimit, message),
+                head,
+                observation,
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns `true` if the target unexpectedly rejected the credentials.
     fn is_auth_rejected(&self, head: &Parts) -> bool {
         let is_unexpected = self.evaluator.check_status(head.status.as_u16()).is_err();
         (head.status == StatusCode::UNAUTHORIZED && is_unexpected)
             || head.headers.get("grpc-status").is_some_and(|code| code == GRPC_UNAUTHENTICATED)
     }
+}
+
+fn record_status_line(head: &Parts, observation: &mut Observation) {
+    observation.status = Some(head.status.as_u16());
+    let version = version_str(head).to_owned();
+    observation.details_mut().http = Some(HttpFacts { version, ..HttpFacts::default() });
 }
 
 /// Records the response headers in the observation if the response fails the check.

@@ -86,11 +86,6 @@ async fn flow_failure_message_identifies_failing_step() {
 /// redacted.
 #[tokio::test]
 async fn assertion_messages_redact_received_secrets() {
-    let assert_step = |assert: &str, take: Value| json!({ "name": "b", "path": "/", "assert": [assert], "take": take });
-    let extract_step = |take: &str| json!({ "name": "a", "path": "/", "take": { "token": take } });
-    let token_expression = "response.json().token";
-    let padded_token_assertion = "response.json().padded == \"\"";
-    let empty_token_assertion = "response.json().token == \"\"";
     for length in [8, 80, 4_000] {
         let secret: String = (0..)
             .flat_map(|n| format!("Zq{n}/").into_bytes())
@@ -104,64 +99,7 @@ async fn assertion_messages_redact_received_secrets() {
             Server::with_handler(move |_| http_response("200 OK", &cookie, "{}")).await;
         let server =
             Server::with_handler(move |_| http_response("200 OK", "", &body.to_string())).await;
-        let overwrite_step =
-            json!({ "name": "c", "path": "/", "take": { "token": "response.status" } });
-        for (server, steps) in [
-            (
-                &server,
-                json!([
-                    extract_step(token_expression),
-                    assert_step(empty_token_assertion, json!({}))
-                ]),
-            ),
-            (
-                &server,
-                json!([
-                    extract_step(token_expression),
-                    assert_step(padded_token_assertion, json!({}))
-                ]),
-            ),
-            (
-                &server,
-                json!([
-                    extract_step(token_expression),
-                    assert_step("response.json().encoded == \"\"", json!({}))
-                ]),
-            ),
-            (
-                &server,
-                json!([
-                    extract_step(token_expression),
-                    assert_step("response.json().end == \"\"", json!({}))
-                ]),
-            ),
-            (
-                &server,
-                json!([
-                    extract_step(&format!("\"Key \" + {token_expression}")),
-                    assert_step(empty_token_assertion, json!({}))
-                ]),
-            ),
-            (
-                &server,
-                json!([
-                    extract_step(token_expression),
-                    overwrite_step,
-                    assert_step(empty_token_assertion, json!({}))
-                ]),
-            ),
-            (
-                &server,
-                json!([assert_step(
-                    empty_token_assertion,
-                    json!({ "a": "response.json().b", "token": token_expression })
-                )]),
-            ),
-            (
-                &cookie_server,
-                json!([assert_step("response.headers[\"set-cookie\"] == \"\"", json!({}))]),
-            ),
-        ] {
+        for (server, steps) in redaction_cases(&server, &cookie_server) {
             let flow = json!({ "kind": "flow", "flow": { "steps": steps } });
             let observation = check(&server.url("/"), flow).await;
             assert_failed(&observation, Reason::Assertion);
@@ -169,4 +107,66 @@ async fn assertion_messages_redact_received_secrets() {
             assert!(message.contains("***") && !message.contains("Zq"), "{steps}: {message}");
         }
     }
+}
+
+/// Returns flows whose last assertion fails on a secret, each with the server to run against.
+fn redaction_cases<'a>(server: &'a Server, cookie_server: &'a Server) -> [(&'a Server, Value); 8] {
+    let assert_step = |assert: &str, take: Value| json!({ "name": "b", "path": "/", "assert": [assert], "take": take });
+    let extract_step = |take: &str| json!({ "name": "a", "path": "/", "take": { "token": take } });
+    let token_expression = "response.json().token";
+    let padded_token_assertion = "response.json().padded == \"\"";
+    let empty_token_assertion = "response.json().token == \"\"";
+    let overwrite_step =
+        json!({ "name": "c", "path": "/", "take": { "token": "response.status" } });
+
+    [
+        (
+            server,
+            json!([extract_step(token_expression), assert_step(empty_token_assertion, json!({}))]),
+        ),
+        (
+            server,
+            json!([extract_step(token_expression), assert_step(padded_token_assertion, json!({}))]),
+        ),
+        (
+            server,
+            json!([
+                extract_step(token_expression),
+                assert_step("response.json().encoded == \"\"", json!({}))
+            ]),
+        ),
+        (
+            server,
+            json!([
+                extract_step(token_expression),
+                assert_step("response.json().end == \"\"", json!({}))
+            ]),
+        ),
+        (
+            server,
+            json!([
+                extract_step(&format!("\"Key \" + {token_expression}")),
+                assert_step(empty_token_assertion, json!({}))
+            ]),
+        ),
+        (
+            server,
+            json!([
+                extract_step(token_expression),
+                overwrite_step,
+                assert_step(empty_token_assertion, json!({}))
+            ]),
+        ),
+        (
+            server,
+            json!([assert_step(
+                empty_token_assertion,
+                json!({ "a": "response.json().b", "token": token_expression })
+            )]),
+        ),
+        (
+            cookie_server,
+            json!([assert_step("response.headers[\"set-cookie\"] == \"\"", json!({}))]),
+        ),
+    ]
 }

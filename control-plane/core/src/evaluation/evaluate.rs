@@ -102,23 +102,7 @@ pub(super) fn evaluate_with_override(
     }
 
     if change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved) {
-        changes.recovered_at = Some(recovered_at(&input, now));
-        let outage =
-            incident.as_ref().filter(|open_incident| open_incident.max_down_scope.is_some());
-        let all_regions_have_data = input.evaluation.no_data == 0;
-        let is_time_unknown =
-            changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
-        // A region without data may have observed the recovery first, and report it later.
-        let is_uncertain = |open_incident: &OpenIncident| {
-            is_time_unknown
-                || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
-        };
-        changes.is_recovery_uncertain =
-            outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
-        changes.has_remaining_warning = incident.as_ref().is_some_and(|open_incident| {
-            open_incident.has_open_warning
-                || (open_incident.is_outage() && input.evaluation.scope.is_some())
-        });
+        record_recovery(snapshot, &input, reports, &mut changes, now);
     }
 
     invalidate_history(snapshot, &new_state, &mut changes, now);
@@ -129,6 +113,33 @@ pub(super) fn evaluate_with_override(
     changes.input = Some(input);
     changes.change = change;
     changes
+}
+
+/// Records in `changes` the recovery time, whether that time is uncertain, and whether a warning
+/// remains.
+fn record_recovery(
+    snapshot: &MonitorSnapshot,
+    input: &Input,
+    reports: &[RegionReports],
+    changes: &mut MonitorChanges,
+    now: Timestamp,
+) {
+    let MonitorSnapshot { monitor, incident, .. } = snapshot;
+    changes.recovered_at = Some(recovered_at(input, now));
+    let outage = incident.as_ref().filter(|open_incident| open_incident.max_down_scope.is_some());
+    let all_regions_have_data = input.evaluation.no_data == 0;
+    let is_time_unknown =
+        changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
+    // A region without data may have observed the recovery first, and report it later.
+    let is_uncertain = |open_incident: &OpenIncident| {
+        is_time_unknown || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
+    };
+    changes.is_recovery_uncertain =
+        outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
+    changes.has_remaining_warning = incident.as_ref().is_some_and(|open_incident| {
+        open_incident.has_open_warning
+            || (open_incident.is_outage() && input.evaluation.scope.is_some())
+    });
 }
 
 /// Records in `changes` which part of the verdict history must be recalculated.

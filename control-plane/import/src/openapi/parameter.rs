@@ -116,18 +116,27 @@ pub(super) fn add_to_request(
     if needs_body(document, operation, &parameters) {
         return Err("it needs a body, which a GET check does not send".to_owned());
     }
+    report_unknown_values(&missing_names, &names_using_examples, draft)
+}
+
+/// Fails if a required parameter has no value, and warns about parameters that rely on examples.
+fn report_unknown_values(
+    missing_names: &[String],
+    names_using_examples: &[String],
+    draft: &mut Draft,
+) -> Result<(), String> {
     let suggest_flags = |names: &[String]| {
         names.iter().map(|name| format!("--value {name}=VALUE")).collect::<Vec<_>>().join(" ")
     };
     if !missing_names.is_empty() {
         return Err(format!(
             "a required parameter has no known value. Add {}",
-            suggest_flags(&missing_names)
+            suggest_flags(missing_names)
         ));
     }
     if !names_using_examples.is_empty() {
         let message = "it asks for the document's example, which may not exist";
-        draft.warnings.push(format!("{message}. Add {}", suggest_flags(&names_using_examples)));
+        draft.warnings.push(format!("{message}. Add {}", suggest_flags(names_using_examples)));
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 use super::large::OutageSize;
 use super::{EvaluationSummary, LoadedMonitor, load};
 use crate::spans::IncidentEvent;
-use hyperverge_control_core::evaluation::evaluate;
+use hyperverge_control_core::evaluation::{OutdatedHistory, evaluate};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::{EventKind, Track};
 use hyperverge_control_core::subject::SubjectKind;
@@ -55,8 +55,7 @@ async fn write_changes(
     let mut changes = Vec::new();
     let mut summary = EvaluationSummary::default();
     let mut outdated_history = BTreeMap::new();
-    let mut resolved_incidents = Vec::new();
-    let mut alerting_monitor_ids = Vec::new();
+    let mut recoveries = RecoveryUpdates::default();
 
     let outage_size = OutageSize::classify(tx, organisation_id, monitors, now).await?;
     let take_hints = |monitor: &mut LoadedMonitor| EvaluationHints {
@@ -92,23 +91,7 @@ async fn write_changes(
         }
 
         let Some(new_change) = take_incident_change(monitor)? else { continue };
-        match &new_change.incident {
-            None if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
-                alerting_monitor_ids.push(monitor_id)
-            }
-            Some(existing_incident) if new_change.recovered_at.is_some() => {
-                let is_uncertain = monitor.changes.is_recovery_uncertain;
-                resolved_incidents.push(record::ResolvedIncident {
-                    incident_id: existing_incident.id,
-                    monitor_id,
-                    is_uncertain,
-                });
-            }
-            Some(_) if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
-                alerting_monitor_ids.push(monitor_id)
-            }
-            _ => {}
-        }
+        recoveries.add(monitor, &new_change);
         changes.push(new_change);
     }
 
@@ -128,16 +111,58 @@ async fn write_changes(
         now,
     )
     .await?;
-    resolved_incidents.retain(|resolution| outdated_history.contains_key(&resolution.monitor_id));
-    record::defer_recoveries(tx, organisation_id, &resolved_incidents, now).await?;
-    // Expedite pending recovery notifications, so that they don't arrive after the next outage's
-    // alert.
-    record::expedite_recoveries(tx, organisation_id, &alerting_monitor_ids, now).await?;
+    recoveries.store(tx, organisation_id, &outdated_history, now).await?;
 
     for NewChange { subject, change, .. } in &changes {
         summary.record_change(&subject.name, change);
     }
     Ok(summary)
+}
+
+/// The recovery notifications to defer or expedite because of incident changes.
+#[derive(Default)]
+struct RecoveryUpdates {
+    resolved_incidents: Vec<record::ResolvedIncident>,
+    alerting_monitor_ids: Vec<MonitorId>,
+}
+
+impl RecoveryUpdates {
+    fn add(&mut self, monitor: &LoadedMonitor, new_change: &NewChange) {
+        let monitor_id = monitor.snapshot.state.monitor_id;
+        match &new_change.incident {
+            None if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
+                self.alerting_monitor_ids.push(monitor_id)
+            }
+            Some(existing_incident) if new_change.recovered_at.is_some() => {
+                let is_uncertain = monitor.changes.is_recovery_uncertain;
+                self.resolved_incidents.push(record::ResolvedIncident {
+                    incident_id: existing_incident.id,
+                    monitor_id,
+                    is_uncertain,
+                });
+            }
+            Some(_) if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => {
+                self.alerting_monitor_ids.push(monitor_id)
+            }
+            _ => {}
+        }
+    }
+
+    async fn store(
+        mut self,
+        tx: &mut Tx,
+        organisation_id: OrganisationId,
+        outdated_history: &BTreeMap<MonitorId, OutdatedHistory>,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        self.resolved_incidents
+            .retain(|resolution| outdated_history.contains_key(&resolution.monitor_id));
+        record::defer_recoveries(tx, organisation_id, &self.resolved_incidents, now).await?;
+        // Expedite pending recovery notifications, so that they don't arrive after the next
+        // outage's alert.
+        record::expedite_recoveries(tx, organisation_id, &self.alerting_monitor_ids, now).await?;
+        Ok(())
+    }
 }
 
 fn take_incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, StoreError> {

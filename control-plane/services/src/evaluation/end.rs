@@ -51,14 +51,7 @@ pub fn reset_monitors<'a>(
             .filter_map(|state| Some((state.monitor_id, state.recovered_at?)))
             .collect();
 
-        let stops_checks =
-            matches!(close_reason, IncidentCloseReason::Deleted | IncidentCloseReason::Disabled);
-        reset_verdicts(tx, organisation_id, locked_states, now).await?;
-        if stops_checks {
-            states::mark_unmonitored(tx, organisation_id, ids.clone(), now).await?;
-        }
-        states::reset_region_states(tx, organisation_id, ids.clone()).await?;
-        confirmations::close_open_rounds(tx, organisation_id, ids.clone(), now).await?;
+        reset_states(tx, organisation_id, &ids, locked_states, close_reason, now).await?;
 
         let kind = SubjectKind::Monitor;
         // A monitor can have three open incidents: an outage, a warning that preceded it, and a
@@ -89,7 +82,7 @@ pub fn reset_monitors<'a>(
                     "name": name, "labels": labels, "ending": close_reason, "open": open_incident,
                 });
                 summary.record_change(name, &change);
-                if stops_checks && open_incident.max_down_scope.is_some() {
+                if stops_checks(close_reason) && open_incident.max_down_scope.is_some() {
                     resolutions.push(record::ResolvedIncident {
                         incident_id: incident.id,
                         monitor_id,
@@ -116,6 +109,28 @@ pub fn reset_monitors<'a>(
         }
         Ok(summary)
     })
+}
+
+fn stops_checks(close_reason: IncidentCloseReason) -> bool {
+    matches!(close_reason, IncidentCloseReason::Deleted | IncidentCloseReason::Disabled)
+}
+
+/// Resets the verdicts and region states, and closes any open confirmation rounds.
+async fn reset_states(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    ids: &[MonitorId],
+    locked_states: Vec<MonitorState>,
+    close_reason: IncidentCloseReason,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    reset_verdicts(tx, organisation_id, locked_states, now).await?;
+    if stops_checks(close_reason) {
+        states::mark_unmonitored(tx, organisation_id, ids.to_vec(), now).await?;
+    }
+    states::reset_region_states(tx, organisation_id, ids.to_vec()).await?;
+    confirmations::close_open_rounds(tx, organisation_id, ids.to_vec(), now).await?;
+    Ok(())
 }
 
 /// Sets the verdicts to unknown and clears the recent checks.

@@ -234,15 +234,7 @@ impl Notifier {
             return tx.commit().await;
         };
 
-        let concurrency = if channel.failing_since.is_some() {
-            1
-        } else {
-            limits::MAX_CONCURRENT_CHANNEL_DELIVERIES
-        };
-        let concurrency = concurrency.min(channel.kind().info().max_connections);
-        let capacity = concurrency
-            .min(limits::MAX_CONCURRENT_DELIVERIES - self.running_attempts.len() + in_flight)
-            .saturating_sub(in_flight);
+        let capacity = self.available_capacity(&channel, in_flight);
         if capacity == 0 {
             return Ok(());
         }
@@ -295,6 +287,19 @@ impl Notifier {
             });
         }
         Ok(())
+    }
+
+    /// Returns how many more attempts may start for a channel with `in_flight` running attempts.
+    fn available_capacity(&self, channel: &Channel, in_flight: usize) -> usize {
+        let concurrency = if channel.failing_since.is_some() {
+            1
+        } else {
+            limits::MAX_CONCURRENT_CHANNEL_DELIVERIES
+        };
+        let concurrency = concurrency.min(channel.kind().info().max_connections);
+        concurrency
+            .min(limits::MAX_CONCURRENT_DELIVERIES - self.running_attempts.len() + in_flight)
+            .saturating_sub(in_flight)
     }
 
     /// Loads a channel. If it has been deleted or disabled, dead-letters its deliveries and returns

@@ -34,18 +34,11 @@ pub async fn load_monitors(
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
     let (mut current_assignments, regions_with_results) =
         load_assignments(tx, organisation_id, monitor_ids).await?;
-    let mut states: BTreeMap<(MonitorId, RegionId), StateRow> =
-        load_region_states(tx, organisation_id, monitor_ids.to_vec())
-            .await?
-            .into_iter()
-            .map(|(monitor, region, row)| ((monitor, region), row))
-            .collect();
+    let mut states = load_states_by_region(tx, organisation_id, monitor_ids).await?;
 
     let (specs, mut revision_times) =
         load_specs_with_edit_times(tx, organisation_id, monitor_ids).await?;
-    let heartbeat_specs = specs.iter().filter(|(_, _, spec)| spec.kind == Kind::Heartbeat);
-    let heartbeat_regions =
-        load_heartbeat_regions(tx, organisation_id, heartbeat_specs.collect()).await?;
+    let heartbeat_regions = load_heartbeat_regions(tx, organisation_id, &specs).await?;
     let specs_with_comparisons = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
     let comparison_monitor_ids = specs_with_comparisons.map(|(id, ..)| *id).collect();
     let differences =
@@ -109,6 +102,15 @@ pub async fn load_monitors(
     Ok(monitors)
 }
 
+async fn load_states_by_region(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+) -> Result<BTreeMap<MonitorRegionKey, StateRow>, StoreError> {
+    let rows = load_region_states(tx, organisation_id, monitor_ids.to_vec()).await?;
+    Ok(rows.into_iter().map(|(monitor, region, row)| ((monitor, region), row)).collect())
+}
+
 /// Flags the regions that don't count when deciding whether a monitor is down.
 ///
 /// `regions_with_results` lists the regions that have completed a check under their current
@@ -160,8 +162,10 @@ async fn mark_non_voting_regions(
 async fn load_heartbeat_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    heartbeat_monitors: Vec<&(MonitorId, i64, MonitorSpec)>,
+    specs: &[(MonitorId, i64, MonitorSpec)],
 ) -> Result<BTreeMap<MonitorId, MonitorRegion>, StoreError> {
+    let heartbeat_monitors: Vec<_> =
+        specs.iter().filter(|(_, _, spec)| spec.kind == Kind::Heartbeat).collect();
     if heartbeat_monitors.is_empty() {
         return Ok(BTreeMap::new());
     }

@@ -5,7 +5,9 @@ use super::incidents::uuid_to_number;
 use super::note::{ControlEvent, GroupRole};
 use hyperverge_control_core::ids;
 use hyperverge_control_core::incident::Finding;
-use hyperverge_control_core::paging::{Membership, PagingChanges, Plan, StoredGroup, TimelineNote};
+use hyperverge_control_core::paging::{
+    Membership, PagingChanges, Plan, ProcessedNotification, StoredGroup, TimelineNote,
+};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
@@ -28,21 +30,7 @@ pub(super) fn apply(
         update_incident(db, uuid_to_number(*incident), |row| row.group = None);
     }
     for group in changes.new_groups.values() {
-        let id = uuid_to_number(group.id);
-        let is_low_priority = group.quiet;
-        db.groups.put(id, group.clone());
-        let leader_id = uuid_to_number(group.lead_incident_id);
-        events.push(ControlEvent::GroupFormed {
-            id,
-            cause: group.cause.clone(),
-            lead_incident: leader_id,
-            is_low_priority,
-        });
-        events.push(ControlEvent::GroupJoined {
-            group: id,
-            incident: leader_id,
-            role: GroupRole::Leader,
-        });
+        create_group(db, group, events);
     }
     emit_group_joins(db, &changes.plan, &changes.new_groups, events);
     for Membership { group, incidents } in &changes.memberships {
@@ -88,22 +76,49 @@ pub(super) fn apply(
     }
 
     for settled in changes.processed_notifications {
-        let key = (uuid_to_number(settled.incident_id), settled.event_number);
-        let Some(intent) = db.intents.get(&key).cloned() else { continue };
-        let incident = key.0;
-        let event = key.1;
-        let kind = intent.kind;
-        let outcome = Some(settled.outcome);
-        events.push(ControlEvent::NotificationRequestChanged {
-            incident,
-            event,
-            kind,
-            outcome: outcome.clone(),
-        });
-        db.intents.put(key, IntentRow { outcome, ..intent });
-        db.pending_intents.remove(&key);
+        settle_notification(db, settled, events);
     }
     delays
+}
+
+fn create_group(db: &mut Database, group: &StoredGroup, events: &mut Vec<ControlEvent>) {
+    let id = uuid_to_number(group.id);
+    let is_low_priority = group.quiet;
+    db.groups.put(id, group.clone());
+    let leader_id = uuid_to_number(group.lead_incident_id);
+    events.push(ControlEvent::GroupFormed {
+        id,
+        cause: group.cause.clone(),
+        lead_incident: leader_id,
+        is_low_priority,
+    });
+    events.push(ControlEvent::GroupJoined {
+        group: id,
+        incident: leader_id,
+        role: GroupRole::Leader,
+    });
+}
+
+/// Stores a notification's outcome and removes the notification from the pending set.
+fn settle_notification(
+    db: &mut Database,
+    settled: ProcessedNotification,
+    events: &mut Vec<ControlEvent>,
+) {
+    let key = (uuid_to_number(settled.incident_id), settled.event_number);
+    let Some(intent) = db.intents.get(&key).cloned() else { return };
+    let incident = key.0;
+    let event = key.1;
+    let kind = intent.kind;
+    let outcome = Some(settled.outcome);
+    events.push(ControlEvent::NotificationRequestChanged {
+        incident,
+        event,
+        kind,
+        outcome: outcome.clone(),
+    });
+    db.intents.put(key, IntentRow { outcome, ..intent });
+    db.pending_intents.remove(&key);
 }
 
 pub(super) fn update_incident(

@@ -60,15 +60,7 @@ pub(super) fn translate_matcher(
     arguments: &[Term],
     is_negated: bool,
 ) -> Option<ResponseTest> {
-    let operator = match name {
-        "eql" | "eqls" | "equal" | "equals" | "eq" => Some("=="),
-        "below" | "lessThan" | "lt" => Some("<"),
-        "above" | "greaterThan" | "gt" => Some(">"),
-        "most" | "lte" => Some("<="),
-        "least" | "gte" => Some(">="),
-        _ => None,
-    };
-    if let Some(operator) = operator {
+    if let Some(operator) = comparison_operator(name) {
         return Some(translate_comparison(subject, operator, arguments.first()?, is_negated));
     }
 
@@ -92,12 +84,8 @@ pub(super) fn translate_matcher(
         ("include" | "includes" | "contain" | "contains", [Term::Dynamic(needle)])
             if needle == STATUS_EXPR =>
         {
-            return translate_matcher(
-                STATUS_EXPR,
-                "oneOf",
-                &[Term::Literal(subject.parse().ok()?)],
-                is_negated,
-            );
+            let choices = Term::Literal(subject.parse().ok()?);
+            return translate_matcher(STATUS_EXPR, "oneOf", &[choices], is_negated);
         }
         ("property", [Term::Literal(key), size]) if key == "length" => {
             format!("size({subject}) == {}", size.to_cel())
@@ -135,6 +123,18 @@ pub(super) fn translate_matcher(
         _ => return None,
     };
     Some(ResponseTest::assertion(is_negated, source))
+}
+
+/// Returns the CEL operator for a comparison matcher, or `None` for any other matcher.
+fn comparison_operator(name: &str) -> Option<&'static str> {
+    match name {
+        "eql" | "eqls" | "equal" | "equals" | "eq" => Some("=="),
+        "below" | "lessThan" | "lt" => Some("<"),
+        "above" | "greaterThan" | "gt" => Some(">"),
+        "most" | "lte" => Some("<="),
+        "least" | "gte" => Some(">="),
+        _ => None,
+    }
 }
 
 /// Returns a CEL expression that tests whether the last field, header or index in `subject` exists.
