@@ -74,7 +74,9 @@ fn redact_whole_text(text: &str) -> String {
         let port = text[colon + 1..].split([' ', '/', ':', ',', ')']).next()?;
         // Splitting inside a secret value would separate the rest of the value from its name.
         let is_in_secret = secrets.iter().any(|span| span.range.contains(&colon));
-        (port.parse::<u16>().is_ok() && !is_in_secret).then_some(colon + 1 + port.len())
+        // After the first word, a name without a dot may be the name of a secret, not a host.
+        let is_host = text[..colon].rsplit_once(' ').is_none_or(|(_, name)| name.contains('.'));
+        (is_host && port.parse::<u16>().is_ok() && !is_in_secret).then_some(colon + 1 + port.len())
     });
     let (head, tail) = text.split_at(port_end.unwrap_or(0));
     redact_prose(head) + &redact_prose(tail)
@@ -94,6 +96,12 @@ mod tests {
                 assert_eq!(redact_credentials(message).0, format!("{prefix}{expected}"));
             }
         }
+    }
+
+    #[test]
+    fn secret_starting_with_number_is_not_mistaken_for_address() {
+        let text = redact_whole_text("it said: password:1234 k4Jq81LmZ");
+        assert!(!text.contains("k4Jq81LmZ"), "{text}");
     }
 
     #[test]
