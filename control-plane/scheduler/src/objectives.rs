@@ -50,20 +50,7 @@ async fn update_organisation(
     let all_objectives: Vec<StoredObjective> =
         definitions::find(&mut tx, organisation, None).await?;
 
-    for open_incident in incidents::list_open_platform_incidents(&mut tx, organisation).await? {
-        let Some(id) =
-            open_incident.subject_id.parse().ok().filter(|_| open_incident.subject_kind == KIND)
-        else {
-            continue;
-        };
-        if all_objectives.iter().all(|objective| objective.id != id) {
-            let name = &open_incident.subject_name;
-            update_incident(&mut tx, organisation, id, name, None, |current_incident| {
-                incident::deleted_condition(name, current_incident)
-            })
-            .await?;
-        }
-    }
+    resolve_orphaned_incidents(&mut tx, organisation, &all_objectives).await?;
     tx.commit().await?;
 
     let history_start =
@@ -121,6 +108,29 @@ async fn update_organisation(
             objectives::save_state(&mut tx, organisation, objective, &state).await?;
         }
         tx.commit().await?;
+    }
+    Ok(())
+}
+
+/// Resolves the open incidents of SLOs that have been deleted.
+async fn resolve_orphaned_incidents(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    all_objectives: &[StoredObjective],
+) -> Result<(), StoreError> {
+    for open_incident in incidents::list_open_platform_incidents(tx, organisation).await? {
+        let Some(id) =
+            open_incident.subject_id.parse().ok().filter(|_| open_incident.subject_kind == KIND)
+        else {
+            continue;
+        };
+        if all_objectives.iter().all(|objective| objective.id != id) {
+            let name = &open_incident.subject_name;
+            update_incident(tx, organisation, id, name, None, |current_incident| {
+                incident::deleted_condition(name, current_incident)
+            })
+            .await?;
+        }
     }
     Ok(())
 }

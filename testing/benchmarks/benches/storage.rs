@@ -314,38 +314,8 @@ fn process_cpu_time() -> Duration {
 async fn bench_compaction(dir: &std::path::Path) {
     let store = open_store(dir, "compaction.db").await;
     let mut tx = store.begin().await.unwrap();
-    let organisation = clock::new_id();
-    let region = clock::new_id();
     let now = tx.now().await.unwrap();
-    let agent_id = "a".repeat(64);
-    let insert_agent =
-        "INSERT INTO agents (organisation_id, id, public_key, region_id, state, host_name, version,
-            capabilities, enrolled_at) VALUES ($1, $2, $3, $4, 'enrolled', 'bench', '1', '[]', 1)";
-    tx.execute(insert_agent, params![organisation, &agent_id, vec![0u8; 32], region])
-        .await
-        .unwrap();
-
-    let mut rng = StdRng::seed_from_u64(3);
-    let mut checks = 0;
-    for _ in 0..300 {
-        let origin = Origin {
-            organisation_id: organisation,
-            region_id: region,
-            agent_id: agent_id.clone(),
-            undated: false,
-            received_at: now,
-            complete_through: None,
-        };
-        let monitor_id = clock::new_id();
-        let generated_checks = generate_checks(&mut rng, epoch_day(now.to_micros()) - 2, 30);
-        let rows: Vec<NewResult> = generated_checks
-            .into_iter()
-            .take(1_440)
-            .map(|check| NewResult { monitor_id, ..check.row })
-            .collect();
-        checks += results::insert(&mut tx, &origin, &rows).await.unwrap();
-    }
-    tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
+    let checks = insert_uncompacted_checks(&mut tx, now).await;
     tx.commit().await.unwrap();
 
     let start = clock::monotonic();
@@ -389,6 +359,42 @@ async fn bench_compaction(dir: &std::path::Path) {
         packed_checks as f64 / cpu_secs,
         longest_write.as_secs_f64() * 1e3
     );
+}
+
+/// Inserts checks that are due for compaction and returns the number inserted.
+async fn insert_uncompacted_checks(tx: &mut Tx, now: Timestamp) -> u64 {
+    let organisation = clock::new_id();
+    let region = clock::new_id();
+    let agent_id = "a".repeat(64);
+    let insert_agent =
+        "INSERT INTO agents (organisation_id, id, public_key, region_id, state, host_name, version,
+            capabilities, enrolled_at) VALUES ($1, $2, $3, $4, 'enrolled', 'bench', '1', '[]', 1)";
+    tx.execute(insert_agent, params![organisation, &agent_id, vec![0u8; 32], region])
+        .await
+        .unwrap();
+
+    let mut rng = StdRng::seed_from_u64(3);
+    let mut checks = 0;
+    for _ in 0..300 {
+        let origin = Origin {
+            organisation_id: organisation,
+            region_id: region,
+            agent_id: agent_id.clone(),
+            undated: false,
+            received_at: now,
+            complete_through: None,
+        };
+        let monitor_id = clock::new_id();
+        let generated_checks = generate_checks(&mut rng, epoch_day(now.to_micros()) - 2, 30);
+        let rows: Vec<NewResult> = generated_checks
+            .into_iter()
+            .take(1_440)
+            .map(|check| NewResult { monitor_id, ..check.row })
+            .collect();
+        checks += results::insert(tx, &origin, &rows).await.unwrap();
+    }
+    tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
+    checks
 }
 
 fn main() {

@@ -1,5 +1,6 @@
 //! Validates a batch's rows against the monitors and confirmation checks assigned to the agent.
 
+use super::Source;
 use super::abilities::EligibilityChanges;
 use super::redact::redact_rows;
 use super::reports::PendingReports;
@@ -8,7 +9,7 @@ use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::ids::{BootId, ConfirmationId};
 use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
 use hyperverge_control_core::results::{
-    ConfirmationOrder, NewMissedRange, NewResult, RowValidator,
+    AcceptedRange, AcceptedRow, ConfirmationOrder, NewMissedRange, NewResult, RowValidator,
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, AgentAssignment};
@@ -51,29 +52,16 @@ pub(super) async fn validate_rows(
         let timestamped_row = reference_boot.map(|boot| boot.resolve_times(row, &validator));
         match validator.validate_row(timestamped_row.as_ref().unwrap_or(row)) {
             Ok(validated_row) => {
-                if let Some(SlotReport::Check(check)) = &validated_row.report {
-                    eligibility_changes.record_check(
-                        (validated_row.row.monitor_id, validated_row.row.revision),
-                        check,
-                    );
-                    if timestamped_row.is_some()
-                        || now - validated_row.row.ended.to_millis() > LATE_RESULT_THRESHOLD
-                    {
-                        reports.invalidate_history(
-                            source,
-                            validated_row.row.monitor_id,
-                            check.started_at,
-                        );
-                    }
-                }
-                let report = validated_row.report.filter(|report| !report.is_too_old(now));
-                reports.add(
+                let was_undated = timestamped_row.is_some();
+                let row = report_row(
                     source,
-                    validated_row.row.monitor_id,
-                    validated_row.row.revision,
-                    report,
+                    validated_row,
+                    was_undated,
+                    &mut eligibility_changes,
+                    reports,
+                    now,
                 );
-                accepted.rows.push(validated_row.row);
+                accepted.rows.push(row);
             }
             Err(error) => {
                 accepted.rejected += 1;
@@ -87,18 +75,8 @@ pub(super) async fn validate_rows(
     for range in batch.missed.iter().filter(|_| reference_boot.is_none()) {
         match validator.validate_missed(range) {
             Ok(validated_range) => {
-                if let Some(due_at) =
-                    validated_range.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD)
-                {
-                    reports.invalidate_history(source, validated_range.range.monitor_id, due_at);
-                }
-                reports.add(
-                    source,
-                    validated_range.range.monitor_id,
-                    validated_range.range.revision,
-                    validated_range.report,
-                );
-                accepted.missed_ranges.push(validated_range.range);
+                let range = report_missed_range(source, validated_range, reports, now);
+                accepted.missed_ranges.push(range);
             }
             Err(error) => {
                 accepted.rejected += 1;
@@ -114,6 +92,59 @@ pub(super) async fn validate_rows(
         );
     }
 
+    write_eligibility_changes(tx, source, &eligibility_changes).await?;
+    Ok(accepted)
+}
+
+/// Queues a row's report for evaluation and returns the result to store. A late or originally
+/// undated check also invalidates the monitor's verdict history.
+fn report_row(
+    source: &Source,
+    validated_row: AcceptedRow,
+    was_undated: bool,
+    eligibility_changes: &mut EligibilityChanges,
+    reports: &mut PendingReports,
+    now: Timestamp,
+) -> NewResult {
+    if let Some(SlotReport::Check(check)) = &validated_row.report {
+        eligibility_changes
+            .record_check((validated_row.row.monitor_id, validated_row.row.revision), check);
+        if was_undated || now - validated_row.row.ended.to_millis() > LATE_RESULT_THRESHOLD {
+            reports.invalidate_history(source, validated_row.row.monitor_id, check.started_at);
+        }
+    }
+    let report = validated_row.report.filter(|report| !report.is_too_old(now));
+    reports.add(source, validated_row.row.monitor_id, validated_row.row.revision, report);
+    validated_row.row
+}
+
+/// Queues the report of missed checks for evaluation and returns the range to store. A late report
+/// also invalidates the monitor's verdict history.
+fn report_missed_range(
+    source: &Source,
+    validated_range: AcceptedRange,
+    reports: &mut PendingReports,
+    now: Timestamp,
+) -> NewMissedRange {
+    if let Some(due_at) =
+        validated_range.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD)
+    {
+        reports.invalidate_history(source, validated_range.range.monitor_id, due_at);
+    }
+    reports.add(
+        source,
+        validated_range.range.monitor_id,
+        validated_range.range.revision,
+        validated_range.report,
+    );
+    validated_range.range
+}
+
+async fn write_eligibility_changes(
+    tx: &mut Tx,
+    source: &Source,
+    eligibility_changes: &EligibilityChanges,
+) -> Result<(), StoreError> {
     votes::record_eligibility(
         tx,
         source.organisation_id,
@@ -130,7 +161,7 @@ pub(super) async fn validate_rows(
         &eligibility_changes.rejection_changes,
     )
     .await?;
-    Ok(accepted)
+    Ok(())
 }
 
 /// Loads the confirmation check requests that the batch's rows refer to, if they were sent to this

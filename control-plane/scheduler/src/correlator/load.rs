@@ -61,18 +61,7 @@ pub(super) async fn load_snapshot(
     );
     let mut monitors = monitors.await?;
 
-    loop {
-        let parents =
-            candidates::load_parent_outages(tx, organisation_id, &monitors).await?.into_iter();
-        let parents = parents.filter(|incident| !incidents.contains_key(&incident.id));
-        let parents: BTreeMap<IncidentId, Incident> =
-            parents.map(|incident| (incident.id, incident)).collect();
-        if parents.is_empty() {
-            break;
-        }
-        monitors.extend(load_monitors(tx, organisation_id, &parents, &[], false, now).await?);
-        incidents.extend(parents);
-    }
+    add_ancestor_outages(tx, organisation_id, &mut incidents, &mut monitors, now).await?;
 
     let parent_names =
         monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
@@ -107,6 +96,29 @@ pub(super) async fn load_snapshot(
         monitors,
         groups,
     })
+}
+
+/// Adds the outages of the monitors' direct and indirect dependencies, and the affected monitors.
+async fn add_ancestor_outages(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    incidents: &mut BTreeMap<IncidentId, Incident>,
+    monitors: &mut BTreeMap<MonitorId, MonitorFacts>,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    loop {
+        let parents =
+            candidates::load_parent_outages(tx, organisation_id, monitors).await?.into_iter();
+        let parents = parents.filter(|incident| !incidents.contains_key(&incident.id));
+        let parents: BTreeMap<IncidentId, Incident> =
+            parents.map(|incident| (incident.id, incident)).collect();
+        if parents.is_empty() {
+            break;
+        }
+        monitors.extend(load_monitors(tx, organisation_id, &parents, &[], false, now).await?);
+        incidents.extend(parents);
+    }
+    Ok(())
 }
 
 /// Returns the delivery state of the outage alerts for the named monitors, keyed by incident ID.

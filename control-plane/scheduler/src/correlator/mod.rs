@@ -248,29 +248,8 @@ pub async fn correlate_organisation(
     } else {
         TrustChanges::default()
     };
-    trust::update_agents(&mut tx, organisation_id, &trust_changes, now).await?;
-
-    let mut locked_states = Vec::new();
-    if !trust_changes.affected_monitors.is_empty() {
-        // Also lock the monitors with pending notifications now, because locking them later could
-        // deadlock.
-        let pending_notifications =
-            candidates::load_pending_notifications(&mut tx, organisation_id, now).await?;
-        let mut monitors =
-            monitors_to_lock(&mut tx, organisation_id, &pending_notifications).await?;
-        monitors.extend(&trust_changes.affected_monitors);
-        locked_states =
-            states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
-    }
-
-    trust::reset_states(&mut tx, organisation_id, &trust_changes).await?;
-    let mut summary =
-        trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait, now).await?;
-    locked_states.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));
-    summary.merge(
-        evaluation::evaluate_locked(&mut tx, organisation_id, locked_states, group_wait, now)
-            .await?,
-    );
+    let summary =
+        apply_trust_changes(&mut tx, organisation_id, &trust_changes, group_wait, now).await?;
 
     let url = &shared.settings().server.public_url;
     let mut notification_run =
@@ -303,6 +282,37 @@ pub async fn correlate_organisation(
         report::record_announcements(shared, &outcome);
     }
     Ok(pause)
+}
+
+/// Writes the changes in agent trust and re-evaluates the affected monitors.
+async fn apply_trust_changes(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    trust_changes: &TrustChanges,
+    group_wait: TimeDelta,
+    now: Timestamp,
+) -> Result<EvaluationSummary, StoreError> {
+    trust::update_agents(tx, organisation_id, trust_changes, now).await?;
+
+    let mut locked_states = Vec::new();
+    if !trust_changes.affected_monitors.is_empty() {
+        // Also lock the monitors with pending notifications now, because locking them later could
+        // deadlock.
+        let pending_notifications =
+            candidates::load_pending_notifications(tx, organisation_id, now).await?;
+        let mut monitors = monitors_to_lock(tx, organisation_id, &pending_notifications).await?;
+        monitors.extend(&trust_changes.affected_monitors);
+        locked_states = states::lock(tx, organisation_id, monitors.into_iter().collect()).await?;
+    }
+
+    trust::reset_states(tx, organisation_id, trust_changes).await?;
+    let mut summary =
+        trust::write_incidents(tx, organisation_id, trust_changes, group_wait, now).await?;
+    locked_states.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));
+    summary.merge(
+        evaluation::evaluate_locked(tx, organisation_id, locked_states, group_wait, now).await?,
+    );
+    Ok(summary)
 }
 
 /// Returns the monitors that have a pending notification. For incidents in a group, also returns

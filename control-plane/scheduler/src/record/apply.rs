@@ -2,11 +2,14 @@
 
 use super::compute::{ComputedSegment, RecalculationStep};
 use super::repair::IncidentRepairer;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
+use hyperverge_control_store::history::MonitorSpan;
 use hyperverge_control_store::record::{self, ClaimedRecalculation};
 use hyperverge_control_store::{StoreError, Tx, incidents, states};
+use std::collections::BTreeSet;
 
 /// Writes one organisation's recalculation steps, which must be sorted by monitor ID.
 pub(super) async fn write_steps(
@@ -20,35 +23,14 @@ pub(super) async fn write_steps(
         return Ok(summary);
     };
 
-    let computed_steps = steps.iter().filter(|(_, step)| {
-        matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_))
-    });
-    states::lock(tx, *organisation_id, computed_steps.map(|(claim, _)| claim.monitor_id).collect())
-        .await?;
+    lock_computed_monitors(tx, *organisation_id, steps).await?;
     let now = tx.now().await?;
     let ids = steps.iter().map(|(claim, _)| claim.monitor_id).collect();
     let claimed_monitor_ids =
         record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
 
-    let mut outage_spans = Vec::new();
-    let mut rewrites = Vec::new();
-    for (claim, step) in steps {
-        let (RecalculationStep::Computed(computed) | RecalculationStep::Preview(computed)) = step
-        else {
-            continue;
-        };
-        let outage_start = computed.outages.first().map(|first| first.started_at);
-        let failure_end = computed.failures.iter().find_map(|failure_end| failure_end.ended_at);
-        outage_spans.extend(
-            outage_start.into_iter().chain(failure_end).min().map(|start| claim.span(start..now)),
-        );
-        if matches!(step, RecalculationStep::Computed(_))
-            && claimed_monitor_ids.contains(&claim.monitor_id)
-        {
-            rewrites.push((claim.span(computed.rewrite_range.clone()), &computed.rewrite));
-        }
-    }
-    record::write_history(tx, *organisation_id, &rewrites, now).await?;
+    let outage_spans =
+        rewrite_history(tx, *organisation_id, steps, &claimed_monitor_ids, now).await?;
 
     let incidents_by_monitor = record::load_incidents(tx, *organisation_id, &outage_spans).await?;
     let ids = incidents_by_monitor.values().flatten().map(|incident| incident.id).collect();
@@ -91,13 +73,9 @@ pub(super) async fn write_steps(
             }
         };
 
-        match step {
-            _ if is_upgrade => {}
-            _ if remainder.is_none() => completed_monitors.push((claim.monitor_id, Timestamp::MAX)),
-            RecalculationStep::Computed(segment) if request.is_covered_by(&segment.window) => {
-                completed_monitors.push((claim.monitor_id, segment.window.range.end));
-            }
-            _ => {}
+        if !is_upgrade {
+            let end = completed_through(step, request, remainder.is_some());
+            completed_monitors.extend(end.map(|end| (claim.monitor_id, end)));
         }
         remaining_work.push((claim.monitor_id, remainder));
     }
@@ -106,4 +84,63 @@ pub(super) async fn write_steps(
     summary.queued_notifications +=
         record::release_recoveries(tx, *organisation_id, &completed_monitors).await? as usize;
     Ok(summary)
+}
+
+async fn lock_computed_monitors(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    steps: &[(ClaimedRecalculation, RecalculationStep)],
+) -> Result<(), StoreError> {
+    let computed_steps = steps.iter().filter(|(_, step)| {
+        matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_))
+    });
+    states::lock(tx, organisation_id, computed_steps.map(|(claim, _)| claim.monitor_id).collect())
+        .await?;
+    Ok(())
+}
+
+/// Writes the computed history of the monitors that are still claimed. Returns the spans in which
+/// incidents may need repair.
+async fn rewrite_history(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    steps: &[(ClaimedRecalculation, RecalculationStep)],
+    claimed_monitor_ids: &BTreeSet<MonitorId>,
+    now: Timestamp,
+) -> Result<Vec<MonitorSpan>, StoreError> {
+    let mut outage_spans = Vec::new();
+    let mut rewrites = Vec::new();
+    for (claim, step) in steps {
+        let (RecalculationStep::Computed(computed) | RecalculationStep::Preview(computed)) = step
+        else {
+            continue;
+        };
+        let outage_start = computed.outages.first().map(|first| first.started_at);
+        let failure_end = computed.failures.iter().find_map(|failure_end| failure_end.ended_at);
+        outage_spans.extend(
+            outage_start.into_iter().chain(failure_end).min().map(|start| claim.span(start..now)),
+        );
+        if matches!(step, RecalculationStep::Computed(_))
+            && claimed_monitor_ids.contains(&claim.monitor_id)
+        {
+            rewrites.push((claim.span(computed.rewrite_range.clone()), &computed.rewrite));
+        }
+    }
+    record::write_history(tx, organisation_id, &rewrites, now).await?;
+    Ok(outage_spans)
+}
+
+/// Returns the time up to which recovery notifications can be released after `step`, if any.
+fn completed_through(
+    step: &RecalculationStep,
+    request: RecomputeRequest,
+    has_remainder: bool,
+) -> Option<Timestamp> {
+    match step {
+        _ if !has_remainder => Some(Timestamp::MAX),
+        RecalculationStep::Computed(segment) if request.is_covered_by(&segment.window) => {
+            Some(segment.window.range.end)
+        }
+        _ => None,
+    }
 }

@@ -2,13 +2,14 @@
 
 use super::compute::RecalculationStep;
 use hyperverge_control_core::history::History;
-use hyperverge_control_core::ids::OrganisationId;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{RecomputeCause, Window};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::VerdictChange;
 use hyperverge_control_store::record::{self, ClaimedRecalculation, DeferredRecovery};
 use hyperverge_control_store::{StoreError, Tx, history};
 use hyperverge_protocol::monitor::Kind;
+use std::collections::BTreeMap;
 
 /// Soft limit on the estimated number of checks per region in a batch of segments.
 const MAX_CHECKS_PER_BATCH: u64 = 2_000;
@@ -40,22 +41,8 @@ pub(super) async fn select_segments(
     retained_from: Timestamp,
     now: Timestamp,
 ) -> Result<(Vec<(ClaimedRecalculation, RecalculationStep)>, Vec<PendingSegment>), StoreError> {
-    let spans: Vec<_> = claims.iter().map(|claim| claim.span(claim.mark.from..now)).collect();
-    let mut watermarks =
-        record::load_watermarks(tx, organisation_id, &spans, Timestamp::MAX).await?;
-    let pending_resolutions =
-        record::load_deferred_recoveries(tx, organisation_id, claims, now).await?;
-    if !pending_resolutions.is_empty() {
-        let grace_watermarks =
-            record::load_watermarks(tx, organisation_id, &spans, now - OFFLINE_AGENT_GRACE).await?;
-        for ((claim, watermark), grace_watermark) in
-            claims.iter().zip(&mut watermarks).zip(grace_watermarks)
-        {
-            if pending_resolutions.contains_key(&claim.monitor_id) {
-                *watermark = grace_watermark;
-            }
-        }
-    }
+    let (watermarks, pending_resolutions) =
+        load_watermarks_and_recoveries(tx, organisation_id, claims, now).await?;
 
     let ids = claims.iter().map(|claim| claim.monitor_id).collect();
     let mut revisions = history::load_revisions_by_monitor(tx, organisation_id, ids, now).await?;
@@ -66,14 +53,9 @@ pub(super) async fn select_segments(
         let ClaimedRecalculation { monitor_id, mut mark, .. } = claim;
         let mut retained_from = retained_from;
         let is_upgrade = mark.cause == RecomputeCause::Upgrade;
-        // Unless results arrived late, a recovery notification only needs the results up to the
-        // time of recovery.
-        let has_all_results = |resolution: &DeferredRecovery| {
-            mark.cause == RecomputeCause::StateChange && resolution.ended_at <= complete_through
-        };
         let is_urgent = pending_resolutions
             .get(&monitor_id)
-            .is_some_and(|resolution| resolution.is_due || has_all_results(resolution));
+            .is_some_and(|recovery| is_recovery_urgent(recovery, mark.cause, complete_through));
         let is_preview = complete_through < mark.until && !is_upgrade && is_urgent;
         if !is_preview && !mark.is_ready(complete_through, now) {
             steps.push((claim, RecalculationStep::Pending));
@@ -126,4 +108,42 @@ pub(super) async fn select_segments(
         }
     }
     Ok((steps, segments))
+}
+
+/// Returns each claim's watermark, in the order of `claims`, and the deferred recoveries.
+async fn load_watermarks_and_recoveries(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    claims: &[ClaimedRecalculation],
+    now: Timestamp,
+) -> Result<(Vec<Timestamp>, BTreeMap<MonitorId, DeferredRecovery>), StoreError> {
+    let spans: Vec<_> = claims.iter().map(|claim| claim.span(claim.mark.from..now)).collect();
+    let mut watermarks =
+        record::load_watermarks(tx, organisation_id, &spans, Timestamp::MAX).await?;
+    let pending_resolutions =
+        record::load_deferred_recoveries(tx, organisation_id, claims, now).await?;
+    if !pending_resolutions.is_empty() {
+        let grace_watermarks =
+            record::load_watermarks(tx, organisation_id, &spans, now - OFFLINE_AGENT_GRACE).await?;
+        for ((claim, watermark), grace_watermark) in
+            claims.iter().zip(&mut watermarks).zip(grace_watermarks)
+        {
+            if pending_resolutions.contains_key(&claim.monitor_id) {
+                *watermark = grace_watermark;
+            }
+        }
+    }
+    Ok((watermarks, pending_resolutions))
+}
+
+fn is_recovery_urgent(
+    recovery: &DeferredRecovery,
+    cause: RecomputeCause,
+    complete_through: Timestamp,
+) -> bool {
+    // Unless results arrived late, a recovery notification only needs the results up to the time of
+    // recovery.
+    let has_all_results =
+        cause == RecomputeCause::StateChange && recovery.ended_at <= complete_through;
+    recovery.is_due || has_all_results
 }

@@ -71,18 +71,6 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         pending_ids.iter().copied().chain(failing_ids).chain(group_leader_ids).collect();
     let rows = || incident_ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
 
-    let intents = db.pending_intents.iter().filter_map(|((incident, event), ())| {
-        let intent = db.intents.get(&(*incident, *event))?;
-        let kind = intent.kind;
-        let due_at = intent.due_at;
-        let is_low_priority = intent.is_low_priority;
-        Some(QueuedNotification {
-            incident_id: number_to_uuid(*incident),
-            pending: PendingNotification { event_number: *event, kind, due_at, is_low_priority },
-            suppression_reason: intent.suppression_reason.clone(),
-        })
-    });
-
     let monitors = rows().filter_map(|(id, row)| {
         let monitor = incident_monitor(row)?;
         let facts = load_monitor_facts(db, topology, monitor, pending_ids.contains(&id), now);
@@ -120,11 +108,26 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         upgraded_at: None,
         fully_suppressed: BTreeSet::new(),
         suppressions: topology.suppressions.clone(),
-        pending_notifications: intents.collect(),
+        pending_notifications: load_pending_notifications(db),
         incidents,
         monitors,
         groups,
     }
+}
+
+fn load_pending_notifications(db: &Database) -> Vec<QueuedNotification> {
+    let intents = db.pending_intents.iter().filter_map(|((incident, event), ())| {
+        let intent = db.intents.get(&(*incident, *event))?;
+        let kind = intent.kind;
+        let due_at = intent.due_at;
+        let is_low_priority = intent.is_low_priority;
+        Some(QueuedNotification {
+            incident_id: number_to_uuid(*incident),
+            pending: PendingNotification { event_number: *event, kind, due_at, is_low_priority },
+            suppression_reason: intent.suppression_reason.clone(),
+        })
+    });
+    intents.collect()
 }
 
 fn add_certificates(

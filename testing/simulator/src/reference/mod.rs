@@ -174,24 +174,7 @@ impl ReferenceModel {
                 self.missing_data.record_batch(ctx, *agent);
             }
             ControlEvent::VerdictChanged { monitor, from, to, .. } => {
-                self.timeliness.on_verdict_changed(*monitor, *to, ctx.now);
-                self.notices.on_verdict_changed(*monitor, *to, ctx.now);
-                self.guarantees.on_verdict_changed(*monitor, *to, ctx.now);
-                match to {
-                    // A paused control plane may commit a decision that it made before the pause.
-                    Verdict::Down
-                        if from == to && self.timeliness.is_control_plane_down(ctx.now, 0) => {}
-                    Verdict::Down => {
-                        violations.extend(self.check_quorum(ctx, *monitor, "is down"));
-                        if *from != Verdict::Down {
-                            violations.extend(self.check_current_quorum(ctx, *monitor));
-                        }
-                    }
-                    Verdict::Up => {
-                        violations.extend(self.missing_data.check_up_verdict(ctx, *monitor))
-                    }
-                    Verdict::Degraded | Verdict::Unknown => {}
-                }
+                violations.extend(self.on_verdict_changed(ctx, *monitor, *from, *to));
             }
             ControlEvent::IncidentChanged { id, subject, kind, row, .. } => {
                 violations.extend(self.notices.on_incident_event(ctx, *id, *subject, *kind));
@@ -223,6 +206,34 @@ impl ReferenceModel {
             _ => {}
         }
         self.record_violations(ctx.now, violations);
+    }
+
+    /// Records a verdict change and returns any invariant violations that it causes.
+    fn on_verdict_changed(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+        from: Verdict,
+        to: Verdict,
+    ) -> Vec<String> {
+        self.timeliness.on_verdict_changed(monitor, to, ctx.now);
+        self.notices.on_verdict_changed(monitor, to, ctx.now);
+        self.guarantees.on_verdict_changed(monitor, to, ctx.now);
+
+        let mut violations = Vec::new();
+        match to {
+            // A paused control plane may commit a decision that it made before the pause.
+            Verdict::Down if from == to && self.timeliness.is_control_plane_down(ctx.now, 0) => {}
+            Verdict::Down => {
+                violations.extend(self.check_quorum(ctx, monitor, "is down"));
+                if from != Verdict::Down {
+                    violations.extend(self.check_current_quorum(ctx, monitor));
+                }
+            }
+            Verdict::Up => violations.extend(self.missing_data.check_up_verdict(ctx, monitor)),
+            Verdict::Degraded | Verdict::Unknown => {}
+        }
+        violations
     }
 
     /// Checks that enough regions failed to justify the outage alert for each incident in

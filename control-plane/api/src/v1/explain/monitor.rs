@@ -24,7 +24,8 @@ use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::format_utc;
-use hyperverge_control_store::history::{self, Check, LoadOptions, MonitorSpan};
+use hyperverge_control_store::channels::Channel;
+use hyperverge_control_store::history::{self, Check, IncidentDelivery, LoadOptions, MonitorSpan};
 use hyperverge_control_store::{StoreError, Tx, confirmations, monitors, record, suppressions};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
@@ -86,15 +87,7 @@ pub(super) async fn explain(
     let evaluation = stored_evaluation.or(replayed_evaluation.as_ref());
 
     let checks = load_checks(&mut tx, span, replay.regions()).await?;
-    let confirmation_range = (at.saturating_sub(CONFIRMATION_LOOKBACK), at);
-    let confirmation_history = confirmations::load_history(
-        &mut tx,
-        organisation_id,
-        monitor_id,
-        confirmation_range,
-        MAX_CONFIRMATION_ROUNDS,
-    )
-    .await?;
+    let confirmation_history = load_confirmations(&mut tx, organisation_id, monitor_id, at).await?;
     let incident = match snapshot.incident.clone() {
         Some(incident) => Some(build_incident_response(&mut tx, organisation_id, incident).await?),
         None => None,
@@ -119,11 +112,7 @@ pub(super) async fn explain(
         summary: retention_notice
             .unwrap_or_else(|| build_summary(&history, &replay, evaluation, &snapshot, at)),
         at: ApiTimestamp::from(at),
-        source: match (stored_evaluation, results_unavailable) {
-            (Some(_), _) => ExplanationSource::Stored.into(),
-            (None, false) => ExplanationSource::Rebuilt.into(),
-            (None, true) => ExplanationSource::Forgotten.into(),
-        },
+        source: explanation_source(stored_evaluation, results_unavailable).into(),
         decided_at: snapshot.last_decision.as_ref().map(|(at, _)| ApiTimestamp::from(*at)),
         rebuilt_from,
         corrected: correction.map(|(correction, at)| correction.describe(at)),
@@ -132,26 +121,47 @@ pub(super) async fn explain(
         vote: evaluation.map(views::vote_count),
         seats: if results_unavailable { Vec::new() } else { region_states(&replay) },
         hold: suppression,
-        checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
-        bursts: confirmation_history.rounds.into_iter().map(FromStored::from_stored).collect(),
-        not_asked: confirmation_history
-            .skipped_rounds
-            .into_iter()
-            .map(FromStored::from_stored)
-            .collect(),
-        intents: snapshot
-            .planned_notifications
-            .into_iter()
-            .map(types::PlannedNotification::from_stored)
-            .collect(),
-        deliveries: snapshot
-            .deliveries
-            .into_iter()
-            .map(|delivery| views::delivery_response(delivery, &snapshot.channels))
-            .collect(),
+        checks: all_from_stored(checks),
+        bursts: all_from_stored(confirmation_history.rounds),
+        not_asked: all_from_stored(confirmation_history.skipped_rounds),
+        intents: all_from_stored(snapshot.planned_notifications),
+        deliveries: delivery_responses(snapshot.deliveries, &snapshot.channels),
         incident,
         group: snapshot.group,
     }))
+}
+
+async fn load_confirmations(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    at: Timestamp,
+) -> Result<confirmations::ConfirmationHistory, StoreError> {
+    let range = (at.saturating_sub(CONFIRMATION_LOOKBACK), at);
+    confirmations::load_history(tx, organisation_id, monitor_id, range, MAX_CONFIRMATION_ROUNDS)
+        .await
+}
+
+fn explanation_source(
+    stored_evaluation: Option<&Evaluation>,
+    results_unavailable: bool,
+) -> ExplanationSource {
+    match (stored_evaluation, results_unavailable) {
+        (Some(_), _) => ExplanationSource::Stored,
+        (None, false) => ExplanationSource::Rebuilt,
+        (None, true) => ExplanationSource::Forgotten,
+    }
+}
+
+fn all_from_stored<Stored, Response: FromStored<Stored>>(rows: Vec<Stored>) -> Vec<Response> {
+    rows.into_iter().map(Response::from_stored).collect()
+}
+
+fn delivery_responses(
+    deliveries: Vec<IncidentDelivery>,
+    channels: &[Channel],
+) -> Vec<types::ExplainedDelivery> {
+    deliveries.into_iter().map(|delivery| views::delivery_response(delivery, channels)).collect()
 }
 
 fn parse_requested_time(text: Option<&str>, now: Timestamp) -> Result<Timestamp, Problem> {
