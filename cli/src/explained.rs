@@ -19,11 +19,12 @@ pub(crate) fn print_confirmations(
     rounds: &[ConfirmationRound],
     skipped_confirmations: &[SkippedConfirmation],
 ) {
-    for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
-        let reason = if *is_recheck {
-            "to see whether it still fails".to_owned()
-        } else {
-            format!("after a failure in {region}")
+    for ConfirmationRound { asked_at, region, is_recheck, trigger, orders, .. } in rounds {
+        let reason = match trigger.as_deref() {
+            Some("host_outage") => "because other monitors on its host failed".to_owned(),
+            Some("dependency") => "because a monitor that depends on it failed".to_owned(),
+            _ if *is_recheck => "to see whether it still fails".to_owned(),
+            _ => format!("after a failure in {region}"),
         };
         print::line("");
         print::line(&format!("Confirmation checks at {asked_at} {reason}"));

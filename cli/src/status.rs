@@ -67,11 +67,20 @@ pub(crate) async fn run(options: Options) -> Result<()> {
     }
 }
 
+fn describe_counts(counts: &BoardCounts) -> String {
+    let BoardCounts { down, degraded, unknown, up, disabled, failing_unconfirmed } = *counts;
+    let failing = match failing_unconfirmed {
+        0 => String::new(),
+        count => format!("{count} failing (not yet confirmed), "),
+    };
+    let up = up.saturating_sub(failing_unconfirmed);
+    format!(
+        "Monitors: {down} down, {failing}{degraded} degraded, {unknown} unknown, {up} up, {disabled} disabled"
+    )
+}
+
 fn print_status(counts: &BoardCounts, incidents: &[Incident]) {
-    let BoardCounts { down, degraded, unknown, up, disabled } = counts;
-    print::line(&format!(
-        "Monitors: {down} down, {degraded} degraded, {unknown} unknown, {up} up, {disabled} disabled"
-    ));
+    print::line(&describe_counts(counts));
     if incidents.is_empty() {
         return print::line("No incident is open.");
     }
@@ -80,4 +89,18 @@ fn print_status(counts: &BoardCounts, incidents: &[Incident]) {
         .map(|incident| row![incident.started_at, incident.state, incident.summary])
         .collect();
     print::table(&["SINCE", "STATE", "INCIDENT"], &rows);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unconfirmed_failures_are_not_counted_as_up() {
+        let counts = BoardCounts { down: 6, up: 35, failing_unconfirmed: 34, ..Default::default() };
+        assert_eq!(
+            describe_counts(&counts),
+            "Monitors: 6 down, 34 failing (not yet confirmed), 0 degraded, 0 unknown, 1 up, 0 disabled"
+        );
+    }
 }

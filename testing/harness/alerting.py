@@ -29,20 +29,20 @@ ALERTMANAGER_POLL = 0.5
 class Alert:
     service: str
     team: str
-    # The incident that its key or its label names.
-    incident: str
+    # The deduplication key, alias or label. A re-alert opens a second alert for the same incident.
+    key: str
     is_critical: bool
     opened_at: float
     closed_at: float = inf
 
+    @property
+    def incident(self) -> str:
+        """The incident ID, with which every key starts."""
+        return "-".join(self.key.split("-")[:5])
+
 
 def channels_of(team: str) -> list[str]:
     return [f"pagerduty-{team}", f"opsgenie-{team}", "alertmanager"]
-
-
-def incident_of(alias: str) -> str:
-    """An alias in Opsgenie is the id of the incident, and then that of the channel."""
-    return "-".join(alias.split("-")[:5])
 
 
 class Alerting:
@@ -72,12 +72,12 @@ class Alerting:
         return [alert for alert in list(self.alerts) if alert.closed_at == inf]
 
     def trigger(self, key: tuple[str, str, str], is_critical: bool) -> None:
-        if key not in {(one.service, one.team, one.incident) for one in self.open_alerts()}:
+        if key not in {(one.service, one.team, one.key) for one in self.open_alerts()}:
             self.alerts.append(Alert(*key, is_critical, time.time()))
 
     def resolve(self, key: tuple[str, str, str]) -> None:
         for one in self.open_alerts():
-            if (one.service, one.team, one.incident) == key:
+            if (one.service, one.team, one.key) == key:
                 one.closed_at = time.time()
 
     async def handle(self, headers: Mapping[str, str], body: bytes) -> int:
@@ -89,9 +89,9 @@ class Alerting:
             case ["v2", "enqueue"], "resolve":
                 self.resolve(("pagerduty", team, sent["dedup_key"]))
             case ["v2", "alerts"], None:
-                self.trigger(("opsgenie", team, incident_of(sent["alias"])), sent["priority"] == "P1")
+                self.trigger(("opsgenie", team, sent["alias"]), sent["priority"] == "P1")
             case ["v2", "alerts", alias, "close"], None:
-                self.resolve(("opsgenie", team, incident_of(alias)))
+                self.resolve(("opsgenie", team, alias))
             case ["v2", "alerts", _, "notes" | "priority"], None:
                 pass
             case _:
@@ -104,7 +104,7 @@ class Alerting:
                 labels = [alert["labels"] for alert in self.manager.call("GET", "/api/v2/alerts")]
                 firing = {("alertmanager", one.get("owner", ""), one["incident"]): one["severity"] for one in labels}
                 for alert in self.open_alerts():
-                    key = (alert.service, alert.team, alert.incident)
+                    key = (alert.service, alert.team, alert.key)
                     if alert.service == "alertmanager" and key not in firing:
                         self.resolve(key)
                 for key, severity in firing.items():

@@ -72,6 +72,8 @@ class Notification:
     span: Span
     opening_included: bool
     group: str | None
+    # The names of the group's monitors that it reports.
+    members: frozenset[str]
     summary: str
     # It says that the failure is over. Older programs say that only in the summary.
     is_all_clear: bool
@@ -79,6 +81,7 @@ class Notification:
     @staticmethod
     def parse(body: Any, arrived_at: float) -> "Notification":
         data = body["data"]
+        group = data.get("group") or {}
         return Notification(
             arrived_at=arrived_at,
             type=body["type"],
@@ -87,7 +90,8 @@ class Notification:
             verdict=data["verdict"],
             span=outage_span(data),
             opening_included=bool(data.get("opening_included")),
-            group=(data.get("group") or {}).get("id"),
+            group=group.get("id"),
+            members=frozenset(one["name"] for one in group.get("details", ()) if not one.get("is_context")),
             summary=data["summary"],
             is_all_clear=data["end"]["kind"] == "recovered" if data.get("end") else " is up again" in data["summary"],
         )

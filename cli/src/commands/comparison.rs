@@ -98,7 +98,11 @@ fn format_row(monitor: &str, stats: &RegionStats) -> Vec<String> {
     row![
         monitor,
         stats.region,
-        stats.state,
+        if stats.failing_unconfirmed {
+            format!("{} (failing)", stats.state)
+        } else {
+            stats.state.to_string()
+        },
         display_or_empty(&availability),
         format_ms(stats.p50),
         format_ms(stats.p95),

@@ -116,7 +116,10 @@ impl RoutesCommand {
                     at: parse_optional_argument("at", at.as_deref())?,
                 };
                 let response = client()?.post("routes/test", &test).await?;
-                output.print(&response, |result| print::line(&describe_recipients(result)))
+                output.print(&response, |result| {
+                    print::line(&describe_recipients(result));
+                    describe_suppressions(result).for_each(|note| print::stderr_line(&note));
+                })
             }
             Self::Delete(selector) => run_action::<Route>(&selector, None, "deleted").await,
         }
@@ -130,6 +133,28 @@ fn describe_recipients(result: &RouteTestResult) -> String {
     } else {
         result.channels.join(", ")
     }
+}
+
+/// Explains what suppresses the notification. The caller writes this to standard error, because
+/// scripts read the channel names from standard output.
+fn describe_suppressions(result: &RouteTestResult) -> impl Iterator<Item = String> {
+    let active = result.hold.iter().map(|suppression| {
+        format!(
+            "Suppressed by the {} {:?} until {}",
+            suppression.kind, suppression.name, suppression.until
+        )
+    });
+    let dependencies = result.dependencies.iter().map(|dependency| {
+        let name = &dependency.name;
+        match (dependency.suppresses, dependency.is_down) {
+            (true, true) => format!("Suppressed, because the dependency {name} is down"),
+            (true, false) => format!("Suppressed whenever the dependency {name} is down"),
+            (false, _) => {
+                format!("Not suppressed by the dependency {name}, which has a lower severity")
+            }
+        }
+    });
+    active.chain(dependencies)
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
 //! The `hyperverge incidents ack` and `unack` commands.
 
+use super::coverage::{self, GroupActionArgs};
 use super::{IncidentArgs, show};
 use anyhow::Result;
 use serde_json::json;
 
-pub(super) async fn run(args: IncidentArgs) -> Result<()> {
+pub(super) async fn run(GroupActionArgs { common: args, yes }: GroupActionArgs) -> Result<()> {
     let (client, incident_path) = args.incident.resolve().await?;
+    coverage::confirm(&client, &incident_path, yes).await?;
     let path = format!("{incident_path}/acknowledge");
     args.output.print(&client.post(&path, &json!({})).await?, show::print_incident)
 }

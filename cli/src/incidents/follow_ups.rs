@@ -1,6 +1,6 @@
 //! The `hyperverge incidents next` command.
 
-use super::IncidentArgs;
+use super::{IncidentArgs, coverage};
 use crate::print;
 use anyhow::Result;
 use hyperverge_api_types::{ActiveSuppression, FollowUp, IncidentFollowUps};
@@ -11,6 +11,9 @@ pub(super) async fn run(args: IncidentArgs) -> Result<()> {
 }
 
 pub(super) fn print_follow_ups(follow_ups: &IncidentFollowUps) {
+    if let Some(description) = coverage::describe_group(follow_ups) {
+        print::line(&description);
+    }
     if let Some(ActiveSuppression { kind, name, until, .. }) = &follow_ups.suppression {
         print::line(&format!("Suppressed until {until} ({kind}: {name})"));
     }

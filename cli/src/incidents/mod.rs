@@ -3,6 +3,7 @@
 
 mod ack;
 mod comment;
+mod coverage;
 mod evidence;
 mod explain;
 mod follow_ups;
@@ -28,7 +29,7 @@ pub enum Command {
     /// List an incident's events in chronological order.
     Timeline(IncidentArgs),
     /// Acknowledge an incident to show that you are working on it.
-    Ack(IncidentArgs),
+    Ack(coverage::GroupActionArgs),
     /// Undo an acknowledgement, resuming reminders and escalation.
     Unack(IncidentArgs),
     /// Temporarily suppress an incident's notifications.

@@ -1,7 +1,7 @@
 //! The `hyperverge incidents silence` and `unsilence` commands.
 
 use super::selector::IncidentSelector;
-use super::{IncidentArgs, follow_ups};
+use super::{IncidentArgs, coverage, follow_ups};
 use crate::session::Output;
 use crate::{clock, print};
 use anyhow::{Result, bail};
@@ -19,6 +19,9 @@ pub struct Options {
     /// The reason, which is shown to other users.
     #[arg(long, value_name = "TEXT")]
     comment: Option<String>,
+    /// Don't ask for confirmation if the silence covers a whole group.
+    #[arg(long, short = 'y')]
+    yes: bool,
     #[command(flatten)]
     output: Output,
 }
@@ -26,6 +29,7 @@ pub struct Options {
 pub(super) async fn run(options: Options) -> Result<()> {
     let (client, path) = options.incident.resolve().await?;
     let incident: Incident = client.get(&path).await?;
+    coverage::confirm(&client, &path, options.yes).await?;
     let request = NewSilence {
         comment: options
             .comment

@@ -26,7 +26,11 @@ impl Resource for Monitor {
         let spec = &self.spec;
         let state = &self.state;
         let verdict = if spec.enabled { state.verdict.to_string() } else { "paused".to_owned() };
-        row![spec.name, verdict, display_or_empty(&state.scope), spec.kind, spec.target]
+        let scope = match &state.scope {
+            None if state.failing_unconfirmed => "failing, not yet confirmed".to_owned(),
+            scope => display_or_empty(scope),
+        };
+        row![spec.name, verdict, scope, spec.kind, spec.target]
     }
 }
 

@@ -5,6 +5,7 @@ use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client, decode_response, resolve_monitor_id, to_yaml};
 use anyhow::Result;
 use hyperverge_api_types::{Heartbeat, JobReport, MonitorOutline, MonitorRegions, RegionState};
+use hyperverge_control_core::correlation::CrossCheck;
 use hyperverge_protocol::monitor::Kind;
 use serde_json::Value;
 
@@ -51,13 +52,21 @@ fn describe_verdict(spec: &MonitorOutline, regions: &MonitorRegions) -> String {
     if spec.kind.is(Kind::Heartbeat) {
         return verdict;
     }
-    let up_count = regions.items.iter().filter(|item| item.state == "up").count();
-    format!("{verdict} ({up_count} of {} regions up)", regions.items.len())
+    let is_up = |item: &&RegionState| item.state == "up" && up_caveat(item).is_none();
+    let up_count = regions.items.iter().filter(is_up).count();
+    let warning = if regions.failing_unconfirmed { "; failing, not yet confirmed" } else { "" };
+    format!("{verdict} ({up_count} of {} regions up{warning})", regions.items.len())
+}
+
+/// Explains why a region's `up` state is not backed by a current check, if that is the case.
+fn up_caveat(item: &RegionState) -> Option<&'static str> {
+    let failing = item.failing_unconfirmed.then_some(CrossCheck::Failed);
+    failing.or(item.awaiting_check.then_some(CrossCheck::Pending)).map(CrossCheck::description)
 }
 
 fn region_row(item: &RegionState) -> Vec<String> {
     let reason = display_or_empty(&item.reason);
-    let message = display_or_empty(&item.message);
+    let message = up_caveat(item).map_or_else(|| display_or_empty(&item.message), str::to_owned);
     let message = match &item.no_vote {
         Some(explanation) => format!("No vote: {explanation} {message}").trim().to_owned(),
         None => message,

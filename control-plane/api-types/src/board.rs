@@ -53,6 +53,10 @@ pub struct BoardCounts {
     pub unknown: u32,
     pub up: u32,
     pub disabled: u32,
+    /// The number of monitors that are failing, but not yet confirmed. These are also counted in
+    /// `up`, so leave this number out of a total.
+    #[serde(default)]
+    pub failing_unconfirmed: u32,
 }
 
 impl BoardCounts {
@@ -89,6 +93,10 @@ pub struct BoardItem {
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<OpenEnum<Scope>>,
+    /// Whether the verdict is `up` although a region's latest check failed, because the failure is
+    /// not yet confirmed. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failing_unconfirmed: bool,
     /// When the verdict last changed.
     pub since: Timestamp,
     /// The end of the silence or maintenance window that is suppressing notifications. Null if
@@ -106,6 +114,14 @@ pub struct BoardRegion {
     /// `up`, `degraded`, `down`, or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
     pub state: OpenEnum<RegionHealth>,
+    /// Whether the state is `up` although the region's latest check failed, because the failure is
+    /// not yet confirmed. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failing_unconfirmed: bool,
+    /// Whether the state is `up` only because the region hasn't been checked since another region
+    /// started failing. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaiting_check: bool,
     /// The response time of the latest check, in milliseconds.
     pub duration: Option<f64>,
     pub reason: Option<String>,

@@ -28,6 +28,13 @@ pub struct IncidentFollowUps {
     pub unacknowledged: usize,
     /// The number of open incidents that have been acknowledged.
     pub acknowledged: usize,
+    /// The names of the open incidents' monitors or other subjects, up to 30. Acknowledging or
+    /// silencing this incident covers all of the open incidents.
+    #[serde(default)]
+    pub subjects: Vec<String>,
+    /// The names of the channels that have been alerted about any of the open incidents.
+    #[serde(default)]
+    pub alerted_channels: Vec<String>,
     /// The active suppression, if all of the open incidents are currently suppressed.
     pub suppression: Option<ActiveSuppression>,
     /// The next escalation step, if one is due within 8 days.

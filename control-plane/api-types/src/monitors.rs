@@ -86,6 +86,10 @@ pub struct MonitorState {
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<OpenEnum<Scope>>,
+    /// Whether the verdict is `up` although a region's latest check failed, because the failure is
+    /// not yet confirmed. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failing_unconfirmed: bool,
 }
 
 /// A monitor's verdict and its state in each region.
@@ -98,6 +102,10 @@ pub struct MonitorRegions {
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
     pub scope: Option<OpenEnum<Scope>>,
+    /// Whether the verdict is `up` although a region's latest check failed, because the failure is
+    /// not yet confirmed. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failing_unconfirmed: bool,
     /// When the verdict last changed.
     pub since: Timestamp,
     /// All of the monitor's regions, including those without data.
@@ -112,6 +120,14 @@ pub struct RegionState {
     /// `up`, `degraded`, `down`, or `unknown` if the region has no data about the target.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
     pub state: OpenEnum<RegionHealth>,
+    /// Whether the state is `up` although the region's latest check failed, because the failure is
+    /// not yet confirmed. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failing_unconfirmed: bool,
+    /// Whether the state is `up` only because the region hasn't been checked since another region
+    /// started failing. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaiting_check: bool,
     /// When the region entered this state. Null if that predates the stored results.
     pub since: Option<Timestamp>,
     /// When the latest check started.

@@ -26,6 +26,10 @@ pub struct RegionStats {
     /// The current state, regardless of the time range. `unknown` if the region has no recent data.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionState))]
     pub state: OpenEnum<RegionState>,
+    /// Whether the state is `up` although the region's latest check failed, because the failure is
+    /// not yet confirmed. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failing_unconfirmed: bool,
     /// The number of checks in the range.
     pub checks: u64,
     /// The number of failed checks.

@@ -116,7 +116,23 @@ pub struct RouteTestResult {
     pub why: Option<String>,
     /// The silence or maintenance window that would currently suppress the notification.
     pub hold: Option<ActiveSuppression>,
+    /// The monitors in the tested monitor's `depends_on`.
+    #[serde(default)]
+    pub dependencies: Vec<RouteDependency>,
     pub routes: Vec<RouteOutcome>,
+}
+
+/// How a dependency of the tested monitor affects the notification.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct RouteDependency {
+    /// The dependency's monitor name.
+    pub name: String,
+    /// Whether an outage of the dependency suppresses the notification. A dependency only
+    /// suppresses alerts of its own severity or lower.
+    pub suppresses: bool,
+    /// Whether the dependency is currently down.
+    pub is_down: bool,
 }
 
 /// A silence or maintenance window that suppresses a notification.

@@ -44,10 +44,11 @@ const ongoing = (slowdowns: Slowdown[]): Slowdown | undefined => slowdowns.find(
 const excess = ({ observed, usual }: Slowdown): number => observed - usual;
 
 /** What is wrong in a region now, whatever the range. */
-export function presentOf({ state, slowdowns }: RegionFigures): { state: State; text: string } | null {
+export function presentOf({ state, slowdowns, failing_unconfirmed }: RegionFigures): { state: State; text: string } | null {
   if (state === "down") return { state, text: "Down now" };
   if (state === "degraded") return { state, text: "Degraded now" };
   if (state !== "up") return { state: "unknown", text: "No data now" };
+  if (failing_unconfirmed) return { state: "degraded", text: "Failing now" };
   return ongoing(slowdowns) ? { state: "degraded", text: "Slow now" } : null;
 }
 

@@ -15,16 +15,22 @@ function duration(regions: RegionState[], now: number): string {
   return `, for ${[...new Set([Math.max(...starts), Math.min(...starts)].map((at) => span(now - at)))].join(" to ")}`;
 }
 
+const nameRegions = (regions: RegionState[], total: number): string =>
+  regions.length > NAMED ? `${regions.length} of ${total} regions` : regions.map(({ region }) => region).join(", ");
+
 /** One sentence for each state and reason that is not `up`, the worst first. */
 export function standing(regions: RegionState[], interval: string, now: number): string[] {
   const sentences = Object.entries(LEADS).flatMap(([state, lead]) => {
     const byReason = group(regions.filter((region) => region.state === state), (region) => reason(region.reason));
     return [...byReason].map(([why, alike]) => {
-      const where = alike.length > NAMED ? `${alike.length} of ${regions.length} regions` : alike.map(({ region }) => region).join(", ");
-      return `${lead} ${where}${why && `: ${why}`}${duration(alike, now)}.`;
+      return `${lead} ${nameRegions(alike, regions.length)}${why && `: ${why}`}${duration(alike, now)}.`;
     });
   });
-  const up = regions.filter((region) => region.state === "up").length;
+  const failing = regions.filter((region) => region.failing_unconfirmed);
+  const awaiting = regions.filter((region) => region.awaiting_check);
+  if (failing.length > 0) sentences.push(`Failing in ${nameRegions(failing, regions.length)}, not yet confirmed.`);
+  if (awaiting.length > 0) sentences.push(`Not checked from ${nameRegions(awaiting, regions.length)} since the failure started.`);
+  const up = regions.filter((region) => region.state === "up").length - failing.length - awaiting.length;
   if (sentences.length === 0) return [`${plural(up, "region")} ${up === 1 ? "checks" : "check"} it every ${interval}.`];
   return up > 0 ? [...sentences, `Up in ${up} of ${regions.length} regions.`] : sentences;
 }

@@ -1,18 +1,22 @@
 // Words for what the API calls by one.
 export { reason } from "./reasons";
 
-export type State = "up" | "degraded" | "down" | "unknown" | "paused";
+/** `failing` is shown for an `up` whose latest check failed. It is never a verdict. */
+export type State = "up" | "failing" | "degraded" | "down" | "unknown" | "paused";
 
 export const STATE: Record<State, string> = {
   down: "Down",
   degraded: "Degraded",
   unknown: "No data",
+  failing: "Failing",
   up: "Up",
   paused: "Paused",
 };
 
+export const UNCONFIRMED = "Failing, not yet confirmed";
+
 /** The graver one first. */
-export const ORDER: State[] = ["down", "degraded", "unknown", "up", "paused"];
+export const ORDER: State[] = ["down", "degraded", "unknown", "failing", "up", "paused"];
 
 /** What became of an incident. */
 export const EVENT: Record<string, string> = { opened: "Opened", widened: "Widened", narrowed: "Narrowed", changed: "Changed", resolved: "Resolved", paged: "Queued", held: "Suppressed", grouped: "Grouped" };

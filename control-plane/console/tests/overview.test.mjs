@@ -7,6 +7,7 @@ globalThis.localStorage = { getItem: () => null };
 const { summarise } = (await runnerImport("./src/overview/regions.ts")).module;
 const { offlineRegions, presentBoard, presentFigures } = (await runnerImport("./src/overview/offline.ts")).module;
 const { sorted, sortingOf } = (await runnerImport("./src/overview/sorting.ts")).module;
+const { countsByState } = (await runnerImport("./src/overview/counts.ts")).module;
 const { calm, troubles } = (await runnerImport("./src/overview/troubles.ts")).module;
 
 const COUNTS = { down: 0, degraded: 0, unknown: 0, up: 1, disabled: 0 };
@@ -68,4 +69,12 @@ test("nothing is up on the word of offline regions alone", () => {
   assert.deepEqual([board.counts.up, board.counts.unknown], [2, 1]);
   const figures = [["eu", "up"], ["eu", "down"], ["us", "up"]].map(([region, state]) => ({ region, state }));
   assert.deepEqual(presentFigures(figures, offline).map(({ state }) => state), ["unknown", "down", "up"]);
+});
+
+test("an unconfirmed failure is not counted as up", () => {
+  const counts = { ...COUNTS, up: 5, failing_unconfirmed: 2 };
+  assert.deepEqual(countsByState(counts), { down: 0, degraded: 0, unknown: 0, failing: 2, up: 3, paused: 0 });
+  assert.deepEqual(calm(counts, regions(), true), { state: "degraded", text: "2 monitors are failing, not yet confirmed" });
+  const seats = [{ state: "up", failing_unconfirmed: true }, { state: "up", awaiting_check: true }];
+  assert.deepEqual(regions({ items: [{ enabled: true, seats }] }).map(({ headline }) => headline), ["1 failing", "Not checked"]);
 });

@@ -117,3 +117,8 @@ test("a job's incident names no region, and has the reports since the last succe
   const kinds = (resolved_at) => reportsDuring({ started_at: at(3), resolved_at }, reports).map(({ kind }) => kind).join();
   assert.deepEqual([kinds(at(4)), kinds(null)], ["success,failure,log,success", "failure,success,failure,log,success"]);
 });
+
+test("only regions that passed a check since the failure started are called up", () => {
+  const regions = [state("a", "down", 10, "status"), { ...state("b", "up", 400), failing_unconfirmed: true }, { ...state("c", "up", 400), awaiting_check: true }];
+  assert.deepEqual(standing(regions, "1 min", NOW).slice(1), ["Failing in b, not yet confirmed.", "Not checked from c since the failure started."]);
+});

@@ -16,6 +16,7 @@
 //!
 //! | Other modules | Purpose |
 //! |---|---|
+//! | [`overload`] | When results count as behind, and when an outage counts as large |
 //! | [`explain`] | Explains why a notification was or wasn't sent |
 //! | [`history`], [`backtest`] | Replays stored results, optionally with a different policy |
 //! | [`record`] | Verdict and outage history, computed from checks |
@@ -59,6 +60,7 @@ pub mod latency;
 pub mod liveness;
 pub mod notification;
 pub mod objective;
+pub mod overload;
 pub mod paging;
 pub mod people;
 pub mod post_mortem;

@@ -13,8 +13,7 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     }
 
     let mut tx = shared.store.begin().await?;
-    // Read the buffered pings only after acquiring the write lock. Otherwise, a job could be marked
-    // as late while a ping that arrived on time is still waiting to be stored.
+    // Read the spool only after acquiring the write lock, to include pings that arrived meanwhile.
     let reports = spool.read_oldest().await?;
     let group_wait = shared.settings().correlator.group_wait();
     let mut summary = EvaluationSummary::default();

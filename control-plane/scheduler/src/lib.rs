@@ -25,6 +25,7 @@ pub mod keys;
 pub mod latency;
 pub mod limits;
 pub mod liveness;
+pub mod monitor_hosts;
 pub mod objectives;
 pub mod planner;
 pub mod presence;

@@ -84,8 +84,6 @@ pub const FOLLOW_UP_BATCH_SIZE: usize = 200;
 /// Limits the size of a transaction that updates alerts in the background. It takes no more work
 /// once the groups involved contain this many incidents in total.
 pub const MAX_FOLLOW_UP_MEMBERS: u32 = 2_000;
-/// Maximum number of incidents per deferred transaction when the correlator splits a large plan.
-pub const MAX_INCIDENTS_PER_BATCH: usize = 400;
 /// Maximum number of alert reconciliation requests that the follow-up task reads per run.
 pub const MAX_FOLLOW_UPS_PER_RUN: i64 = 5_000;
 
@@ -98,3 +96,6 @@ pub const MAX_TRACE_CANDIDATES: i64 = 20_000;
 pub const TRACE_BATCH_SIZE: usize = 200;
 /// How often a monitor that is still failing is checked for a new IP address to trace.
 pub const TRACE_RECHECK_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
+
+/// Maximum number of monitors indexed by host per transaction.
+pub const HOST_INDEX_BATCH_SIZE: i64 = 500;

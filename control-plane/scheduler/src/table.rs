@@ -6,8 +6,8 @@ use crate::limits::{
 use crate::task::{Cooldown, OnStop, Pause, Task, TaskBody, TaskContext};
 use crate::{
     announcements, capacity, census, certificates, channels, compaction, confirmations, correlator,
-    job_reports, keys, latency, liveness, objectives, planner, presence, record, report_mails,
-    retention, secrets, traces, trials, upkeep,
+    job_reports, keys, latency, liveness, monitor_hosts, objectives, planner, presence, record,
+    report_mails, retention, secrets, traces, trials, upkeep,
 };
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::time::TimeDelta;
@@ -102,6 +102,8 @@ tasks! {
         lease: TimeDelta::from_secs(15);
     RETENTION = "retention" every seconds(60), stateless!(|context| retention::run_once(&context.shared, context.shared.instance_id)),
         lease: TimeDelta::from_mins(2);
+    MONITOR_HOSTS = "monitor_hosts" every seconds(60), stateless!(|context| monitor_hosts::run_once(&context.shared.store)),
+        pause: BACKLOG_THROTTLE;
     /// Keeps PostgreSQL's query planner statistics up to date as tables change size.
     STATISTICS = "statistics" every seconds(3), stateless!(|context| statistics::refresh(&context.shared.store)),
         is_enabled: |context| context.shared.store.dialect() == Dialect::Postgres;

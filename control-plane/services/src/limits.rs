@@ -104,14 +104,6 @@ pub const MAX_DIFFERING_MONITORS: i64 = 5_000;
 /// Maximum number of monitors listed for each difference between regions.
 pub const MAX_MONITORS_PER_DIFFERENCE: usize = 50;
 
-/// Number of monitors evaluated together that indicates a large outage. Each monitor is then only
-/// re-evaluated when a new result arrives, or when enough time has passed that its state could
-/// change.
-pub const LARGE_OUTAGE_THRESHOLD: usize = 50;
-/// Number of failing monitor-region pairs above which an outage is considered huge. At that size,
-/// the rate limits would reject nearly all rechecks.
-pub const HUGE_OUTAGE_THRESHOLD: i64 = 3_000;
-
 /// Timeout for reading one value from a secret manager.
 pub const SECRET_READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of concurrent reads from secret managers.

@@ -8,9 +8,11 @@
 //! Never use a monitor or an agent as a label.
 
 mod catalogue;
+mod guard;
 pub mod labels;
 
 pub use catalogue::Entry;
+pub use guard::GaugeGuard;
 
 use catalogue::Catalogue;
 use prometheus::{

@@ -34,7 +34,7 @@ pub struct Shared {
     /// The span exporter, set at startup if trace export is enabled.
     pub span_exporter: OnceLock<Exporter>,
     /// Limits concurrent backtests. Requests beyond the limit are rejected.
-    pub backtest_permits: Semaphore,
+    pub backtest_permits: Arc<Semaphore>,
     /// Limits concurrent test notifications. Requests beyond the limit are rejected.
     pub(crate) channel_test_permits: Semaphore,
     settings: watch::Sender<Arc<Settings>>,
@@ -60,7 +60,7 @@ impl Shared {
             wake_signals,
             status_pages,
             span_exporter: OnceLock::new(),
-            backtest_permits: Semaphore::new(MAX_CONCURRENT_BACKTESTS),
+            backtest_permits: Arc::new(Semaphore::new(MAX_CONCURRENT_BACKTESTS)),
             channel_test_permits: Semaphore::new(MAX_CONCURRENT_CHANNEL_TESTS),
             settings,
             roots,

@@ -265,6 +265,7 @@ pub async fn load_recipient_resolver(
             is_default: channel.is_default,
             is_human_facing: info.is_human_facing,
             is_per_incident: info.alerts_expire,
+            recipients: channel.config.recipients(),
         };
         (channel.id, target)
     });

@@ -119,6 +119,7 @@ pub async fn load_states(
         let state = from_row!(row => PingHistory {
             get: watched_since, started_at, ended_at, failure;
             .. recoveries: recoveries, carryover: carryover, downtimes: Vec::new(),
+                oldest_spooled_at: None,
         });
         Ok((row.get("monitor_id")?, state))
     };
@@ -130,7 +131,8 @@ pub async fn load_states(
     };
     let now = tx.now().await?;
     let api_downtimes = presence::downtime_periods(tx, Role::Api, since, now).await?;
-    for job in jobs.values_mut() {
+    for (monitor_id, job) in &mut jobs {
+        job.oldest_spooled_at = oldest_spooled_at(tx, (organisation_id, *monitor_id)).await?;
         let last_activity_at = job.last_activity_at();
         job.downtimes = api_downtimes
             .iter()
@@ -139,6 +141,30 @@ pub async fn load_states(
             .collect();
     }
     Ok(jobs)
+}
+
+/// Returns the arrival time of a job's oldest spooled ping that isn't in the database yet.
+async fn oldest_spooled_at(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (OrganisationId, MonitorId),
+) -> Result<Option<Timestamp>, StoreError> {
+    const SQL: &str = "SELECT id FROM heartbeat_reports
+        WHERE organisation_id = $1 AND monitor_id = $2 ORDER BY id DESC LIMIT 1";
+
+    let Some(spool) = &mut tx.job_spool else { return Ok(None) };
+    let spooled_ids = spool.report_ids(monitor_id).await;
+    if spooled_ids.is_empty() {
+        return Ok(None);
+    }
+
+    // A ping stays in the spool until the transaction that stores it has committed.
+    let spool = spool.spool.clone();
+    let row = tx.fetch_optional(SQL, params![organisation_id, monitor_id]).await?;
+    let latest_id: Option<HeartbeatReportId> = row.map(|row| row.get("id")).transpose()?;
+    match spooled_ids.into_iter().find(|id| Some(*id) > latest_id) {
+        Some(id) => Ok(spool.arrival_time(id, monitor_id).await),
+        None => Ok(None),
+    }
 }
 
 /// Returns the heartbeat monitors that are due for evaluation. Their status can change over time

@@ -10,7 +10,7 @@ use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
-    MAX_NOTIFICATION_DELAY, PostponedNotification, ProcessedNotification,
+    MAX_NOTIFICATION_DELAY, PostponedNotification, ProcessedNotification, SuppressionPhase,
 };
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -35,6 +35,7 @@ pub struct PendingNotificationRow {
     pub intent: Intent,
     /// The reason for the most recent suppression, if any.
     pub suppression_reason: Option<String>,
+    pub suppression_phase: SuppressionPhase,
 }
 
 /// Stores a notification request. Returns `false` if the incident event already has one.
@@ -251,8 +252,10 @@ pub async fn postpone(
     postponed_requests: &[PostponedNotification],
 ) -> Result<(), StoreError> {
     let sql = crate::with_rows_sql!(tx, "$2",
-        [incident_id uuid, event_number bigint, due_at bigint, reason text],
-        "UPDATE page_intents SET due_at = l.due_at, hold_reason = l.reason FROM listed l
+        [incident_id uuid, event_number bigint, due_at bigint, reason text,
+         was_suppressed boolean, ended_at bigint],
+        "UPDATE page_intents SET due_at = l.due_at, hold_reason = l.reason,
+            was_suppressed = l.was_suppressed, suppression_ended_at = l.ended_at FROM listed l
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
             AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
         hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
@@ -262,13 +265,21 @@ pub async fn postpone(
             "event_number": request.event_number,
             "due_at": request.due_at,
             "reason": request.reason,
+            "was_suppressed": request.phase != SuppressionPhase::None,
+            "ended_at": request.phase.ended_at(),
         })
     });
     tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
 fn pending_notification_from_row(row: &Row) -> Result<PendingNotificationRow, StoreError> {
+    let suppression_phase = match (row.get("was_suppressed")?, row.get("suppression_ended_at")?) {
+        (false, _) => SuppressionPhase::None,
+        (true, None) => SuppressionPhase::Active,
+        (true, Some(at)) => SuppressionPhase::Ended(at),
+    };
     Ok(PendingNotificationRow {
+        suppression_phase,
         intent: intent_from_row(row)?,
         suppression_reason: row.get("hold_reason")?,
     })

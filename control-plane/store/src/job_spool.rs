@@ -3,23 +3,30 @@
 //! A bulk request is atomic, so it can hold the write lock for several seconds. Agents buffer their
 //! results in the meantime, but a job pings only once and often times out quickly. Each ping is
 //! written to a file in a directory next to the database, so that it survives a crash.
+//!
+//! A ping counts from its arrival, so [`crate::heartbeats::load_states`] also looks at the spool.
 
 use crate::heartbeats::JobReport;
-use crate::limits::{MAX_JOB_REPORTS, MAX_SPOOLED_REPORTS};
+use crate::limits::{MAX_JOB_REPORTS, MAX_SPOOLED_REPORTS, SPOOL_INDEX_TTL};
 use crate::{Backend, Store, StoreError};
-use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::{HeartbeatReportId, MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_logging::error;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Instant;
 
 const REPORT_EXTENSION: &str = "json";
 
 /// A directory of job reports waiting to be written to the database.
 #[derive(Debug, Clone)]
-pub struct JobSpool(PathBuf);
+pub struct JobSpool(Arc<Path>);
 
 /// A job report and the monitor that it belongs to.
 #[derive(Debug, Serialize, Deserialize)]
@@ -30,10 +37,38 @@ pub struct SpooledReport {
 }
 
 impl SpooledReport {
-    /// Returns the spool file name. Report IDs increase over time, so the names sort in arrival
-    /// order.
     fn file_name(&self) -> String {
-        format!("{}_{}.{REPORT_EXTENSION}", self.report.id, self.monitor_id)
+        report_file_name(self.report.id, self.monitor_id)
+    }
+}
+
+/// One transaction's index of the spool, which saves listing the directory for every job.
+#[derive(Debug)]
+pub(crate) struct SpoolIndex {
+    pub(crate) spool: JobSpool,
+    listed_at: Option<Instant>,
+    report_ids: BTreeMap<MonitorId, Vec<HeartbeatReportId>>,
+}
+
+impl SpoolIndex {
+    pub(crate) fn new(spool: JobSpool) -> Self {
+        Self { spool, listed_at: None, report_ids: BTreeMap::new() }
+    }
+
+    /// Returns the IDs of a monitor's spooled reports, oldest first.
+    ///
+    /// An unreadable spool counts as empty, so that jobs are still evaluated. The task that drains
+    /// the spool logs the error.
+    pub(crate) async fn report_ids(&mut self, monitor_id: MonitorId) -> Vec<HeartbeatReportId> {
+        if self.listed_at.is_none_or(|at| clock::monotonic() - at > SPOOL_INDEX_TTL) {
+            let names = self.spool.run_blocking(list_report_files).await.unwrap_or_default();
+            self.report_ids.clear();
+            for (id, monitor_id) in names.iter().filter_map(|name| parse_file_name(name)) {
+                self.report_ids.entry(monitor_id).or_default().push(id);
+            }
+            self.listed_at = Some(clock::monotonic());
+        }
+        self.report_ids.get(&monitor_id).cloned().unwrap_or_default()
     }
 }
 
@@ -42,13 +77,18 @@ impl Store {
     /// changes to its own monitor.
     pub fn job_spool(&self) -> Option<JobSpool> {
         let Backend::Sqlite(database) = &self.backend else { return None };
-        let mut dir = database.path().into_os_string();
-        dir.push("-reports");
-        Some(JobSpool(dir.into()))
+        Some(database.job_spool.clone())
     }
 }
 
 impl JobSpool {
+    /// Returns the spool of the SQLite database file at `path`.
+    pub(crate) fn for_database(path: &Path) -> Self {
+        let mut dir = path.as_os_str().to_owned();
+        dir.push("-reports");
+        Self(PathBuf::from(dir).into())
+    }
+
     pub async fn is_empty(&self) -> Result<bool, StoreError> {
         self.run_blocking(|dir| Ok(list_report_files(dir)?.is_empty())).await
     }
@@ -113,6 +153,17 @@ impl JobSpool {
         .await
     }
 
+    /// Returns when a spooled report arrived, or `None` if its file is gone or unreadable.
+    pub(crate) async fn arrival_time(
+        &self,
+        id: HeartbeatReportId,
+        monitor_id: MonitorId,
+    ) -> Option<Timestamp> {
+        let name = report_file_name(id, monitor_id);
+        let bytes = self.run_blocking(move |dir| fs::read(dir.join(name))).await.ok()?;
+        serde_json::from_slice::<SpooledReport>(&bytes).ok().map(|spooled| spooled.report.at)
+    }
+
     /// Deletes reports from the spool once they are committed to the database.
     pub async fn remove(&self, reports: Vec<SpooledReport>) -> Result<(), StoreError> {
         self.run_blocking(move |dir| {
@@ -133,6 +184,17 @@ impl JobSpool {
         let result = join_result.unwrap_or_else(|panic| Err(io::Error::other(panic)));
         result.map_err(|error| StoreError::Unavailable(error.into()))
     }
+}
+
+/// Returns a report's file name. Report IDs increase over time, so the names sort in arrival order.
+fn report_file_name(id: HeartbeatReportId, monitor_id: MonitorId) -> String {
+    format!("{id}_{monitor_id}.{REPORT_EXTENSION}")
+}
+
+fn parse_file_name(name: &str) -> Option<(HeartbeatReportId, MonitorId)> {
+    let (stem, _extension) = name.split_once('.')?;
+    let (id, monitor_id) = stem.split_once('_')?;
+    Some((id.parse().ok()?, monitor_id.parse().ok()?))
 }
 
 fn max_reports_per_job() -> usize {

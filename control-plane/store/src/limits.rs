@@ -10,9 +10,9 @@ pub const AGENT_WARMUP: TimeDelta = TimeDelta::from_secs(10);
 /// Warm-up period for an agent that was offline. It is longer so that a flapping agent receives no
 /// monitors.
 pub const AGENT_RECONNECT_WARMUP: TimeDelta = TimeDelta::from_secs(30);
-/// Delay after which an agent's results are considered to be lagging. This exceeds the delay that
-/// one timed-out check can cause.
-pub const LAG_THRESHOLD: TimeDelta = TimeDelta::from_secs(90);
+/// Maximum number of monitors that one request loads to verify that their unconfirmed failures
+/// still count.
+pub const MAX_VERIFIED_UNCONFIRMED_FAILURES: usize = 1_000;
 /// Time without a heartbeat after which an agent no longer counts as lagging. A gap this long means
 /// that no scheduler has been running, for example because the database is a copy.
 pub const MAX_LAG: TimeDelta = TimeDelta::from_hours(6);
@@ -96,10 +96,16 @@ pub const MIN_COMPACTION_AGE: Duration = Duration::from_secs(3_600);
 /// Interval between compactions of the same series.
 pub const COMPACTION_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 
+/// How long before a requested range maintenance windows are loaded, because an outage's tail can
+/// extend a window into that range.
+pub const MAX_OUTAGE_TAIL: TimeDelta = TimeDelta::from_days(1);
+
 /// Maximum number of pings retained per heartbeat monitor.
 pub const MAX_JOB_REPORTS: i64 = 100;
 /// Maximum total number of job reports spooled to disk while waiting for SQLite's write lock.
 pub const MAX_SPOOLED_REPORTS: usize = 10_000;
+/// How long a transaction reuses its listing of the job spool.
+pub const SPOOL_INDEX_TTL: Duration = Duration::from_millis(100);
 
 /// How long a process can be offline before key rotation stops waiting for it.
 pub const KEY_HOLDER_TIMEOUT: TimeDelta = TimeDelta::from_secs(45);

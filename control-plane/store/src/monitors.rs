@@ -6,6 +6,7 @@
 use super::specs::{self, EncodedSpec};
 use super::{
     Row, StoreError, Tx, assignments, encode_json_bytes, encode_json_rows, encode_json_uuid,
+    monitor_hosts,
 };
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
@@ -34,6 +35,9 @@ pub struct Monitor {
     pub verdict: String,
     /// How widespread the current failure is, or `None` if no region is failing.
     pub scope: Option<String>,
+    /// Whether the monitor is up although a region's latest check failed. Only set by
+    /// [`crate::states::apply_display_verdicts`].
+    pub is_failing_unconfirmed: bool,
     /// The configuration source that manages this monitor as code, if any.
     pub source: Option<String>,
 }
@@ -120,10 +124,10 @@ pub async fn insert_all(
     monitors: &[(MonitorId, &MonitorSpec)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let insert_monitors = crate::with_rows_sql!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
+    let insert_monitors = crate::with_rows_sql!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean, host text],
         "INSERT INTO monitors (organisation_id, id, name, revision, open_spec, sealed_spec,
-            enabled, created_at, updated_at)
-        SELECT $1, l.id, l.name, 1, l.spec, l.sealed, l.enabled, $3, $3 FROM listed l");
+            enabled, host, created_at, updated_at)
+        SELECT $1, l.id, l.name, 1, l.spec, l.sealed, l.enabled, l.host, $3, $3 FROM listed l");
     let insert_states = crate::with_rows_sql!(tx, "$2", [id uuid],
         "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, since)
         SELECT $1, l.id, 1, 'unknown', $3 FROM listed l");
@@ -136,6 +140,7 @@ pub async fn insert_all(
         rows.push(json!({
             "id": encode_json_uuid(id), "name": spec.name, "spec": redacted,
             "sealed": encrypted.map(encode_json_bytes), "enabled": spec.enabled,
+            "host": monitor_hosts::column_value(spec),
         }));
         revisions.push(NewRevision {
             monitor_id: id,
@@ -319,7 +324,7 @@ pub async fn replace(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE monitors
         SET name = $3, revision = $4, open_spec = $5, sealed_spec = $6, enabled = $7,
-            updated_at = $8
+            updated_at = $8, host = $9
         WHERE organisation_id = $1 AND id = $2";
     const SET_TARGET_REVISION: &str =
         "UPDATE monitors SET target_revision = $3 WHERE organisation_id = $1 AND id = $2";
@@ -343,7 +348,9 @@ pub async fn replace(
         specs::encode(tx, keys, organisation, id, spec).await?;
     let name = &spec.name;
     let enabled = spec.enabled;
-    let values = params![organisation, id, name, revision, &redacted, encrypted, enabled, now];
+    let host = monitor_hosts::column_value(spec);
+    let values =
+        params![organisation, id, name, revision, &redacted, encrypted, enabled, now, host];
     tx.execute(SQL, values).await?;
 
     super::states::request_evaluation(tx, organisation, vec![id]).await?;
@@ -519,5 +526,6 @@ fn monitor_from_row(row: &Row) -> Result<Monitor, StoreError> {
     Ok(from_row!(row => Monitor {
         get: id, revision, sealed_spec, created_at, updated_at, verdict, scope, source;
         .. spec: specs::redacted_from_row(row)?,
+        is_failing_unconfirmed: false,
     }))
 }

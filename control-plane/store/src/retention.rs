@@ -161,6 +161,12 @@ pub const RULES: &[&RetentionRule] = &[
             (SELECT organisation_id, id FROM bursts WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
+        name: "outage_tails",
+        period: RetentionPeriod::Uptime,
+        sql: "DELETE FROM outage_tails WHERE (organisation_id, monitor_id, ended_at) IN
+            (SELECT organisation_id, monitor_id, ended_at FROM outage_tails WHERE ended_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
         name: "presence",
         period: RetentionPeriod::Uptime,
         sql: "DELETE FROM presence WHERE (role, run, since) IN

@@ -5,9 +5,39 @@ use super::{Row, StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::correlation::{RegionAssignment, StateRow};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::paging::PassedCheck;
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::vantage::AssignmentState;
+use hyperverge_protocol::wire::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Returns each monitor's latest healthy and latest degraded check in every region, ignoring checks
+/// scheduled before `since`.
+pub async fn latest_passed_checks(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    since: TimestampMicros,
+) -> Result<BTreeMap<MonitorId, Vec<PassedCheck>>, StoreError> {
+    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, r.name AS region, c.outcome,
+            MAX(c.due_us + c.late_us) AS started
+        FROM series s CROSS JOIN regions r CROSS JOIN checks c
+        WHERE s.organisation_id = $1 AND r.organisation_id = $1 AND r.id = s.region_id
+            AND c.series = s.id AND c.due_us >= $2 AND c.burst_index >= 0 AND c.outcome IN ($4, $5)
+            AND s.monitor_id ", uuids "$3", " GROUP BY s.monitor_id, r.name, c.outcome");
+
+    let degraded = Outcome::Degraded as i64;
+    let values = params![organisation_id, since, monitor_ids, Outcome::Ok as i64, degraded];
+    let mut checks_by_monitor: BTreeMap<MonitorId, Vec<PassedCheck>> = BTreeMap::new();
+    for row in &tx.fetch_all(sql, values).await? {
+        checks_by_monitor.entry(row.get("monitor_id")?).or_default().push(PassedCheck {
+            region: row.get("region")?,
+            started_at: row.get::<TimestampMicros>("started")?.to_millis(),
+            is_degraded: row.get::<i64>("outcome")? == degraded,
+        });
+    }
+    Ok(checks_by_monitor)
+}
 
 /// Returns the IP address at which each region last reached each monitor's target, ignoring checks
 /// scheduled before `since`.

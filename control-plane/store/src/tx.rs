@@ -1,6 +1,7 @@
 //! Database transactions. A transaction is rolled back if it is dropped without calling
 //! [`Tx::commit`].
 
+use super::job_spool::{JobSpool, SpoolIndex};
 use super::profile::Profile;
 use super::{Dialect, Row, StoreError, Value, postgres, sqlite};
 use futures_util::future::BoxFuture;
@@ -13,6 +14,8 @@ use std::time::Instant;
 pub struct Tx {
     pub(super) kind: TxKind,
     profile: Option<Box<Profile>>,
+    /// The pings that are waiting for SQLite's write lock. `None` on PostgreSQL.
+    pub(super) job_spool: Option<Box<SpoolIndex>>,
 }
 
 #[derive(Debug)]
@@ -23,7 +26,12 @@ pub(super) enum TxKind {
 
 impl Tx {
     pub(super) fn new(kind: TxKind) -> Self {
-        Self { kind, profile: None }
+        Self { kind, profile: None, job_spool: None }
+    }
+
+    pub(super) fn with_job_spool(mut self, spool: JobSpool) -> Self {
+        self.job_spool = Some(Box::new(SpoolIndex::new(spool)));
+        self
     }
 
     pub(super) fn with_profile(mut self, profile: Option<Box<Profile>>) -> Self {
@@ -145,7 +153,7 @@ impl Tx {
     /// the caller must check the outcome.
     pub fn commit(self) -> BoxFuture<'static, Result<(), StoreError>> {
         Box::pin(async move {
-            let Self { kind, profile } = self;
+            let Self { kind, profile, .. } = self;
             let started_at = clock::monotonic();
             match kind {
                 TxKind::Sqlite(tx) => tx.commit().await?,

@@ -1,16 +1,19 @@
 //! Loads monitor uptime history for history views, status pages, SLOs and reports.
 
+use super::history::MonitorSpan;
 use super::{
-    StoreError, Tx, incidents, manual_corrections, monitor_names, record, specs, suppressions,
-    uptime,
+    StoreError, Tx, incidents, manual_corrections, monitor_names, outage_tails, presence, record,
+    specs, suppressions, uptime,
 };
-use crate::limits::NAME_HISTORY_BATCH_SIZE;
+use crate::limits::{MAX_OUTAGE_TAIL, NAME_HISTORY_BATCH_SIZE};
 use crate::{from_row, params};
+use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::liveness::GATEWAY_TIMEOUT;
 use hyperverge_control_core::selection::KnownMonitor;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::{MonitorHistory, OutageIncident};
-use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -29,11 +32,16 @@ pub async fn load(
             completeness.remove(&id).unwrap_or_default().timeline(&changes);
     }
 
+    mark_lost_pings(tx, organisation, &mut histories, range).await?;
+
+    let maintenance_range = range.start.saturating_sub(MAX_OUTAGE_TAIL)..range.end;
     for (id, windows) in
-        suppressions::maintenance_periods(tx, organisation, ids.to_vec(), range).await?
+        suppressions::maintenance_periods(tx, organisation, ids.to_vec(), &maintenance_range)
+            .await?
     {
         histories.entry(id).or_default().maintenance = windows;
     }
+    extend_maintenance(tx, organisation, &mut histories, range).await?;
 
     let corrections =
         manual_corrections::list_for_monitors(tx, organisation, ids.to_vec(), range).await?;
@@ -62,6 +70,67 @@ pub async fn load(
         .values_mut()
         .for_each(|history| history.corrections.sort_by_key(|entry| entry.time.start));
     Ok(histories)
+}
+
+/// Marks the faults of heartbeat monitors as unknown while no API server was running. A quick
+/// restart is ignored, so that it doesn't split an outage.
+async fn mark_lost_pings(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    histories: &mut BTreeMap<MonitorId, MonitorHistory>,
+    range: &Range<Timestamp>,
+) -> Result<(), StoreError> {
+    if !histories.values().any(|history| history.was_failing(range.clone())) {
+        return Ok(());
+    }
+
+    let now = tx.now().await?;
+    let mut downtimes = presence::downtime_periods(tx, Role::Api, range.start, now).await?;
+    downtimes.retain(|gap| gap.start < range.end && gap.end - gap.start > GATEWAY_TIMEOUT);
+    for downtime in downtimes {
+        let failing = histories.iter().filter(|(_, history)| history.was_failing(downtime.clone()));
+        let failing_ids: Vec<MonitorId> = failing.map(|(id, _)| *id).collect();
+        if failing_ids.is_empty() {
+            continue;
+        }
+
+        for (id, spec) in specs_before(tx, organisation, &failing_ids, downtime.end).await? {
+            if spec.kind == Kind::Heartbeat {
+                histories.entry(id).or_default().mark_pings_lost(&downtime);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Extends maintenance windows over the tails of outages whose last failed check they contain.
+async fn extend_maintenance(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    histories: &mut BTreeMap<MonitorId, MonitorHistory>,
+    range: &Range<Timestamp>,
+) -> Result<(), StoreError> {
+    let maintained = histories.iter().filter(|(_, history)| !history.maintenance.is_empty());
+    let ids: Vec<MonitorId> = maintained.map(|(id, _)| *id).collect();
+    if ids.is_empty() {
+        return Ok(());
+    }
+
+    let now = tx.now().await?;
+    let searches = histories.iter().filter_map(|(id, history)| {
+        let Range { start, end } = history.provisional_tail_search(now)?;
+        Some(MonitorSpan { organisation_id, monitor_id: *id, from: start, until: end })
+    });
+    let searches: Vec<MonitorSpan> = searches.collect();
+
+    let mut tails_by_monitor = outage_tails::load(tx, organisation_id, ids, range).await?;
+    for (id, tail) in outage_tails::load_provisional(tx, organisation_id, &searches).await? {
+        tails_by_monitor.entry(id).or_default().push(tail);
+    }
+    for (id, tails) in tails_by_monitor {
+        histories.entry(id).or_default().extend_maintenance(&tails);
+    }
+    Ok(())
 }
 
 /// Returns every monitor that existed at or after `since`, with its name and label history from

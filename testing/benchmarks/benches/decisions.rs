@@ -111,6 +111,9 @@ fn plan_incident(name: &str, evaluation: Evaluation) -> Option<incident::Change>
         failure_rate_disabled: false,
         rule: None,
         revoked_regions: Default::default(),
+        previous: None,
+        criteria: None,
+        edited_at: None,
     };
     incident::plan(&input, NOW).change
 }
@@ -176,10 +179,13 @@ fn paging_candidate(
         notified_by_region: false,
         predates_upgrade: false,
         detected_late: false,
+        awaits_related_outages: false,
         is_recovering: false,
         has_waited_for_group: false,
         severity: None,
         notify_at: None,
+        suppression_phase: Default::default(),
+        latest_results: None,
         ended_at: None,
         was_fully_suppressed: false,
         group: None,
@@ -196,6 +202,7 @@ fn paging_candidate(
             certificate: None,
             token_server: None,
             regions: BTreeSet::new(),
+            are_regions_unverified: false,
         },
         parents: Vec::new(),
         interval: INTERVAL,

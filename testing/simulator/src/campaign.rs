@@ -4,6 +4,7 @@ use crate::command::{CommandError, simulate};
 use crate::generate::{scenario, shrink};
 use crate::reference::CheckCoverage;
 use crate::report::Report;
+use crate::world::OverloadStats;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,6 +29,8 @@ pub struct Summary {
     pub monitor_changes: u64,
     /// Number of times that confirmation checks were skipped because a limit was reached.
     pub capped_confirmations: u64,
+    pub acknowledgements: u64,
+    pub overload: OverloadStats,
     pub coverage: CheckCoverage,
     /// The seeds that violated an invariant, each with its first violation.
     pub failed_seeds: Vec<(u64, String)>,
@@ -57,11 +60,39 @@ impl Summary {
             report.confirmations_skipped.iter().filter(|(reason, _)| reason.ends_with("_cap"));
         self.capped_confirmations += skipped_by_limit.map(|(_, count)| count).sum::<u64>();
         self.monitor_changes += report.changes.len() as u64;
+        self.acknowledgements += report.acknowledgements.len() as u64;
+        self.overload.add(&report.counts.overload);
         self.coverage.add(&report.coverage);
 
         if let Some(first_violation) = report.violations.first() {
             self.failed_seeds.push((seed, first_violation.clone()));
         }
+    }
+
+    fn write_alerting_rows(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let overload = &self.overload;
+        let on_call = &self.coverage.on_call;
+        for (label, count) in [
+            ("alerts acknowledged", self.acknowledgements),
+            ("large outages: evaluations postponed", overload.evaluations_postponed),
+            ("large outages: waits for other regions", overload.regions_awaited),
+            ("large outages: rechecks withheld", overload.rechecks_withheld),
+            ("large outages: failures counted without an evaluation", overload.repeated_failures),
+            ("large outages: notification batches deferred", overload.batches_deferred),
+            ("outages that ended while suppressed", on_call.suppressed_outages),
+            ("lasting outages that had to alert", on_call.lasting_outages),
+            ("crash loops", on_call.crash_loops),
+            ("dead hosts", on_call.dead_hosts),
+            ("hosts whose request rate was checked", on_call.request_budgets),
+            ("outages shared with a dependency", on_call.dependency_outages),
+            ("escalations that had to fire", on_call.due_escalations),
+            ("escalations that an acknowledgement had to stop", on_call.stopped_escalations),
+            ("group messages checked for other teams' monitors", on_call.group_messages),
+            ("outages interrupted by a fault of HyperVerge", on_call.interrupted_outages),
+        ] {
+            writeln!(f, "| {label} | {count} |")?;
+        }
+        Ok(())
     }
 }
 
@@ -112,6 +143,7 @@ impl std::fmt::Display for Summary {
         writeln!(f, "| verdicts recounted | {} |", coverage.verdicts)?;
         writeln!(f, "| outages compared with history | {} |", coverage.outages)?;
         writeln!(f, "| edits, pauses, resumptions and deletions | {} |", self.monitor_changes)?;
+        self.write_alerting_rows(f)?;
 
         if !self.failed_seeds.is_empty() {
             writeln!(f)?;

@@ -23,6 +23,8 @@ pub enum Stream {
     Control = 4,
     /// Used to generate scenarios.
     Scenarios = 5,
+    /// Used to generate operator actions, overload limits and on-call situations.
+    Operations = 6,
 }
 
 /// A seeded random number generator for one stream.

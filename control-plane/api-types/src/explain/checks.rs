@@ -76,13 +76,17 @@ pub struct ExplainedCheck {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedBurst))]
 pub struct ConfirmationRound {
     pub id: Uuid,
-    /// The region whose failure triggered the confirmation checks. If `is_recheck` is set, a timer
-    /// triggered them instead, and this is an arbitrary region of the monitor.
+    /// The region whose failure triggered the confirmation checks. If `is_recheck` is set, no
+    /// failure triggered them, and this is an arbitrary region of the monitor.
     pub region: String,
-    /// Whether the checks re-tested an ongoing outage or intermittent failures, rather than
-    /// confirming a new failure.
+    /// Whether the control plane requested the checks for the reason in `trigger`, rather than to
+    /// confirm a new failure.
     #[serde(default)]
     pub is_recheck: bool,
+    /// `recheck` (the monitor is failing), `host_outage` (other monitors on its host are failing),
+    /// `dependency` (a monitor that depends on it is failing) or `suppression_ended`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<String>,
     pub asked_at: Timestamp,
     pub expires_at: Timestamp,
     pub settled_at: Option<Timestamp>,

@@ -2,13 +2,22 @@
 //! whose notification contained the link.
 
 use super::incident_link::{ActionForm, MAX_NAME_CHARS, ResolvedLink};
-use crate::{Api, Problem};
+use crate::{Api, Problem, limits};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
-use hyperverge_control_store::{audit, incidents, monitors};
+use hyperverge_control_store::{audit, incidents, params};
+use std::collections::BTreeSet;
 
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
+
+/// The result of silencing monitors through a link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SilenceOutcome {
+    Created,
+    /// The organisation already has the maximum number of silences.
+    LimitReached,
+}
 
 /// Returns the sanitised name entered in the form, if any.
 fn submitted_name(form: &ActionForm) -> Option<String> {
@@ -29,15 +38,18 @@ pub(super) async fn acknowledge(
     form: &ActionForm,
 ) -> Result<(), Problem> {
     let actor = describe_actor(&link, form);
-    let ResolvedLink { caller, incident, linked_incident_id, .. } = link;
+    let ResolvedLink { caller, incident, linked_incident_id, open_incidents, .. } = link;
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let name = submitted_name(form);
     let acknowledger =
         incidents::Acknowledger { id: caller.user, description: &actor, name: name.as_deref() };
-    incidents::acknowledge_as(&mut tx, caller.organisation, linked_incident_id, acknowledger, now)
-        .await?;
+    let members = incidents::AlertMembers {
+        primary_incident_id: linked_incident_id,
+        ids: open_incidents.iter().map(|incident| incident.id).collect(),
+    };
+    incidents::acknowledge_as(&mut tx, caller.organisation, members, acknowledger, now).await?;
 
     let target = ("incident", incident.id, incident.subject_name.as_str());
     audit::record_action(&mut tx, &caller, "acknowledged", target).await?;
@@ -49,21 +61,19 @@ pub(super) async fn silence(
     link: ResolvedLink,
     form: &ActionForm,
     hours: u32,
-) -> Result<(), Problem> {
+) -> Result<SilenceOutcome, Problem> {
     let actor = describe_actor(&link, form);
-    let ResolvedLink { caller, incident, .. } = link;
+    let ResolvedLink { caller, incident, open_incidents, .. } = link;
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
+    if SILENCES.count(&mut tx, caller.organisation, params![now]).await? >= limits::MAX_SILENCES {
+        return Ok(SilenceOutcome::LimitReached);
+    }
 
-    // Look up the monitor's current name. A resolved incident keeps its original name, which may
-    // now belong to another monitor.
-    let monitor = match incident.monitor_id() {
-        Some(id) => monitors::get(&mut tx, caller.organisation, id).await?,
-        None => None,
-    };
-    let monitors =
-        vec![monitor.map_or_else(|| incident.subject_name.clone(), |monitor| monitor.spec.name)];
-
+    // An open incident always has its monitor's current name.
+    let names: BTreeSet<String> =
+        open_incidents.into_iter().map(|incident| incident.subject_name).collect();
+    let monitors = Vec::from_iter(names);
     let suppression = Suppression {
         id: hyperverge_control_base::clock::new_id(),
         kind: SuppressionKind::Silence,
@@ -89,5 +99,5 @@ pub(super) async fn silence(
         .await?;
     tx.commit().await?;
     api.shared.wake_signals.correlator.notify_one();
-    Ok(())
+    Ok(SilenceOutcome::Created)
 }

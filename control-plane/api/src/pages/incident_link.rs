@@ -1,9 +1,10 @@
 //! Confirmation pages for the acknowledge and silence links in notifications.
 //!
 //! Email clients and security scanners open every link, so GET requests have no side effects. Each
-//! page explains the action and has a button to confirm it.
+//! page explains the action and has a button to confirm it. A link shows and affects only the
+//! incidents that belong to the channel that received it.
 
-use super::action::{acknowledge, silence};
+use super::action::{SilenceOutcome, acknowledge, silence};
 use super::render_page;
 use crate::client::ClientNetwork;
 use crate::{Api, Problem};
@@ -13,11 +14,13 @@ use axum::{Router, routing::get};
 use http::StatusCode;
 use hyperverge_control_core::ids::{IncidentId, UserId};
 use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::notification::limits::{MAX_NOTICE_MEMBERS, MAX_SUPPRESSION_MONITORS};
+use hyperverge_control_core::paging::{AlertKey, LinkCoverage, link_coverage};
 use hyperverge_control_core::people::{Caller, Role};
-use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_services::alerts::load_alerts;
 use hyperverge_control_services::notify::ActionTicket;
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::incidents::Incident;
 use maud::{Markup, html};
 use serde::Deserialize;
 
@@ -34,14 +37,18 @@ pub(super) struct ActionForm {
     pub(super) hours: String,
 }
 
-/// The caller, channel and incident resolved from a link's token.
+/// The caller, channel and incidents resolved from a link's token.
 pub(super) struct ResolvedLink {
     pub(super) caller: Caller,
     pub(super) channel: Channel,
     /// The ID of the incident in the link.
     pub(super) linked_incident_id: IncidentId,
-    /// The linked incident, or a member of its group that still needs acknowledging.
+    /// The incident that the page is about. If possible, this is one that is still unacknowledged.
     pub(super) incident: Incident,
+    /// The open incidents that the action applies to.
+    pub(super) open_incidents: Vec<Incident>,
+    /// Number of open incidents in the same group that the action doesn't apply to.
+    other_count: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,6 +101,7 @@ async fn show_confirmation(
         LinkAction::Acknowledge => html! {
             h1 { (summary) }
             p { "Acknowledging shows others that you work on it, and stops reminders and escalation. People are still notified if it gets worse or ends." }
+            (describe_coverage(&link))
             form method="post" {
                 label {
                     "Your name"
@@ -102,12 +110,10 @@ async fn show_confirmation(
                 button { "Acknowledge" }
             }
         },
-        LinkAction::Silence if link.incident.subject_kind != SubjectKind::Monitor => {
-            return Ok(expired_page());
-        }
         LinkAction::Silence => html! {
             h1 { (summary) }
             p { "Nobody is notified of " b { (link.incident.subject_name) } " for this time. Checks go on." }
+            (describe_coverage(&link))
             form method="post" {
                 label {
                     "For"
@@ -140,7 +146,7 @@ async fn perform_action(
         return Ok(result_page("It is over", &html! { p { (link.incident.summary) } }));
     }
 
-    let body = html! { p { (link.incident.summary) } };
+    let body = html! { p { (link.incident.summary) } (describe_coverage(&link)) };
     match action {
         LinkAction::Acknowledge => {
             acknowledge(&api, link, &form).await?;
@@ -149,8 +155,34 @@ async fn perform_action(
         LinkAction::Silence => {
             let hours = SILENCE_HOURS.into_iter().find(|hours| hours.to_string() == form.hours);
             let hours = hours.unwrap_or(SILENCE_HOURS[0]);
-            silence(&api, link, &form, hours).await?;
-            Ok(result_page(&format!("Silenced for {}", format_hours(hours)), &body))
+            Ok(match silence(&api, link, &form, hours).await? {
+                SilenceOutcome::Created => {
+                    result_page(&format!("Silenced for {}", format_hours(hours)), &body)
+                }
+                SilenceOutcome::LimitReached => too_many_silences_page(),
+            })
+        }
+    }
+}
+
+/// Lists the monitors that the action covers if there are several, and counts the rest of their
+/// group.
+fn describe_coverage(link: &ResolvedLink) -> Markup {
+    let count = link.open_incidents.len();
+    let listed = link.open_incidents.iter().take(MAX_NOTICE_MEMBERS);
+    let names: Vec<&str> = listed.map(|incident| incident.subject_name.as_str()).collect();
+    html! {
+        @if count > 1 {
+            p {
+                "This covers " (count) " monitors: " (names.join(", "))
+                @if count > names.len() { " and " (count - names.len()) " more" }
+                "."
+            }
+        }
+        @match link.other_count {
+            0 => {}
+            1 => { p { "It doesn't cover 1 other monitor with the same cause." } }
+            others => { p { "It doesn't cover " (others) " other monitors with the same cause." } }
         }
     }
 }
@@ -159,7 +191,7 @@ fn format_hours(hours: u32) -> String {
     if hours == 1 { "1 hour".to_owned() } else { format!("{hours} hours") }
 }
 
-/// Resolves a link's token. Returns `None` if it is invalid or has expired.
+/// Resolves a link's token. Returns `None` if it is invalid, has expired or doesn't allow `action`.
 async fn resolve_link(
     api: &Api,
     ClientNetwork(network): ClientNetwork,
@@ -169,21 +201,33 @@ async fn resolve_link(
     let Some(ticket) = ActionTicket::decrypt(&api.shared.keys, token) else { return Ok(None) };
     let organisation = ticket.organisation;
     let mut tx = api.shared.store.read().await?;
-    if tx.now().await? >= ticket.expires_at {
+    let now = tx.now().await?;
+    if now >= ticket.expires_at {
         return Ok(None);
     }
 
-    let linked_incident_id = ticket.incident;
-    let mut incident = incidents::get(&mut tx, organisation, linked_incident_id).await?;
-    if action == LinkAction::Acknowledge
-        && incident.as_ref().is_some_and(|incident| incident.state != IncidentState::Open)
-    {
-        incident = incidents::find_open_member(&mut tx, organisation, linked_incident_id)
-            .await?
-            .or(incident);
+    let Some(channel) = channels::get(&mut tx, organisation, ticket.channel).await? else {
+        return Ok(None);
+    };
+    let (snapshot, _, recipients) =
+        load_alerts(&mut tx, organisation, vec![ticket.incident], now..now).await?;
+    let key = AlertKey { lead: ticket.incident, channel_id: ticket.channel };
+    let LinkCoverage { mut incidents, mut other_count } =
+        link_coverage(&snapshot, &recipients, key);
+
+    incidents.sort_by_key(|incident| {
+        (incident.state == IncidentState::Resolved, incident.state != IncidentState::Open)
+    });
+    if action == LinkAction::Silence {
+        incidents.retain(|incident| incident.monitor_id().is_some());
+    }
+    let Some(incident) = incidents.first().cloned() else { return Ok(None) };
+    incidents.retain(|incident| incident.state != IncidentState::Resolved);
+    if action == LinkAction::Silence {
+        other_count += incidents.len().saturating_sub(MAX_SUPPRESSION_MONITORS);
+        incidents.truncate(MAX_SUPPRESSION_MONITORS);
     }
 
-    let channel = channels::get(&mut tx, organisation, ticket.channel).await?;
     let role = Role::Editor;
     let caller = Caller {
         organisation,
@@ -192,16 +236,27 @@ async fn resolve_link(
         token_family: None,
         network,
     };
-    Ok(incident.zip(channel).map(|(incident, channel)| ResolvedLink {
+    Ok(Some(ResolvedLink {
         caller,
         channel,
-        linked_incident_id,
+        linked_incident_id: ticket.incident,
         incident,
+        open_incidents: incidents,
+        other_count,
     }))
 }
 
 fn result_page(title: &str, body: &Markup) -> Response {
     render_page(StatusCode::OK, title, &html! { h1 { (title) } (body) })
+}
+
+fn too_many_silences_page() -> Response {
+    let title = "The silence was not created";
+    let body = html! {
+        h1 { (title) }
+        p { "Your organisation has reached its limit of silences. " a href={ (crate::base_path()) "/" } { "Sign in" } " to end one, and try again." }
+    };
+    render_page(StatusCode::CONFLICT, title, &body)
 }
 
 fn expired_page() -> Response {

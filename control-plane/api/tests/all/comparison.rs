@@ -2,6 +2,7 @@
 
 use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::format_utc;
+use hyperverge_protocol::wire;
 use hyperverge_test_fixtures::editor::timestamp_json;
 use hyperverge_test_fixtures::latency_fixture::{CHECK_INTERVAL, LatencyFixture};
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -76,12 +77,16 @@ async fn global_outage_is_not_listed_as_regional_difference() {
     on_both_databases(async |store| {
         let mut fixture = LatencyFixture::new(store).await;
         let hosts = [66, 1, 1];
+        fixture.regions.set_failing_regions(&fixture.monitors[..1], &[0]).await;
+        fixture.next_check_at = fixture.regions.begin().await.now().await.unwrap();
         fixture
-            .run_checks(1, |_, region, row| {
-                row.address = Some(format!("192.0.2.{}:443", hosts[region]))
+            .run_checks(1, |monitor, region, row| {
+                row.address = Some(format!("192.0.2.{}:443", hosts[region]));
+                if (monitor, region) == (0, 0) {
+                    row.outcome = (wire::Outcome::Fail as i32).into();
+                }
             })
             .await;
-        fixture.regions.set_failing_regions(&fixture.monitors[..1], &[0]).await;
         assert_eq!(
             fixture.get("region-differences").await["items"][0]["monitors"][0]["what"],
             "connection refused at 192.0.2.66:443; another region reaches 192.0.2.1:443"

@@ -48,7 +48,7 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
     assert_eq!((&board["items"][0]["id"], &board["items"][1]), (&ids[0], &Value::Null));
     assert_eq!(
         board["counts"],
-        json!({ "down": 0, "degraded": 0, "unknown": 1, "up": 0, "disabled": 1 })
+        json!({ "down": 0, "degraded": 0, "unknown": 1, "up": 0, "disabled": 1, "failing_unconfirmed": 0 })
     );
 
     app.request(http::Method::DELETE, &path, &token, Value::Null).await.assert_status(204);

@@ -286,3 +286,30 @@ async fn silences_and_maintenance_windows_list_nonexistent_monitor_names() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn route_test_shows_which_dependencies_suppress_the_alert() {
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, token) = app.create_organisation().await;
+        let target = "https://example.com/";
+        for monitor in [
+            json!({ "name": "cache", "target": target, "labels": { "severity": "warning" } }),
+            json!({ "name": "db", "target": target }),
+            json!({ "name": "shop", "target": target, "depends_on": ["cache", "db"] }),
+        ] {
+            app.post("/api/v1/monitors", &token, monitor).await.assert_status(201);
+        }
+
+        for (severity, cache_suppresses) in [("critical", false), ("warning", true)] {
+            let request = json!({ "monitor": "shop", "severity": severity });
+            let result = app.post("/api/v1/routes/test", &token, request).await.json();
+            let expected = json!([
+                { "name": "cache", "suppresses": cache_suppresses, "is_down": false },
+                { "name": "db", "suppresses": true, "is_down": false },
+            ]);
+            assert_eq!(result["dependencies"], expected, "{severity}");
+        }
+    })
+    .await;
+}

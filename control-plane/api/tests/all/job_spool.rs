@@ -2,8 +2,9 @@
 //! write lock.
 
 use super::heartbeats::{create_heartbeat_monitor, send_ping};
-use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_scheduler::job_reports;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_scheduler::{job_reports, liveness};
 use hyperverge_control_store::{BulkWrites, params};
 use hyperverge_test_fixtures::app::TestApp;
 use serde_json::Value;
@@ -42,6 +43,41 @@ impl HeartbeatFixture {
 
     async fn verdict(&self) -> Value {
         self.get_json(&self.monitor_path).await["state"]["verdict"].clone()
+    }
+
+    /// Spools a ping for each suffix, and then moves them and the stored pings into the past.
+    async fn spool_backdated(
+        &self,
+        suffixes: &[&str],
+        spooled_age: TimeDelta,
+        stored_age: TimeDelta,
+    ) {
+        let store = &self.app.shared.store;
+        let (_bulk_permit, mut tx) = self.bulk_writes.begin(store).await.unwrap();
+        for suffix in suffixes {
+            assert_eq!(self.ping(suffix).await, 200);
+        }
+
+        let spool = store.job_spool().unwrap();
+        for mut spooled_ping in spool.read_oldest().await.unwrap() {
+            spooled_ping.report.at -= spooled_age;
+            assert!(spool.add(spooled_ping).await.unwrap());
+        }
+        for sql in [
+            "UPDATE heartbeats SET ended_at = ended_at - $1, watched_since = watched_since - $1,
+                look_at = look_at - $1",
+            "UPDATE monitor_states SET since = since - $1",
+            "UPDATE verdicts SET since = since - $1",
+            "UPDATE incidents SET started_at = started_at - $1, opened_at = opened_at - $1",
+        ] {
+            tx.execute(sql, params![stored_age]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+    }
+
+    async fn check_deadlines(&self) {
+        let mut cursor = liveness::Cursor::default();
+        liveness::run_once(&self.app.shared, clock::new_id(), &mut cursor).await.unwrap();
     }
 
     async fn drain_spool(&self) {
@@ -91,6 +127,40 @@ async fn on_time_ping_that_is_processed_late_opens_no_incident() {
     fixture.drain_spool().await;
     assert_eq!(fixture.verdict().await, "up");
     assert_eq!(fixture.get_json("/api/v1/incidents").await["items"], Value::Array(Vec::new()));
+}
+
+#[tokio::test]
+async fn deadline_that_passes_while_pings_are_spooled_opens_no_incident() {
+    let fixture = HeartbeatFixture::new().await;
+    assert_eq!(fixture.ping("0").await, 200);
+    // The pings arrived after 60 minutes, and the deadline passed five minutes later.
+    fixture
+        .spool_backdated(&["log", "0"], TimeDelta::from_mins(10), TimeDelta::from_mins(70))
+        .await;
+
+    fixture.check_deadlines().await;
+    assert_eq!(fixture.verdict().await, "up");
+    fixture.drain_spool().await;
+    assert_eq!(fixture.verdict().await, "up");
+    assert_eq!(fixture.get_json("/api/v1/incidents").await["items"], Value::Array(Vec::new()));
+}
+
+#[tokio::test]
+async fn late_spooled_ping_ends_outage_at_its_arrival() {
+    let fixture = HeartbeatFixture::new().await;
+    assert_eq!(fixture.ping("0").await, 200);
+    // The ping arrived five minutes after the deadline, and has been waiting for ten minutes.
+    fixture.spool_backdated(&["0"], TimeDelta::from_mins(10), TimeDelta::from_mins(80)).await;
+
+    fixture.check_deadlines().await;
+    assert_eq!(fixture.verdict().await, "down");
+    fixture.drain_spool().await;
+
+    let mut tx = fixture.app.shared.store.read().await.unwrap();
+    let sql = "SELECT i.recovered_at, s.since, h.ended_at FROM incidents i, monitor_states s, heartbeats h";
+    let row = tx.fetch_optional(sql, params![]).await.unwrap().unwrap();
+    let time = |column| row.get::<Timestamp>(column).unwrap();
+    assert_eq!([time("recovered_at"), time("since")], [time("ended_at"); 2]);
 }
 
 #[tokio::test]

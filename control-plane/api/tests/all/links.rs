@@ -5,13 +5,16 @@ use crate::channels::webhook;
 use axum::body::Body;
 use http::header::CONTENT_TYPE;
 use http::{Method, Request};
-use hyperverge_control_core::ids::{ChannelId, OrganisationId};
+use hyperverge_control_core::ids::{ChannelId, OrganisationId, SuppressionId};
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::action_links;
+use hyperverge_control_store::limits::MAX_SILENCES;
+use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use hyperverge_test_fixtures::samples::opened_notice;
 use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::execute;
 use serde_json::json;
 
 /// Returns the action link paths for a notification about `incident` sent at `now`.
@@ -96,4 +99,50 @@ async fn expired_or_forged_link_has_no_effect() {
     }
     let state = app.get(&format!("/api/v1/incidents/{incident}"), &owner).await.json();
     assert_eq!(state["state"], "open");
+}
+
+/// Creates a channel and an open incident, and returns an owner's token and the incident's silence
+/// link.
+async fn create_silence_link(app: &TestApp) -> (String, String) {
+    let (organisation, owner) = app.create_organisation().await;
+    let created_channel =
+        app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
+    let channel = created_channel["id"].as_str().unwrap().parse().unwrap();
+    let (incident, _) = insert_open_incident(app, organisation, "shop").await;
+    let now = hyperverge_control_base::clock::wall();
+    (owner, action_link_paths(app, organisation, channel, &incident, now).remove(1))
+}
+
+#[tokio::test]
+async fn silence_link_for_agent_does_not_silence_monitor_with_same_name() {
+    let app = TestApp::new().await;
+    let (owner, link) = create_silence_link(&app).await;
+    execute(&app.shared.store, "UPDATE incidents SET subject_kind = 'agent'").await;
+
+    app.get(&link, "").await.assert_status(410);
+    submit_form(&app, &link, "hours=1").await.assert_status(410);
+    assert_eq!(app.get("/api/v1/silences", &owner).await.json()["items"], json!([]));
+}
+
+#[tokio::test]
+async fn silence_link_respects_limit_on_silences() {
+    let app = TestApp::new().await;
+    let (_, link) = create_silence_link(&app).await;
+    submit_form(&app, &link, "hours=1").await.assert_status(200);
+
+    // Copy that silence until there is room for only one more.
+    const COPY: &str = "INSERT INTO suppressions (organisation_id, id, kind, text, matchers,
+            starts_at, ends_at, revision, created_by, created_at)
+        SELECT organisation_id, $1, kind, text, matchers, starts_at, ends_at, revision, created_by,
+            created_at FROM suppressions LIMIT 1";
+    let mut tx = app.shared.store.begin().await.unwrap();
+    for _ in 2..MAX_SILENCES {
+        let id: SuppressionId = hyperverge_control_base::clock::new_id();
+        tx.execute(COPY, params![id]).await.unwrap();
+    }
+    tx.commit().await.unwrap();
+
+    submit_form(&app, &link, "hours=1").await.assert_status(200);
+    let page = submit_form(&app, &link, "hours=1").await.assert_status(409).text;
+    assert!(page.contains("limit of silences"), "{page}");
 }

@@ -31,6 +31,7 @@ mod history;
 mod holds;
 mod incident_life;
 mod incidents;
+mod job_downtime;
 mod job_notices;
 mod job_spool;
 mod links;

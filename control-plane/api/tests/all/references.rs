@@ -54,7 +54,8 @@ async fn status_page_flags_deleted_monitor_until_recreated() {
 
         editor.create_monitor("shop", json!({ "enabled": false })).await;
         assert_eq!(editor.patch(&page, after_delete.json()).await["unknown_monitors"], json!([]));
-        assert_eq!(editor.get("/status/store.json").await["state"], "unknown", "it is paused");
+        let component = editor.get("/status/store.json").await["groups"][0]["parts"][0].take();
+        assert_eq!((&component["state"], &component["paused"]), (&json!("unknown"), &json!(true)));
     })
     .await;
 }

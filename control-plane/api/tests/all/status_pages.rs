@@ -56,3 +56,23 @@ async fn page_separates_current_status_maintenance_and_history() {
     assert!(position_of("Database move") < position_of("Past incidents"));
     assert!(position_of("Past incidents") < position_of("It is fast again."));
 }
+
+#[tokio::test]
+async fn paused_component_is_left_out_of_the_headline() {
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
+    let monitor = json!({ "name": "old", "target": "https://old.example/", "enabled": false });
+    app.post("/api/v1/monitors", &owner, monitor).await.assert_status(201);
+    let page = json!({ "name": "acme", "title": "Acme", "published": true,
+        "parts": [{ "name": "Old", "monitors": ["old"] }, { "name": "Support" }] });
+    app.post("/api/v1/status-pages", &owner, page).await.assert_status(201);
+
+    let status = app.get("/status/acme.json", "").await.assert_status(200).json();
+    assert_eq!([&status["state"], &status["headline"]], ["up", "Everything is up"]);
+    let component = &status["groups"][0]["parts"][0];
+    assert_eq!([&component["state"], &component["paused"]], [&json!("unknown"), &json!(true)]);
+    let html = app.get("/status/acme", "").await.assert_status(200).text;
+    assert!(html.contains("Paused</span>"), "{html}");
+    let badge = app.get("/status/acme.svg", "").await.assert_status(200).text;
+    assert!(badge.contains("Acme: up"), "{badge}");
+}

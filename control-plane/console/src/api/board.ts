@@ -38,7 +38,7 @@ export const regionNames = computed(() => live.value?.regions.join() ?? "");
 /** A `Subject` that changes with a monitor's verdict, and with its state in each region. */
 export function stateOfMonitor(id: string): string {
   const item = live.value?.items.get(id);
-  return item ? JSON.stringify([item.enabled, item.verdict, item.since, item.seats.map((seat) => [seat?.state, seat?.reason])]) : "";
+  return item ? JSON.stringify([item.enabled, item.verdict, item.since, item.seats.map((seat) => [seat?.state, seat?.reason, seat?.failing_unconfirmed])]) : "";
 }
 
 /** What people call a monitor, for answers that have only its name. */

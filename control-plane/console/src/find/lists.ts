@@ -5,15 +5,15 @@ import { may } from "../api/me";
 import type { BoardItem, Incident, Role } from "../api/types";
 import { incidentBadge, incidentState } from "../incident";
 import { NAMES } from "../parts/channel-kinds";
-import { toState } from "../parts/glyph";
+import { shownState, toState } from "../parts/glyph";
 import { full } from "../time";
 import { type Entry, type Indexed, type Kind, index } from "./rank";
 
 /** Of the open incidents, and of the newest ones. Older ones are found through their monitor. */
 const MAX_INCIDENTS = 200;
 
-const monitorEntry = ({ id, name, title, target, verdict, enabled }: BoardItem): Entry =>
-  ({ kind: "Monitor", name: title ?? name, aliases: [name], note: title ? name : target, to: `/monitors/${id}`, state: toState(verdict, enabled) });
+const monitorEntry = ({ id, name, title, target, verdict, enabled, failing_unconfirmed }: BoardItem): Entry =>
+  ({ kind: "Monitor", name: title ?? name, aliases: [name], note: title ? name : target, to: `/monitors/${id}`, state: shownState(toState(verdict, enabled), failing_unconfirmed) });
 
 /** The board changes every few seconds, and most of its items stay. */
 const indexed = new WeakMap<BoardItem, Indexed>();

@@ -20,6 +20,8 @@ interface Props {
   incident: Incident;
   /** Whether its buttons act on a group that it leads. */
   isGroup?: boolean;
+  /** What its buttons cover in that group. Absent until the forecast has loaded. */
+  coverage?: string | undefined;
   reload: () => void;
 }
 
@@ -30,12 +32,28 @@ const Tile = ({ icon: Icon, title, isOn, children }: { icon: LucideIcon; title: 
   </section>
 );
 
+/** Lists the monitors and channels that an action on a group's primary incident covers. */
+function describeCoverage({ unacknowledged, acknowledged, subjects = [], alerted_channels = [] }: IncidentFollowUps): string {
+  const count = unacknowledged + acknowledged;
+  const others = subjects.length < count ? " and others" : "";
+  const channels = alerted_channels.length > 0 ? ` Alerted channels: ${alerted_channels.join(", ")}.` : "";
+  return `This covers ${plural(count, "open incident")}: ${subjects.join(", ")}${others}.${channels}`;
+}
+
+/** Asks for confirmation if an action covers several incidents. The forecast is loaded again, because the group may have grown. */
+async function confirmCoverage(incident: Incident, action: "Acknowledge" | "Silence"): Promise<boolean> {
+  if (!incident.group) return true;
+  const followUps = await answer(api.GET("/incidents/{id}/follow-ups", byId(incident.id)));
+  return followUps.unacknowledged + followUps.acknowledged < 2 || ask(`${action} the whole group? ${describeCoverage(followUps)}`, { confirm: `${action} all` });
+}
+
 /** The lead of a group stands for its members, also after its own end. */
 export function OnCall({ incident, next: { data, error }, reload }: Props & { next: Loaded<IncidentFollowUps> }): JSX.Element | null {
   // The buttons must not wait for the forecast.
   const { unacknowledged, acknowledged } = data ?? { unacknowledged: Number(incident.state === "open"), acknowledged: Number(incident.state === "acknowledged") };
   if (unacknowledged + acknowledged === 0) return null;
-  const shared = { incident, reload, isGroup: unacknowledged + acknowledged > 1 || incident.state === "resolved" };
+  const isGroup = unacknowledged + acknowledged > 1 || incident.state === "resolved";
+  const shared = { incident, reload, isGroup, coverage: isGroup && data ? describeCoverage(data) : undefined };
   return (
     <div class="on-call">
       <Acknowledgement {...shared} open={unacknowledged} done={acknowledged} />
@@ -49,16 +67,22 @@ export function OnCall({ incident, next: { data, error }, reload }: Props & { ne
   );
 }
 
-function Acknowledgement({ incident, isGroup, open, done, reload }: Props & { open: number; done: number }): JSX.Element {
+function Acknowledgement({ incident, isGroup, coverage, open, done, reload }: Props & { open: number; done: number }): JSX.Element {
   const { id, acknowledged_at } = incident;
   const group = isGroup ? `This is for its whole group. Acknowledged: ${done} of ${plural(open + done, "open incident")}.` : "";
+  const acknowledge = async (): Promise<void> => {
+    if (!(await confirmCoverage(incident, "Acknowledge"))) return;
+    await api.POST("/incidents/{id}/acknowledge", byId(id));
+    reload();
+  };
   return (
     <Tile icon={UserCheck} title="Acknowledgement" isOn={open === 0}>
       <p class="statement" role="status">{open > 0 ? `Not acknowledged${done > 0 ? " in full" : ""}` : `Acknowledged${acknowledged_at ? ` by ${acknowledger(incident)}` : ""}`}</p>
       <p class="hint">{group || (acknowledged_at ? `Since ${stamp(acknowledged_at, now())}` : "Acknowledge it to stop reminders and escalation.")}</p>
+      {coverage && <p class="hint">{coverage}</p>}
       <div class="buttons">
         {open > 0 && (
-          <Action needs="editor" by="a" class="button main" act={() => api.POST("/incidents/{id}/acknowledge", byId(id)).then(reload)}>Acknowledge</Action>
+          <Action needs="editor" by="a" class="button main" act={acknowledge}>Acknowledge</Action>
         )}
         {done > 0 && (
           <Action needs="editor" harmless sure="Undo the acknowledgement? Reminders and escalation go on. Steps that are overdue notify their channels at once."
@@ -69,20 +93,26 @@ function Acknowledgement({ incident, isGroup, open, done, reload }: Props & { op
   );
 }
 
-const Silence = ({ incident, isGroup, reload }: Props): JSX.Element => (
-  <>
-    <p class="statement" role="status">Not silenced</p>
-    <p class="hint">A silence suppresses notifications{isGroup && " of its whole group"}. Checks go on.</p>
-    <div class="buttons">
-      {SILENCE_HOURS.map((hours, place) => (
-        <Action key={hours} needs="editor" by={place === 0 ? "s" : undefined}
-          act={() => silenceIncident(incident.id, `${isGroup ? "Group" : "Incident"} of ${subjectName(incident.subject)}`, hours).then(reload)}>
-          <span class="unseen">Silence for </span>{hours} h
-        </Action>
-      ))}
-    </div>
-  </>
-);
+function Silence({ incident, isGroup, reload }: Props): JSX.Element {
+  const silence = async (hours: number): Promise<void> => {
+    if (!(await confirmCoverage(incident, "Silence"))) return;
+    await silenceIncident(incident.id, `${isGroup ? "Group" : "Incident"} of ${subjectName(incident.subject)}`, hours);
+    reload();
+  };
+  return (
+    <>
+      <p class="statement" role="status">Not silenced</p>
+      <p class="hint">A silence suppresses notifications{isGroup && " of its whole group"}. Checks go on.</p>
+      <div class="buttons">
+        {SILENCE_HOURS.map((hours, place) => (
+          <Action key={hours} needs="editor" by={place === 0 ? "s" : undefined} act={() => silence(hours)}>
+            <span class="unseen">Silence for </span>{hours} h
+          </Action>
+        ))}
+      </div>
+    </>
+  );
+}
 
 function Suppressed({ incident, hold, reload }: Props & { hold: Hold }): JSX.Element {
   const isSilence = hold.kind === "silence";

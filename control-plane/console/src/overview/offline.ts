@@ -31,7 +31,8 @@ export function presentBoard(board: Live, offline: Offline): Live {
     if (!item.enabled || item.verdict !== "up" || !times.every(Boolean)) return { ...item, seats };
     counts.up -= 1;
     counts.unknown += 1;
-    return { ...item, seats, verdict: "unknown", since: times.sort().at(-1) ?? item.since };
+    if (item.failing_unconfirmed && counts.failing_unconfirmed) counts.failing_unconfirmed -= 1;
+    return { ...item, seats, verdict: "unknown", failing_unconfirmed: false, since: times.sort().at(-1) ?? item.since };
   };
   const items = new Map([...board.items].map(([id, item]) => [id, present(item)]));
   return { regions: board.regions, counts, items };

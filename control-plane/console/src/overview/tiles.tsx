@@ -4,7 +4,8 @@ import type { BoardCounts } from "../api/types";
 import { Since } from "../parts/differences";
 import { Glyph } from "../parts/glyph";
 import { narrow, regionHref } from "../routes";
-import { ORDER, STATE, type State } from "../words";
+import { ORDER, STATE, type State, UNCONFIRMED } from "../words";
+import { countsByState } from "./counts";
 import type { RegionSummary } from "./regions";
 import "./overview.css";
 
@@ -23,9 +24,10 @@ export const StateFigures = ({ counts, only }: FiguresProps): JSX.Element => (
   // biome-ignore lint/a11y/useSemanticElements: a fieldset is for the fields of a form.
   <div class="state-figures" role="group" aria-label="State">
     {ORDER.map((state) => {
-      const count = counts?.[state === "paused" ? "disabled" : state];
+      const count = counts && countsByState(counts)[state];
       return (
-        <button key={state} type="button" class={`stat ${count ? state : "zero"}`} aria-pressed={only === state} onClick={() => narrow({ state: only === state ? null : state })}>
+        <button key={state} type="button" class={`stat ${count ? state : "zero"}`} aria-pressed={only === state}
+          title={state === "failing" ? UNCONFIRMED : undefined} onClick={() => narrow({ state: only === state ? null : state })}>
           <span><Glyph state={state} /> {STATE[state]}</span> <b>{count?.toLocaleString() ?? "–"}</b>
         </button>
       );

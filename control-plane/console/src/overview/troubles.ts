@@ -79,8 +79,9 @@ export function troubles({ counts, incidents, agents, channels, monitors }: Trou
 /** What to say if nothing is known to be wrong. Only evidence of every monitor and region is green. */
 export function calm(counts: BoardCounts, regions: RegionSummary[], isComplete: boolean): { state: "up" | "unknown" | "degraded"; text: string } {
   const named = (...states: string[]): string => regions.filter(({ state, isIdle }) => states.includes(state) && !isIdle).map(({ name }) => name).join(", ");
+  if (counts.failing_unconfirmed) return { state: "degraded", text: `${plural(counts.failing_unconfirmed, "monitor is", "monitors are")} failing, not yet confirmed` };
   if (counts.unknown > 0) return { state: "unknown", text: `No data for ${plural(counts.unknown, "monitor")}` };
-  if (named("down", "degraded")) return { state: "degraded", text: `Some checks are not well in ${named("down", "degraded")}` };
+  if (named("down", "degraded", "failing")) return { state: "degraded", text: `Some checks are not well in ${named("down", "degraded", "failing")}` };
   if (!isComplete) return { state: "unknown", text: "The present state is not fully known" };
   if (named("unknown")) return { state: "unknown", text: `Some monitors have no data from ${named("unknown")}` };
   if (counts.up === 0) return { state: "unknown", text: "All monitors are paused" };

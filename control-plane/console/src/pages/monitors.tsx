@@ -6,6 +6,7 @@ import { readUptimes } from "../api/history";
 import { useRead } from "../api/load";
 import { may } from "../api/me";
 import { sentence } from "../errors";
+import { countsByState } from "../overview/counts";
 import { presentBoard } from "../overview/offline";
 import { useOffline, usePresent } from "../overview/present";
 import { Situation } from "../overview/situation";
@@ -47,7 +48,7 @@ export function Monitors(): JSX.Element {
   const lines = useMemo(() => (group ? grouped(items, group, folded) : items), [items, group, folded]);
   const labels = useMemo(() => [...new Set([...(board?.items.values() ?? [])].flatMap((item) => Object.keys(item.labels)))].sort().slice(0, LABELS), [board]);
   const fold = (value: string): void => setFolded(new Set(folded.has(value) ? [...folded].filter((one) => one !== value) : [...folded, value]));
-  const total = Object.values(board?.counts ?? {}).reduce((sum, count) => sum + count, 0);
+  const total = Object.values(board ? countsByState(board.counts) : {}).reduce((sum, count) => sum + count, 0);
   const isPartial = board !== null && board.items.size < total;
   return (
     <Page title="Monitors" actions={may("editor") && <><a class="button" href={href("/import")}>Import</a><a class="button main" href={href("/monitors/new")}>New monitor</a></>}>

@@ -3,9 +3,9 @@ import { useCallback, useRef, useState } from "preact/hooks";
 import type { BoardItem, RegionDifference } from "../api/types";
 import { compare, nameKey } from "../overview/sorting";
 import { ORDER, type State } from "../words";
-import { toState } from "./glyph";
+import { shownState, toState } from "./glyph";
 
-export const stateOf = (item: BoardItem): State => toState(item.verdict, item.enabled);
+export const stateOf = (item: BoardItem): State => shownState(toState(item.verdict, item.enabled), item.failing_unconfirmed);
 
 /** Every word must be found in the name, the title, the target, the kind or a label, with `:` or `=`. */
 export function matches(item: BoardItem, words: string[]): boolean {
@@ -45,7 +45,7 @@ export function order(a: BoardItem, b: BoardItem): number {
 /** Moves the slow monitors before the other ones that are up everywhere. `items` are in their `order`. */
 export function slowFirst(items: BoardItem[], slow: Map<string, Slow>): BoardItem[] {
   if (slow.size === 0) return items;
-  const isAhead = (item: BoardItem): boolean => item.enabled && (item.verdict !== "up" || failsSomewhere(item) || slow.has(item.id));
+  const isAhead = (item: BoardItem): boolean => item.enabled && (stateOf(item) !== "up" || failsSomewhere(item) || slow.has(item.id));
   return [...items.filter(isAhead), ...items.filter((item) => !isAhead(item))];
 }
 

@@ -4,6 +4,7 @@ import { type State, STATE } from "../words";
 
 const SHAPES: Record<State, JSX.Element> = {
   up: <circle cx="6" cy="6" r="4.5" />,
+  failing: <path d="M6 2.4 10.3 10.3H1.7z" />,
   degraded: <path d="M6 1.2 11.4 11H.6z" />,
   down: (
     <>
@@ -33,5 +34,8 @@ export const Badge = ({ state, children }: { state: State; children?: string }):
 
 export const toState = (word: string, enabled = true): State =>
   !enabled ? "paused" : word === "up" || word === "degraded" || word === "down" ? word : "unknown";
+
+/** The state to show for a monitor or a region, which is not `up` while a failure awaits confirmation. */
+export const shownState = (state: State, isFailingUnconfirmed?: boolean): State => (state === "up" && isFailingUnconfirmed ? "failing" : state);
 
 export const outcomeState = (outcome: string): State => (outcome === "ok" ? "up" : outcome === "fail" ? "down" : toState(outcome));

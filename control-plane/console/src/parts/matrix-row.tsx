@@ -9,7 +9,7 @@ import type { BoardCheck, BoardItem, MonitorHistory } from "../api/types";
 import { href } from "../routes";
 import { full, percent, span } from "../time";
 import { fits } from "../uptime";
-import { STATE } from "../words";
+import { STATE, UNCONFIRMED } from "../words";
 import { type Head, stateOf } from "./arrange";
 import { Glyph } from "./glyph";
 import { RegionLine, Seats } from "./seats";
@@ -21,6 +21,7 @@ export type Layout = "phone" | "brief" | "whole";
 /** `Down for 3 min`. Empty for a monitor that is up. */
 export function lasted(item: BoardItem): string {
   const state = stateOf(item);
+  if (state === "failing") return UNCONFIRMED;
   return state === "up" ? "" : state === "paused" ? STATE.paused : `${STATE[state]} for ${span(now() - Date.parse(item.since))}`;
 }
 

@@ -56,8 +56,9 @@ export function RegionTable({ figures, series }: { figures: RegionFigures[]; ser
 const Differs = (): JSX.Element => <span class="badge degraded">differs</span>;
 
 /** The present state of a region, whatever the range. */
-export function Now({ figures: { state, checked_at, slowdowns } }: { figures: RegionFigures }): JSX.Element {
+export function Now({ figures: { state, checked_at, slowdowns, failing_unconfirmed } }: { figures: RegionFigures }): JSX.Element {
   if (toState(state) === "unknown") return <><Glyph state="unknown" /> No data{checked_at && ` for ${span(now() - Date.parse(checked_at))}`}</>;
+  if (failing_unconfirmed) return <><Glyph state="failing" /> {STATE.failing}</>;
   const isSlow = state === "up" && slowdowns.some((slowdown) => !slowdown.ended_at);
   return <><Glyph state={toState(state)} /> {STATE[toState(state)]}{isSlow && <b class="slow">, slow</b>}</>;
 }

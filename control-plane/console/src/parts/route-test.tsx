@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
-import { type EscalationStep, type Route, type RouteTest, type RouteTested, failingVerdictValues, scopeValues, severityValues, subjectKindValues } from "../api/types";
+import { type EscalationStep, type Route, type RouteDependency, type RouteTest, type RouteTested, failingVerdictValues, scopeValues, severityValues, subjectKindValues } from "../api/types";
 import { duration, full } from "../time";
 import { Field, Form } from "./form";
 import { LOCAL_ZONE, SelectField } from "./inputs";
@@ -11,12 +11,18 @@ import { SCOPES, SUBJECTS } from "./route-form";
 
 export const stepText = ({ after, channels }: EscalationStep): string => `after ${duration(after)}: ${channels.join(", ")}`;
 
-function Recipients({ tested: { told, channels, why, hold, routes } }: { tested: RouteTested }): JSX.Element {
+function dependencyText({ name, suppresses, is_down }: RouteDependency): string {
+  if (!suppresses) return `The dependency ${name} has a lower severity, so it never suppresses this.`;
+  return is_down ? `The dependency ${name} is down, and suppresses this.` : `The dependency ${name} suppresses this while it is down.`;
+}
+
+function Recipients({ tested: { told, channels, why, hold, dependencies, routes } }: { tested: RouteTested }): JSX.Element {
   return (
     <div role="status">
       <p><b>{channels.length > 0 ? `Would notify ${channels.join(", ")}${told === "defaults" ? " (default)" : ""}.` : `Nobody would be notified${why ? `: ${why}` : "."}`}</b></p>
       {channels.length > 0 && why && <p class="hint caution">But {why}.</p>}
       {hold && <p class="hint caution">The {hold.kind} "{hold.name}" suppresses this until {full(hold.until)}.</p>}
+      {dependencies?.map((dependency) => <p key={dependency.name} class={dependency.suppresses && dependency.is_down ? "hint caution" : "hint"}>{dependencyText(dependency)}</p>)}
       {routes.map((route) => (
         <p key={route.name}>
           <b>{route.name}</b> {route.matches ? `matches: ${[route.channels.join(", "), ...(route.escalate ?? []).map(stepText)].join("; ")}` : `does not match: ${route.reasons.join("; ")}`}

@@ -4,8 +4,8 @@ import type { JSX } from "preact";
 import type { BoardItem, BoardSeat } from "../api/types";
 import { briefReason } from "../reasons";
 import { millis } from "../time";
-import { ORDER, STATE, reason } from "../words";
-import { Badge, Glyph, toState } from "./glyph";
+import { ORDER, STATE, type State, UNCONFIRMED, reason } from "../words";
+import { Badge, Glyph, shownState, toState } from "./glyph";
 
 /** One line has room for this many letters of regions and their states. */
 const LINE_LETTERS = 36;
@@ -23,21 +23,28 @@ interface SeatProps {
   name?: string;
 }
 
+const seatState = (seat: BoardSeat): State => shownState(toState(seat.state), seat.failing_unconfirmed);
+
 /** A duration says nothing about any other reason, such as an expiring certificate. */
-const showsDuration = (seat: BoardSeat): boolean => seat.state === "up" || (seat.state === "degraded" && seat.reason === "latency");
+const showsDuration = (seat: BoardSeat): boolean => seatState(seat) === "up" || (seat.state === "degraded" && seat.reason === "latency");
 
 function textOf({ seat, isSlow, name }: SeatProps): string {
   const said = showsDuration(seat) ? millis(seat.duration) : briefReason(seat.reason);
-  return [name, isSlow && seat.state === "up" && "↑", said || STATE[toState(seat.state)]].filter(Boolean).join(" ");
+  return [name, isSlow && seatState(seat) === "up" && "↑", said || STATE[seatState(seat)]].filter(Boolean).join(" ");
+}
+
+function titleOf(seat: BoardSeat): string {
+  if (seat.failing_unconfirmed) return UNCONFIRMED;
+  return seat.awaiting_check ? "Not checked since the failure started" : reason(seat.reason);
 }
 
 function Seat(props: SeatProps): JSX.Element {
   const { seat, isSlow, name } = props;
-  const state = toState(seat.state);
+  const state = seatState(seat);
   const isMarked = isSlow && state === "up";
   return (
-    <span role={name ? undefined : "cell"} class={`seat ${isMarked ? "degraded" : state} ${showsDuration(seat) ? "" : "worded"}`}
-      title={isMarked ? "slower than usual" : reason(seat.reason)}>
+    <span role={name ? undefined : "cell"} class={`seat ${isMarked ? "degraded" : state} ${showsDuration(seat) ? "" : "worded"} ${seat.awaiting_check ? "awaiting" : ""}`}
+      title={isMarked ? "slower than usual" : titleOf(seat)}>
       {state !== "up" && <Glyph state={state} label />}{textOf(props)}
     </span>
   );
@@ -69,11 +76,12 @@ export function RegionLine({ item, regions, slow }: SeatsProps): JSX.Element {
   const common = commonTrouble(item);
   if (common || !item.enabled) return <span role="cell" class="regions">{common && <Everywhere seat={common} />}</span>;
   const all = regions.flatMap((name, place) => (item.seats[place] ? { name, seat: item.seats[place], isSlow: slow.includes(name) } : []));
-  const gravity = ({ seat }: SeatProps): number => ORDER.indexOf(toState(seat.state));
-  const unwell = all.filter(({ seat, isSlow }) => isSlow || seat.state !== "up").sort((a, b) => gravity(a) - gravity(b));
+  const gravity = ({ seat }: SeatProps): number => ORDER.indexOf(seatState(seat));
+  const unwell = all.filter(({ seat, isSlow }) => isSlow || seatState(seat) !== "up").sort((a, b) => gravity(a) - gravity(b));
   if (unwell.length === 0) return <span role="cell" class="regions"><span class="seat">{allWell(all)}</span></span>;
   const shown = unwell.filter((_, place) => place === 0 || unwell.slice(0, place + 1).map(textOf).join("").length <= LINE_LETTERS);
-  const [more, up] = [unwell.length - shown.length, all.length - unwell.length];
+  const more = unwell.length - shown.length;
+  const up = all.filter((one) => !unwell.includes(one) && !one.seat.awaiting_check).length;
   return (
     <span role="cell" class="regions">
       {shown.map((one) => <Seat key={one.name} {...one} />)}

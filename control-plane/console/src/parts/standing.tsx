@@ -9,7 +9,7 @@ import { worstRegions } from "../incident";
 import { href } from "../routes";
 import { standing } from "../standing";
 import { duration, full, stamp } from "../time";
-import { KIND, type State } from "../words";
+import { KIND, type State, UNCONFIRMED } from "../words";
 import { AllowTarget } from "./allow";
 import { MonitorDifferences } from "./differences";
 import { Badge } from "./glyph";
@@ -25,7 +25,7 @@ export function Badges({ id, state }: { id: string; state: State }): JSX.Element
   const belowQuorum = state === "up" && worstRegions(regions);
   return (
     <>
-      <Badge state={state} />
+      {state === "up" && item?.failing_unconfirmed ? <Badge state="failing">{UNCONFIRMED}</Badge> : <Badge state={state} />}
       {belowQuorum && <Badge state="degraded">{belowQuorum}</Badge>}
       {item?.held_until && <a class="badge" href={href("/maintenance")}>Silenced until {stamp(item.held_until, now())}</a>}
     </>

@@ -4,7 +4,7 @@ use super::{NotificationRecord, Outage};
 use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
 use crate::ids::IncidentId;
 use crate::incident::{
-    Change, EventKind, IncidentCloseReason, Input, OpenIncident, OutagePhase, Plan,
+    Change, EventKind, IncidentCloseReason, Input, OpenIncident, OutagePhase, Plan, PreviousState,
     close_unrecovered, flap, plan,
 };
 use crate::notification::NoticeKind;
@@ -28,6 +28,7 @@ pub(super) struct IncidentSimulator {
     /// The earliest time at which the incident may resolve, if the monitor is flapping.
     settle_until: Option<Timestamp>,
     verdict: Verdict,
+    verdict_since: Timestamp,
     notify_after: TimeDelta,
     /// When due notifications were last checked.
     last_polled_at: Timestamp,
@@ -57,6 +58,7 @@ impl IncidentSimulator {
             transitions: Vec::new(),
             settle_until: None,
             verdict: Verdict::Unknown,
+            verdict_since: Timestamp::UNIX_EPOCH,
             notify_after: TimeDelta::ZERO,
             last_polled_at: Timestamp::MIN,
             incidents: Vec::new(),
@@ -91,6 +93,11 @@ impl IncidentSimulator {
         }
 
         let first_down_at = evaluation.first_down_at();
+        let previous =
+            PreviousState { verdict: self.verdict, since: self.verdict_since, recovered_at: None };
+        if self.verdict != evaluation.verdict {
+            self.verdict_since = evaluation.since.unwrap_or(now).max(self.verdict_since);
+        }
         self.verdict = evaluation.verdict;
         self.notify_after = TimeDelta::from_millis(spec.policy.notify_after_ms());
 
@@ -99,6 +106,7 @@ impl IncidentSimulator {
             open_incident: self.current_incident().map(|incident| incident.state.clone()),
             transitions: self.transitions.clone(),
             settle_until: self.settle_until,
+            previous: Some(previous),
             ..Input::new(spec, evaluation, self.group_wait)
         };
         let Plan { change, settle_until, transitions } = plan(&input, now);
@@ -206,13 +214,17 @@ impl IncidentSimulator {
             notified_by_region: false,
             predates_upgrade: false,
             detected_late: false,
+            awaits_related_outages: false,
             is_recovering: false,
             has_waited_for_group: false,
             was_fully_suppressed: false,
             severity: None,
-            notify_at: (self.notify_after > TimeDelta::ZERO)
-                .then(|| incident.state.started_at + self.notify_after),
+            notify_at: (self.notify_after > TimeDelta::ZERO
+                && incident.state.details.crash_loop.is_none())
+            .then(|| incident.state.started_at + self.notify_after),
             ended_at: incident.outage.resolved_at,
+            suppression_phase: Default::default(),
+            latest_results: None,
         }
     }
 
@@ -259,6 +271,11 @@ impl SimulatedIncident {
     fn apply_change(&mut self, change: Change, first_down_at: Option<Timestamp>, now: Timestamp) {
         self.state.is_flapping = change.is_flapping_after(self.state.is_flapping);
         let previous_relapse_count = self.state.details.relapses;
+        let is_realert = self.state.details.realert != change.details().realert;
+        if self.state.details.crash_loop != change.details().crash_loop {
+            // The notification no longer waits for `notify_after`.
+            self.pending_notifications.iter_mut().for_each(|pending| pending.due_at = now);
+        }
         self.state.details = change.details().clone();
 
         let outage = &mut self.outage;
@@ -283,7 +300,8 @@ impl SimulatedIncident {
         (self.state.verdict, self.state.scope) = (change.verdict, change.scope);
         self.state.started_at = change.started_at;
         self.notified_as_global &= change.verdict == Verdict::Down
-            && self.state.details.relapses == previous_relapse_count;
+            && self.state.details.relapses == previous_relapse_count
+            && !is_realert;
         self.state.cause = change.cause;
         self.state.regions = change.regions;
 

@@ -12,7 +12,7 @@
 //! Each failure streak gets one confirmation. If it is skipped for a temporary reason, such as a
 //! rate limit or another recent confirmation, later failures in the streak request it again.
 
-use super::{Evaluation, RegionState, Verdict};
+use super::{Evaluation, RegionState, Trigger, Verdict};
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -21,8 +21,14 @@ pub const RATE_LIMIT_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 /// Maximum number of times that one agent's failures can trigger confirmation checks per rate limit
 /// window. A dozen is enough to show whether the problem lies with the agent or its targets.
 pub const MAX_PER_AGENT: u32 = 12;
-/// Maximum number of confirmations per window for one target host.
+/// Number of rounds per window that any target host may receive, however few monitors it has.
 pub const MAX_PER_HOST: u32 = 6;
+/// Beyond [`MAX_PER_HOST`], a host may receive this many extra checks for each scheduled check, so
+/// a minute never has more than three times the usual requests.
+pub const EXTRA_CHECKS_PER_SCHEDULED_CHECK: u32 = 2;
+/// How long a round's checks count towards its host's load. This exceeds a minute, because the
+/// checks reach the host a few seconds after the round is requested.
+pub const HOST_LOAD_WINDOW: TimeDelta = TimeDelta::from_secs(70);
 /// Maximum number of confirmations per window for one organisation.
 pub const MAX_PER_ORGANISATION: u32 = 240;
 /// Minimum time between two requests for confirmation checks of a monitor, so that a flapping
@@ -37,9 +43,6 @@ pub const RETRY_WINDOW: TimeDelta = TimeDelta::from_secs(90);
 
 /// Minimum time between rechecks (see `crate::evaluation::plan_recheck`).
 pub const MIN_RECHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(10);
-/// Stored in place of an agent ID when a timer triggers extra checks, because no agent's failure
-/// caused them.
-pub const RECHECK_ORIGIN: &str = "recheck";
 
 /// The state needed to decide whether to run confirmation checks when a region starts failing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +72,9 @@ pub struct LastConfirmation {
     #[serde(rename = "asked_at")]
     pub requested_at: Timestamp,
     pub active: bool,
+    /// Whether the round was an early check, rather than a response to a failure.
+    #[serde(default)]
+    pub is_early: bool,
 }
 
 /// The number of confirmations requested within the last [`RATE_LIMIT_WINDOW`].
@@ -82,24 +88,63 @@ pub struct ConfirmationCounts {
     pub host_count: u32,
     #[serde(rename = "of_organisation")]
     pub organisation_count: u32,
+    /// The most extra checks that the host receives, including those of the proposed round.
+    #[serde(default)]
+    pub host_checks: u32,
+    /// The host's scheduled checks per minute.
+    #[serde(default)]
+    pub usual_checks: u32,
+}
+
+/// The part of a limit that a round may use, in thirds.
+#[derive(Debug, Clone, Copy)]
+enum Share {
+    /// Leaves a third of the limit for confirming new failures.
+    Partial = 2,
+    Full = 3,
+}
+
+impl Share {
+    fn of(self, limit: u32) -> u32 {
+        limit.saturating_mul(self as u32) / 3
+    }
 }
 
 impl ConfirmationCounts {
-    /// Returns the first rate limit that has been reached, if any.
+    /// Returns the first rate limit that rules out confirming a failure, if any.
     pub fn reached_limit(self) -> Option<SkipReason> {
         let limits = [
             (self.agent_count >= MAX_PER_AGENT, SkipReason::AgentLimit),
-            (self.host_count >= MAX_PER_HOST, SkipReason::HostLimit),
-            (self.organisation_count >= MAX_PER_ORGANISATION, SkipReason::OrganisationLimit),
+            (!self.host_has_room(Share::Full), SkipReason::HostLimit),
+            (!self.organisation_has_room(Share::Full), SkipReason::OrganisationLimit),
         ];
         limits.into_iter().find_map(|(is_reached, limit)| is_reached.then_some(limit))
     }
 
-    /// Returns `true` if the rate limits allow extra checks that are triggered by a timer. These
-    /// may only use two thirds of each limit, leaving the rest for confirming new failures.
-    pub fn allows_recheck(self) -> bool {
-        self.host_count < MAX_PER_HOST * 2 / 3
-            && self.organisation_count < MAX_PER_ORGANISATION * 2 / 3
+    /// Returns `true` if the rate limits allow a round for `trigger`.
+    pub fn allows(self, trigger: Trigger) -> bool {
+        let fits = |host, organisation| {
+            self.host_has_room(host) && self.organisation_has_room(organisation)
+        };
+        match trigger {
+            Trigger::Recheck => fits(Share::Partial, Share::Partial),
+            // An agent with a broken network makes every host look dead, and must not be able to
+            // use up the organisation's limit.
+            Trigger::HostOutage => fits(Share::Full, Share::Partial),
+            Trigger::Dependency => fits(Share::Full, Share::Full),
+            // This is a single request per region, and skipping it could page somebody needlessly.
+            Trigger::SuppressionEnded => self.organisation_has_room(Share::Full),
+        }
+    }
+
+    fn host_has_room(self, share: Share) -> bool {
+        let max_checks = self.usual_checks.saturating_mul(EXTRA_CHECKS_PER_SCHEDULED_CHECK);
+        self.host_count < share.of(MAX_PER_HOST)
+            || (1..=share.of(max_checks)).contains(&self.host_checks)
+    }
+
+    fn organisation_has_room(self, share: Share) -> bool {
+        self.organisation_count < share.of(MAX_PER_ORGANISATION)
     }
 }
 
@@ -197,9 +242,7 @@ pub fn describe_skip_reason(reason: &str) -> String {
         "origin_cap" => {
             format!("the limit of {MAX_PER_AGENT} rounds a minute for one agent was reached")
         }
-        "host_cap" => {
-            format!("the limit of {MAX_PER_HOST} rounds a minute for one host was reached")
-        }
+        "host_cap" => "the limit of extra checks a minute for one host was reached".to_owned(),
         "organisation_cap" => {
             format!("the limit of {MAX_PER_ORGANISATION} rounds a minute was reached")
         }
@@ -242,8 +285,9 @@ fn skip_reason(input: &ConfirmationInput, now: Timestamp) -> Option<SkipReason> 
         || evaluation.is_failure_rate();
     let is_down = evaluation.verdict == Verdict::Down && !evaluation.is_failure_rate();
     // Ignore request times in the future, which mean that the clock has moved backwards.
-    let in_cooldown =
-        |last: &LastConfirmation| (TimeDelta::ZERO..COOLDOWN).contains(&(now - last.requested_at));
+    let in_cooldown = |last: &LastConfirmation| {
+        !last.is_early && (TimeDelta::ZERO..COOLDOWN).contains(&(now - last.requested_at))
+    };
     let covers_current_failure =
         |last: LastConfirmation| (input.streak_started_at..=now).contains(&last.requested_at);
 
@@ -272,7 +316,7 @@ pub fn may_recheck(
         last.active
             || (TimeDelta::ZERO..MIN_RECHECK_INTERVAL / 2).contains(&(now - last.requested_at))
     };
-    !last_confirmation.is_some_and(blocks_recheck) && recent_counts.allows_recheck()
+    !last_confirmation.is_some_and(blocks_recheck) && recent_counts.allows(Trigger::Recheck)
 }
 
 /// Returns the longest time that confirming a failure can take. This covers the confirmation
@@ -356,16 +400,18 @@ mod tests {
         assert_eq!(skip_reason_for(|input| input.confirm = false), Some(SkipReason::Disabled));
         assert_eq!(skip_reason_for(|input| input.distrusted = true), Some(SkipReason::Distrusted));
         let last_confirmation =
-            |requested_at, active| Some(LastConfirmation { requested_at, active });
+            |requested_at, active| Some(LastConfirmation { requested_at, active, is_early: false });
         assert_eq!(
-            skip_reason_for(
-                |input| input.last = Some(LastConfirmation { requested_at: ts(1), active: true })
-            ),
+            skip_reason_for(|input| input.last =
+                Some(LastConfirmation { requested_at: ts(1), active: true, is_early: false })),
             Some(SkipReason::Active)
         );
         assert_eq!(
-            skip_reason_for(|input| input.last =
-                Some(LastConfirmation { requested_at: ts(50_000), active: false })),
+            skip_reason_for(|input| input.last = Some(LastConfirmation {
+                requested_at: ts(50_000),
+                active: false,
+                is_early: false
+            })),
             Some(SkipReason::AlreadyRequested)
         );
 
@@ -400,17 +446,35 @@ mod tests {
     }
 
     #[test]
+    fn busy_host_receives_at_most_three_times_its_usual_checks() {
+        let counts = |host_checks| ConfirmationCounts {
+            host_count: 39,
+            host_checks,
+            usual_checks: 80,
+            ..ConfirmationCounts::default()
+        };
+        assert_eq!(counts(160).reached_limit(), None);
+        assert_eq!(counts(161).reached_limit(), Some(SkipReason::HostLimit));
+        assert!(counts(160).allows(Trigger::HostOutage));
+        assert!(!counts(161).allows(Trigger::HostOutage));
+        assert!(counts(106).allows(Trigger::Recheck));
+        assert!(!counts(107).allows(Trigger::Recheck));
+    }
+
+    #[test]
     fn confirmation_checks_are_retried_after_cooldown() {
         use RegionState::Up;
         // A brief failure triggered a confirmation just before the outage started.
         let mut outage = input(&[Up, Up, Up]);
-        outage.last = Some(LastConfirmation { requested_at: ts(90_000), active: false });
+        outage.last =
+            Some(LastConfirmation { requested_at: ts(90_000), active: false, is_early: false });
         outage.streak_started_at = ts(100_000);
         assert_eq!(decide(&outage, ts(101_000)), Decision::Skip(SkipReason::Cooldown));
         assert!(may_request(3, 2, ts(100_000), ts(120_000)));
         assert!(matches!(decide(&outage, ts(120_000)), Decision::Request { .. }));
 
-        outage.last = Some(LastConfirmation { requested_at: ts(120_000), active: false });
+        outage.last =
+            Some(LastConfirmation { requested_at: ts(120_000), active: false, is_early: false });
         assert_eq!(decide(&outage, ts(160_000)), Decision::Skip(SkipReason::AlreadyRequested));
         assert!(may_request(2, 2, ts(100_000), ts(400_000)), "with a long interval the next one");
         assert!(!may_request(3, 2, ts(100_000), ts(400_000)), "not for ever");

@@ -12,7 +12,9 @@
 //! data, so a faulty agent never makes it easier to reach.
 
 pub mod confirmation;
+mod cross_check;
 mod marks;
+mod rounds;
 mod streak;
 mod verdict;
 mod view;
@@ -22,13 +24,14 @@ use crate::time::TimeDelta;
 use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 
+pub use cross_check::{CrossCheck, LatestOutcome, OngoingFailure, unverified_regions};
 pub use marks::{ConfirmationCheckId, ConfirmationDedup};
+pub use rounds::{ExtraCheck, LatestResults, RecentRound, Trigger, accepts_extra_checks};
 pub use streak::{
     CheckReport, LatestCheck, MAX_REPORT_AGE, ReportDisposition, SlotReport, StateRow,
     StreakCounter, TOKEN_SERVER_REASON, is_inconclusive,
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
-pub(crate) use view::MAX_REPORTING_LAG;
 pub use view::{
     AGENT_OFFLINE, DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment,
     RegionFailureRate, RegionView, last_observation, view,

@@ -1,6 +1,6 @@
 //! Computes the verdict from the states of a monitor's regions.
 
-use super::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
+use super::{CrossCheck, FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Reason;
@@ -46,6 +46,9 @@ pub struct Evaluation {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "failed_at")]
     pub last_failed_at: Option<Timestamp>,
+    /// Since when a quorum of regions has failed every check. Only set while the verdict is down.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing_since: Option<Timestamp>,
     /// When a degraded region last exceeded `warn.latency`, ignoring regions that have started to
     /// recover. Only set while the verdict is up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -59,9 +62,18 @@ pub struct Evaluation {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "percent")]
     pub failure_percent: Option<u32>,
+    /// The regions that count as up but aren't known to have passed a check since the current
+    /// failure started, keyed by name. This is only for display.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unverified_regions: BTreeMap<String, CrossCheck>,
 }
 
 impl Evaluation {
+    /// Returns `true` if a region counts as up although its latest check failed.
+    pub fn has_unconfirmed_failure(&self) -> bool {
+        self.unverified_regions.values().any(|result| *result == CrossCheck::Failed)
+    }
+
     /// Returns `true` if the verdict is caused by an elevated failure rate.
     pub fn is_failure_rate(&self) -> bool {
         self.verdict.severity_rank() > 0 && self.cause.as_deref() == Some(FAILURE_RATE)
@@ -181,9 +193,11 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         regions,
         is_recovering: false,
         last_failed_at: None,
+        failing_since: None,
         last_slow_at: None,
         is_recovery_uncertain: false,
         failure_percent: None,
+        unverified_regions: BTreeMap::new(),
     }
 }
 

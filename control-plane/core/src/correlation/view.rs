@@ -4,6 +4,7 @@ use super::{RegionState, StateRow, VoteExclusion, is_inconclusive};
 use crate::agreement::RegionMismatch;
 use crate::assignment::Slots;
 use crate::ids::RegionId;
+use crate::overload::is_late;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
@@ -218,12 +219,6 @@ fn is_fresh(at: Timestamp, stale_after: TimeDelta, now: Timestamp) -> bool {
     (now - at).abs() <= stale_after
 }
 
-/// An agent that lags by more than this is assumed to be sending a backlog.
-///
-/// Agents finish a batch of results at least every 10 seconds, and an unfinished check can add
-/// another 20 seconds.
-pub(crate) const MAX_REPORTING_LAG: TimeDelta = TimeDelta::from_secs(35);
-
 /// An agent's latest observation of a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LastObservation {
@@ -253,7 +248,7 @@ pub fn last_observation(
             assignment.slots.due_at(assignment.slots.first_after(complete_through) - 1);
         // An agent this far behind is uploading a backlog, so its results may arrive out of order.
         // Having no stored failure state then doesn't prove that the checks in between succeeded.
-        if now - complete_through > MAX_REPORTING_LAG {
+        if is_late(complete_through, now) {
             return None;
         }
         let previous_due_at =
@@ -377,7 +372,7 @@ mod tests {
         let stale_region = test_region(Some((3, "connect_refused", NOW - ms(5_001))));
         assert_eq!(last_observation(&stale_region, ms(5_000), NOW), None);
         assert_eq!(last_observation(&test_region(None), ms(600), NOW), None, "it fell silent");
-        let later = NOW + MAX_REPORTING_LAG;
+        let later = NOW + crate::overload::LATE_RESULT_THRESHOLD;
         assert_eq!(
             last_observation(&test_region(None), ms(90_000), later),
             None,

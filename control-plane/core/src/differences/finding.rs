@@ -1,7 +1,7 @@
 //! Compares the regions of one monitor.
 
 use super::{ComparedMonitor, ComparedRegion, DifferenceKind};
-use crate::correlation::RegionState;
+use crate::correlation::{CrossCheck, FAILURE_RATE, OngoingFailure, RegionState};
 use crate::latency::Phase;
 use crate::notification::{reason_label, sanitise_line, summarise_failure};
 use crate::time::{Micros, TimeDelta, Timestamp};
@@ -40,6 +40,7 @@ pub enum OtherRegionsStatus {
     NoRegion,
     WithinBaseline,
     Up,
+    /// A region has no data, or hasn't been checked since the failure started.
     NoData,
     Affected,
 }
@@ -51,15 +52,19 @@ impl OtherRegionsStatus {
             Self::NoRegion => "",
             Self::WithinBaseline => "Other regions are as usual.",
             Self::Up => "Other regions are up.",
-            Self::NoData => "Not all other regions have data.",
+            Self::NoData => "Not all other regions have current data.",
             Self::Affected => "Another region is slow or failing too.",
         }
     }
 
     fn from_region(region: &ComparedRegion) -> Self {
+        let latest_state = region.latest_outcome.map(|latest| latest.state);
         match region.state {
             RegionState::Unknown => Self::NoData,
-            _ if region.state == RegionState::Down || region.slowdown.is_some() => Self::Affected,
+            RegionState::Down => Self::Affected,
+            _ if latest_state == Some(RegionState::Down) || region.slowdown.is_some() => {
+                Self::Affected
+            }
             _ if region.is_above_baseline.is_none() => Self::Up,
             _ => Self::WithinBaseline,
         }
@@ -124,6 +129,15 @@ impl ComparedMonitor {
         }
     }
 
+    /// Returns the failure that `region` reports. It starts earlier than the region's state if
+    /// another region noticed the same failure first.
+    fn failure_in(&self, region: &ComparedRegion) -> Option<OngoingFailure> {
+        let failures = (self.regions.iter())
+            .filter(|other| other.state == region.state && other.since <= region.since)
+            .filter_map(|other| OngoingFailure::in_region(other.state, Some(other.since)));
+        OngoingFailure::combine(failures, self.interval)
+    }
+
     fn is_up_in_any_region(&self) -> bool {
         self.regions.iter().any(|region| region.state == RegionState::Up)
     }
@@ -164,22 +178,32 @@ pub(super) fn find_slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
         .collect()
 }
 
-/// Returns a finding if `region` has a failure or warning that another region doesn't share.
+/// Returns a finding if `region` has a failure or warning, and another region has passed a check
+/// since it started.
 fn find_regional_failure<'a>(
     monitor: &'a ComparedMonitor,
     region: &'a ComparedRegion,
 ) -> Option<Finding<'a>> {
     let reason = region.reason.as_deref()?;
-    let responding_regions =
-        monitor.regions.iter().filter(|other| other.is_responding() && other.name != region.name);
-    let kind = match region.state {
-        RegionState::Down if responding_regions.clone().count() > 0 => DifferenceKind::Failing,
-        RegionState::Degraded if monitor.is_up_in_any_region() => match Reason::parse(reason) {
-            Some(Reason::Latency) if region.slowdown.is_some() => return None,
-            Some(Reason::Latency) => DifferenceKind::Slow,
-            _ => DifferenceKind::Failing,
-        },
-        _ => return None,
+    let failure = monitor.failure_in(region)?;
+    let cross_check = |other: &ComparedRegion| failure.cross_check(other.latest_outcome);
+    let better_regions = monitor.regions.iter().filter(|other| other.state < region.state);
+    let passing_regions =
+        better_regions.clone().filter(|other| cross_check(other) == CrossCheck::Passed);
+    // Regions also recover one after another, so don't blame the last one. During intermittent
+    // failures, a passing check is no sign of a recovery.
+    let is_recovering = region.state == RegionState::Down
+        && reason != FAILURE_RATE
+        && (region.latest_outcome)
+            .is_some_and(|latest| latest.state < region.state && latest.started_at > region.since);
+    if is_recovering || passing_regions.clone().next().is_none() {
+        return None;
+    }
+
+    let kind = match (region.state, Reason::parse(reason)) {
+        (RegionState::Degraded, Some(Reason::Latency)) if region.slowdown.is_some() => return None,
+        (RegionState::Degraded, Some(Reason::Latency)) => DifferenceKind::Slow,
+        _ => DifferenceKind::Failing,
     };
 
     let mut detail = sanitise_line(&summarise_failure(
@@ -188,7 +212,7 @@ fn find_regional_failure<'a>(
         region.failure.as_deref(),
     ));
     let addresses: Vec<&String> =
-        responding_regions.filter_map(|other| other.address.as_ref()).collect();
+        passing_regions.filter_map(|other| other.address.as_ref()).collect();
     if let (Some(address), Some(other_address)) = (&region.address, addresses.first())
         && !addresses.contains(&address)
     {
@@ -196,11 +220,15 @@ fn find_regional_failure<'a>(
             "{detail} at {address}; another region reaches {other_address}"
         ));
     }
-    Some(Finding {
-        cause: Some(reason),
-        detail,
-        ..monitor.new_finding(region, kind, reason_label(reason))
-    })
+
+    let finding = monitor.new_finding(region, kind, reason_label(reason));
+    let unverified_statuses = better_regions.filter_map(|other| match cross_check(other) {
+        CrossCheck::Passed => None,
+        CrossCheck::Pending => Some(OtherRegionsStatus::NoData),
+        CrossCheck::Failed => Some(OtherRegionsStatus::Affected),
+    });
+    let other_regions = unverified_statuses.fold(finding.other_regions, Ord::max);
+    Some(Finding { cause: Some(reason), detail, other_regions, ..finding })
 }
 
 /// Returns a finding if at least half of the regions see a newer certificate than `region`.

@@ -7,7 +7,7 @@
 mod finding;
 pub mod incident;
 
-use crate::correlation::RegionState;
+use crate::correlation::{LatestOutcome, RegionState};
 use crate::ids::{MonitorId, RegionId};
 use crate::latency::{ObservedCertificate, Slowdown};
 use crate::notification::Labels;
@@ -42,6 +42,7 @@ pub struct ComparedRegion {
     pub failure: Option<Box<FailureDetails>>,
     /// Time of the latest check.
     pub checked_at: Timestamp,
+    pub latest_outcome: Option<LatestOutcome>,
     pub address: Option<String>,
     pub slowdown: Option<Slowdown>,
     /// Whether the latest response time exceeded the baseline range, or `None` if there is no

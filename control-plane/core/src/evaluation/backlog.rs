@@ -2,11 +2,9 @@
 //! so they don't show the target's current state.
 
 use super::MonitorSnapshot;
-use crate::correlation::{Evaluation, MAX_REPORTING_LAG, RegionState, RegionView, Verdict};
-use crate::time::{TimeDelta, Timestamp};
-
-/// A backlog is considered to still be arriving for this long after its latest batch.
-pub const BACKLOG_IDLE_TIMEOUT: TimeDelta = TimeDelta::from_secs(10);
+use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
+use crate::overload::{BATCH_INTERVAL, is_late};
+use crate::time::Timestamp;
 
 /// Returns `true` if a monitor would go from `unknown` to `up` based only on old results that an
 /// agent is still uploading.
@@ -23,10 +21,10 @@ pub(super) fn is_catching_up(
         let region = monitor.regions.iter().find(|region| region.region == view.region);
         let complete_through =
             region.and_then(|region| region.assignment.as_ref()?.complete_through);
-        complete_through.is_some_and(|at| now - at > MAX_REPORTING_LAG)
+        complete_through.is_some_and(|at| is_late(at, now))
     };
     (state.verdict, evaluation.verdict) == (Verdict::Unknown, Verdict::Up)
-        && results_delayed_until.is_some_and(|at| now - at < BACKLOG_IDLE_TIMEOUT)
+        && results_delayed_until.is_some_and(|at| now - at < BATCH_INTERVAL)
         && incident.as_ref().is_none_or(|open_incident| open_incident.max_down_scope.is_none())
         && evaluation.regions_in(RegionState::Up).all(is_behind)
 }

@@ -1,17 +1,22 @@
 //! Computes a monitor's verdict and incident change from its regions' reports.
 
 use super::backlog::is_catching_up;
-use super::restart::{is_awaiting_restarted_region, was_recently_edited};
+use super::restart::{
+    RESTART_GRACE_PERIOD, is_awaiting_restarted_region, keeps_state_after_edit, was_recently_edited,
+};
 use super::state::next_state;
 use super::{
     FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, MonitorWithRegions,
     OutdatedHistory, RegionReports, count_reports, update_failure_rate,
 };
 use crate::correlation::{
-    Evaluation, RegionState, Scope, Thresholds, Verdict, VoteExclusion, is_inconclusive,
+    Evaluation, MonitorRegion, RegionState, Scope, Thresholds, Verdict, VoteExclusion,
+    is_inconclusive,
 };
 use crate::failure_rate::RecentChecks;
-use crate::incident::{EventKind, Input, OpenIncident, Plan, plan, recovered_at};
+use crate::incident::{
+    Criteria, EventKind, Finding, Input, OpenIncident, Plan, PreviousState, plan, recovered_at,
+};
 use crate::time::{TimeDelta, Timestamp};
 
 /// How far back the verdict history is recalculated when an incident resolves.
@@ -48,48 +53,36 @@ pub(super) fn evaluate_with_override(
     }
 
     changes.recent_checks = update_recent_checks(&mut snapshot.monitor, reports, now);
-    let MonitorSnapshot { monitor, state, incident, results_delayed_until } = &*snapshot;
+    let MonitorSnapshot { monitor, state, incident, .. } = &*snapshot;
     let evaluation = monitor.compute_verdict(now, state.verdict);
-    let mut new_state = next_state(snapshot, &evaluation, now);
-
-    // Require both the new and the previous verdict to be unknown. A new verdict's start time may
-    // be backdated, which makes it look older than it is.
-    let is_still_unknown =
-        (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
-    let missing_since =
-        results_delayed_until.map_or(new_state.since, |until| until.max(new_state.since));
-    let revoked_regions = monitor
-        .regions
-        .iter()
-        .filter(|region| region.vote_exclusion == Some(VoteExclusion::Revoked));
-    let input = Input {
-        unknown_since: is_still_unknown.then(|| monitor.results_missing_since(missing_since)),
-        open_incident: incident.clone(),
-        transitions: new_state.turns,
-        settle_until: new_state.settle_until,
-        settle_skipped_by,
-        recovered_at: new_state.recovered_at,
-        revoked_regions: revoked_regions.map(|region| region.region.clone()).collect(),
-        ..Input::new(&monitor.spec, evaluation, group_wait)
-    };
+    let keeps_state = keeps_state_after_edit(snapshot, &evaluation, now);
+    let mut new_state =
+        if keeps_state { state.clone() } else { next_state(snapshot, &evaluation, now) };
+    let input =
+        Input { settle_skipped_by, ..planner_input(snapshot, &new_state, evaluation, group_wait) };
     if is_catching_up(snapshot, &input.evaluation, now) {
         // Return the input anyway, so that a new failure can still trigger a confirmation.
         return MonitorChanges { input: Some(input), ..changes };
     }
 
-    let Plan { change, settle_until, transitions } =
-        if is_awaiting_restarted_region(snapshot, &input.evaluation, now)
-            || is_failure_spreading(snapshot, &input.evaluation, now)
-        {
-            new_state.scope = Some(Scope::Local);
-            Plan {
-                change: None,
-                settle_until: input.settle_until,
-                transitions: input.transitions.clone(),
-            }
-        } else {
-            plan(&input, now)
-        };
+    let Plan { change, settle_until, transitions } = if keeps_state {
+        // A healthy monitor is only evaluated again while it has a deadline.
+        let deadline = monitor.revised_at.map(|at| at + RESTART_GRACE_PERIOD);
+        let settle_until = input.settle_until.or(deadline.filter(|_| incident.is_none()));
+        Plan { change: None, settle_until, transitions: input.transitions.clone() }
+    } else if is_awaiting_restarted_region(snapshot, &input.evaluation, now)
+        || is_returning_region_failing(snapshot, &input.evaluation)
+        || is_failure_spreading(snapshot, &input.evaluation, now)
+    {
+        new_state.scope = Some(Scope::Local);
+        Plan {
+            change: None,
+            settle_until: input.settle_until,
+            transitions: input.transitions.clone(),
+        }
+    } else {
+        plan(&input, now)
+    };
     (new_state.settle_until, new_state.turns) = (settle_until, transitions);
 
     let lacks_recovery_proof = |open_incident: &OpenIncident| {
@@ -113,6 +106,49 @@ pub(super) fn evaluate_with_override(
     changes.input = Some(input);
     changes.change = change;
     changes
+}
+
+fn planner_input(
+    snapshot: &MonitorSnapshot,
+    new_state: &MonitorState,
+    evaluation: Evaluation,
+    group_wait: TimeDelta,
+) -> Input {
+    let MonitorSnapshot { monitor, state, incident, results_delayed_until } = snapshot;
+    // Require both the new and the previous verdict to be unknown. A new verdict's start time may
+    // be backdated, which makes it look older than it is.
+    let is_still_unknown =
+        (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
+    let missing_since =
+        results_delayed_until.map_or(new_state.since, |until| until.max(new_state.since));
+    let revoked_regions = monitor
+        .regions
+        .iter()
+        .filter(|region| region.vote_exclusion == Some(VoteExclusion::Revoked));
+
+    // Avoid computing the fingerprint again for a monitor that was never edited.
+    let stored_criteria = incident.as_ref().and_then(|incident| incident.details.criteria);
+    let needs_criteria = incident.is_some() || evaluation.scope.is_some();
+    let criteria = stored_criteria
+        .filter(|_| monitor.revised_at.is_none())
+        .or_else(|| needs_criteria.then(|| Criteria::from_spec(&monitor.spec)));
+
+    Input {
+        unknown_since: is_still_unknown.then(|| monitor.results_missing_since(missing_since)),
+        open_incident: incident.clone(),
+        transitions: new_state.turns.clone(),
+        settle_until: new_state.settle_until,
+        recovered_at: new_state.recovered_at,
+        revoked_regions: revoked_regions.map(|region| region.region.clone()).collect(),
+        previous: Some(PreviousState {
+            verdict: state.verdict,
+            since: state.since,
+            recovered_at: state.recovered_at,
+        }),
+        criteria,
+        edited_at: monitor.revised_at,
+        ..Input::new(&monitor.spec, evaluation, group_wait)
+    }
 }
 
 /// Records in `changes` the recovery time, whether that time is uncertain, and whether a warning
@@ -198,9 +234,31 @@ fn is_failure_spreading(
         && is_starting_to_fail(monitor)
 }
 
+/// Returns `true` if an unconfirmed outage would resolve because a region has data again, although
+/// that region failed its latest check. Its next check either confirms the outage or ends it.
+fn is_returning_region_failing(snapshot: &MonitorSnapshot, evaluation: &Evaluation) -> bool {
+    let MonitorSnapshot { monitor, incident: Some(incident), .. } = snapshot else { return false };
+    let had_no_data = |region: &&MonitorRegion| {
+        let mut previous_views = incident.regions.iter();
+        previous_views
+            .any(|view| view.region == region.region && view.state == RegionState::Unknown)
+    };
+    evaluation.verdict == Verdict::Up
+        && Finding::from_stored(incident.verdict, incident.scope) == Finding::Unconfirmed
+        && monitor
+            .regions
+            .iter()
+            .filter(had_no_data)
+            .any(|region| is_up_but_failing(monitor, region))
+}
+
 /// Returns `true` if any region is still up but failed its latest check.
 pub(super) fn is_starting_to_fail(monitor: &MonitorWithRegions) -> bool {
-    monitor.regions.iter().filter_map(|region| region.row.as_ref()).any(|row| {
+    monitor.regions.iter().any(|region| is_up_but_failing(monitor, region))
+}
+
+fn is_up_but_failing(monitor: &MonitorWithRegions, region: &MonitorRegion) -> bool {
+    region.row.as_ref().is_some_and(|row| {
         (row.state, row.revision) == (RegionState::Up, monitor.revision)
             && row.failures > 0
             && !row.reason.as_deref().is_some_and(is_inconclusive)

@@ -5,15 +5,19 @@
 //! 2. [`evaluate()`] does so for every region, computes the verdict and runs the incident planner.
 //! 3. [`confirm()`] requests confirmation checks in all regions when a region starts failing, or
 //!    when [`plan_recheck`] finds that a recheck is due.
+//! 4. [`early_checks`] selects a host's other monitors once two of them fail.
 //!
 //! The control plane and the simulator load a [`MonitorSnapshot`], call these functions and store
 //! the [`MonitorChanges`], all in one transaction that holds the monitor's lock.
 
 mod backlog;
+mod budget;
 mod confirm;
 mod count;
 mod evaluate;
+mod extra_checks;
 mod ongoing;
+mod outage_size;
 mod recheck;
 mod resolve_flapping;
 mod restart;
@@ -31,17 +35,18 @@ use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::sync::Arc;
 
-pub use backlog::BACKLOG_IDLE_TIMEOUT;
-pub use confirm::{
-    ConfirmationBudget, ConfirmationTarget, Confirmations, NewConfirmation, SkippedConfirmation,
-    confirm,
+pub use budget::{
+    ConfirmationBudget, ConfirmationTarget, NewConfirmation, PlannedRound, max_checks,
 };
+pub use confirm::{Confirmations, SkippedConfirmation, confirm};
 pub use count::{RegionUpdate, count_reports, update_failure_rate};
 pub use evaluate::evaluate;
+pub use extra_checks::{HOST_OUTAGE_WINDOW, HostMonitor, MAX_HOST_MONITORS, early_checks};
 pub use ongoing::OngoingOutage;
+pub use outage_size::{Deferrals, OutageSize};
 pub use recheck::{Recheck, RecheckAvailability, plan_recheck};
 pub use resolve_flapping::{ResolveFlappingError, resolve_flapping};
-pub use spread::wait_for_regions;
+pub use restart::{RESTART_GRACE_PERIOD, is_cosmetic_edit};
 pub use unchanged::{MAX_EVALUATION_INTERVAL, unchanged_until};
 pub use vote::compute_verdict;
 
@@ -52,6 +57,9 @@ pub struct MonitorWithRegions {
     pub revision: i64,
     /// When the monitor was last edited, if ever.
     pub revised_at: Option<Timestamp>,
+    /// Whether the last edit was recent and left the check as it was, for example by changing only
+    /// a label (see [`is_cosmetic_edit`]).
+    pub has_cosmetic_edit: bool,
     pub spec: Arc<MonitorSpec>,
     /// The monitor's regions, sorted by name, with the failure rates from `recent_checks` applied.
     pub regions: Vec<MonitorRegion>,

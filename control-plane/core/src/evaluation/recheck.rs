@@ -13,10 +13,9 @@
 use super::vote::is_region_recovering;
 use super::{MonitorChanges, MonitorSnapshot, MonitorState};
 use crate::correlation::confirmation::{MIN_RECHECK_INTERVAL, RETRY_WINDOW};
-use crate::correlation::{Evaluation, MonitorRegion, RegionState};
+use crate::correlation::{Evaluation, MonitorRegion, RegionState, accepts_extra_checks};
 use crate::failure_rate::FailureRateRule;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::monitor::Kind;
 use serde::{Deserialize, Serialize};
 
 const FAILURE_RATE_RECHECK_INTERVAL: TimeDelta = MIN_RECHECK_INTERVAL.saturating_mul(2);
@@ -60,8 +59,7 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
     let Some(input) = &changes.input else { return };
     let spec = &snapshot.monitor.spec;
     let interval = TimeDelta::from_std(spec.interval.0);
-    let is_enabled =
-        spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > MIN_RECHECK_INTERVAL;
+    let is_enabled = accepts_extra_checks(spec);
     let schedule_in = |delay: TimeDelta| Recheck { at: now.saturating_add(delay), delay };
 
     let previous_recheck = snapshot.state.recheck;

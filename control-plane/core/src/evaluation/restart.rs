@@ -1,24 +1,40 @@
 //! Handles the gap in results after an edit restarts a monitor's checks. The gap must not end a
-//! failing verdict or resolve an incident.
+//! failing verdict or resolve an incident, and a cosmetic edit must not change the verdict at all.
 
 use super::{MonitorSnapshot, MonitorWithRegions};
 use crate::correlation::{
     AGENT_OFFLINE, DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict,
     is_inconclusive,
 };
+use crate::incident::Criteria;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::monitor::Kind;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
 /// How long regions may take to resume checking after an edit.
-const RESTART_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(90);
+pub const RESTART_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(90);
 
-/// Returns `true` if the verdict is only unknown because an edit has restarted the checks.
-pub(super) fn is_restarting(
-    monitor: &MonitorWithRegions,
+/// Returns `true` if results from before an edit still show whether the monitor is up, because the
+/// same check runs in the same regions.
+pub fn is_cosmetic_edit(old_spec: &MonitorSpec, new_spec: &MonitorSpec) -> bool {
+    old_spec.regions == new_spec.regions
+        && Criteria::from_spec(old_spec) == Criteria::from_spec(new_spec)
+}
+
+/// Returns `true` if the monitor keeps its stored state, because the verdict is only unknown while
+/// an edit restarts the checks. A monitor whose check has changed needs new results to be up.
+pub(super) fn keeps_state_after_edit(
+    snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
     now: Timestamp,
 ) -> bool {
-    evaluation.verdict == Verdict::Unknown
+    let MonitorSnapshot { monitor, state, .. } = snapshot;
+    let is_still_valid = match state.verdict {
+        Verdict::Down | Verdict::Degraded => true,
+        Verdict::Up => monitor.has_cosmetic_edit,
+        Verdict::Unknown => false,
+    };
+    is_still_valid
+        && evaluation.verdict == Verdict::Unknown
         && restarting_regions(monitor, evaluation, now).next().is_some()
 }
 

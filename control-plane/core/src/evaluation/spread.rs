@@ -19,7 +19,7 @@ const MAX_REGION_WAIT: TimeDelta = TimeDelta::from_mins(5);
 ///
 /// If a new incident affects too few regions to be an outage, its notification is delayed until
 /// that time. Outage notifications are never delayed.
-pub fn wait_for_regions(
+pub(super) fn wait_for_regions(
     monitor: &MonitorWithRegions,
     changes: &mut MonitorChanges,
     now: Timestamp,

@@ -1,7 +1,6 @@
 //! Derives a monitor's stored state from an evaluation: the verdict, its start time, and the
 //! recovery time of any outage.
 
-use super::restart::is_restarting;
 use super::{MonitorSnapshot, MonitorState};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::OpenIncident;
@@ -13,11 +12,7 @@ pub(super) fn next_state(
     evaluation: &Evaluation,
     now: Timestamp,
 ) -> MonitorState {
-    let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
-    if state.verdict.severity_rank() > 0 && is_restarting(monitor, evaluation, now) {
-        return state.clone();
-    }
-
+    let MonitorSnapshot { state, incident, .. } = snapshot;
     let verdict = evaluation.verdict;
     let scope = evaluation.scope;
     let since = verdict_since(state, evaluation, now);

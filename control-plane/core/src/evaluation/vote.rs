@@ -2,12 +2,17 @@
 
 use super::MonitorWithRegions;
 use crate::correlation::{
-    Evaluation, MonitorRegion, RegionFailureRate, RegionState, RegionView, Thresholds, Verdict,
-    evaluate_votes, last_observation, view,
+    Evaluation, LatestResults, MonitorRegion, RegionFailureRate, RegionState, RegionView, StateRow,
+    Thresholds, Verdict, evaluate_votes, last_observation, unverified_regions, view,
 };
-use crate::time::Timestamp;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use hyperverge_protocol::outcome::Reason;
+
+/// Failed checks that start within this time of each other count as simultaneous.
+const SIMULTANEOUS_CHECKS: TimeDelta = TimeDelta::from_secs(5);
+/// Maximum time to wait for a region that was already down to show that it still is.
+const MAX_OVERLAP_WAIT: TimeDelta = TimeDelta::from_mins(1);
 
 impl MonitorWithRegions {
     /// Evaluates the monitor's regions at `now`, taking `previous_verdict` into account.
@@ -41,6 +46,48 @@ impl MonitorWithRegions {
         (!evaluation.is_failure_rate()).then(|| at.unwrap_or(Timestamp::UNIX_EPOCH))
     }
 
+    /// Returns how recently checks have confirmed or contradicted the monitor's current failure,
+    /// whether that is an outage or a warning.
+    pub fn latest_results(&self, now: Timestamp) -> LatestResults {
+        let evaluation = self.compute_verdict(now, Verdict::Down);
+        let rows_in = |state| {
+            let views = evaluation.regions_in(state);
+            views.filter_map(|view| {
+                self.regions.iter().find(|region| region.region == view.region)?.row.as_ref()
+            })
+        };
+        let degraded_rows =
+            rows_in(RegionState::Degraded).filter(|_| evaluation.verdict != Verdict::Down);
+        let rows: Vec<_> = rows_in(RegionState::Down).chain(degraded_rows).collect();
+
+        if evaluation.is_failure_rate() {
+            let failures = rows.iter().filter(|row| row.failures > 0).map(|row| row.observed_at);
+            let failed_at = failures.max().flatten().max(self.recent_checks.last_episode_at());
+            return LatestResults { failed_at, passed_at: self.last_healthy_at(now) };
+        }
+
+        // Sort the regions by how recently they failed, with those that have since passed last.
+        let mut failure_times: Vec<Option<Timestamp>> =
+            rows.iter().map(|row| row.observed_at.filter(|_| row.successes == 0)).collect();
+        failure_times.sort_unstable_by_key(|at| std::cmp::Reverse(*at));
+        failure_times.truncate(evaluation.quorum as usize);
+        let recovering_regions = self.regions.iter().filter(|region| is_region_recovering(region));
+        LatestResults {
+            failed_at: failure_times.last().copied().flatten(),
+            passed_at: recovering_regions
+                .filter_map(|region| region.row.as_ref()?.observed_at)
+                .max(),
+        }
+    }
+
+    /// Returns when a region most recently started failing, if its latest check failed too.
+    pub fn failing_since(&self, now: Timestamp) -> Option<Timestamp> {
+        let stale_after = Thresholds::from_spec(&self.spec).stale_after;
+        let observations =
+            self.regions.iter().filter_map(|region| last_observation(region, stale_after, now));
+        observations.filter_map(|observation| observation.failing_since).max()
+    }
+
     /// Returns when any region last observed the target to be healthy.
     pub fn last_healthy_at(&self, now: Timestamp) -> Option<Timestamp> {
         let stale_after = Thresholds::from_spec(&self.spec).stale_after;
@@ -72,12 +119,15 @@ pub fn compute_verdict(
     previous_verdict: Verdict,
     now: Timestamp,
 ) -> Evaluation {
-    let evaluation = tally_votes(regions, spec, previous_verdict, now);
-    let is_down = |region: &&MonitorRegion| {
-        evaluation.regions_in(RegionState::Down).any(|view| view.region == region.region)
-    };
-    let rows = regions.iter().filter(is_down).filter_map(|region| region.row.as_ref());
-    let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
+    let mut evaluation = tally_votes(regions, spec, previous_verdict, now);
+    if matches!(previous_verdict, Verdict::Up | Verdict::Degraded)
+        && let Some(regions) = without_unproven_failures(regions, spec, &evaluation, now)
+    {
+        evaluation = tally_votes(&regions, spec, previous_verdict, now);
+    }
+
+    let failing_since = quorum_failing_since(regions, &evaluation);
+    let failures = failing_rows(regions, &evaluation).filter_map(|row| row.observed_at);
     let last_failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
 
     let is_recovery_uncertain =
@@ -90,10 +140,68 @@ pub fn compute_verdict(
     Evaluation {
         failure_percent,
         last_failed_at,
+        failing_since,
         last_slow_at: last_slow_at(regions, spec, &evaluation),
         is_recovery_uncertain,
+        unverified_regions: unverified_regions(regions, &evaluation.regions, spec, |_| None, now),
         ..evaluation
     }
+}
+
+/// Returns the state rows of the regions that are down and failed their latest check.
+fn failing_rows<'a>(
+    regions: &'a [MonitorRegion],
+    evaluation: &'a Evaluation,
+) -> impl Iterator<Item = &'a StateRow> {
+    let is_down = |region: &&MonitorRegion| {
+        evaluation.regions_in(RegionState::Down).any(|view| view.region == region.region)
+    };
+    let rows = regions.iter().filter(is_down).filter_map(|region| region.row.as_ref());
+    rows.filter(|row| row.failures > 0)
+}
+
+/// Returns since when a quorum of regions has failed every check.
+fn quorum_failing_since(regions: &[MonitorRegion], evaluation: &Evaluation) -> Option<Timestamp> {
+    let mut streak_starts: Vec<Timestamp> =
+        failing_rows(regions, evaluation).filter_map(|row| row.streak_started_at).collect();
+    streak_starts.sort_unstable();
+    streak_starts.get(evaluation.quorum.saturating_sub(1) as usize).copied()
+}
+
+/// Returns a copy of `regions` in which the newest failures don't count yet, if the quorum depends
+/// on a region that hasn't run a check since they started.
+///
+/// When regions fail in turn, that region has already recovered, and its next check shows this.
+fn without_unproven_failures(
+    regions: &[MonitorRegion],
+    spec: &MonitorSpec,
+    evaluation: &Evaluation,
+    now: Timestamp,
+) -> Option<Vec<MonitorRegion>> {
+    // With `fail_after: 1`, the user has asked not to wait for further checks.
+    if evaluation.verdict != Verdict::Down
+        || evaluation.is_failure_rate()
+        || spec.policy.fail_after <= 1
+    {
+        return None;
+    }
+
+    let since = quorum_failing_since(regions, evaluation)?;
+    let is_current = |row: &&StateRow| row.observed_at >= Some(since - SIMULTANEOUS_CHECKS);
+    let current_count = failing_rows(regions, evaluation).filter(is_current).count();
+    let max_wait = TimeDelta::from_std(spec.interval.0).min(MAX_OVERLAP_WAIT);
+    if current_count >= evaluation.quorum as usize || now - since >= max_wait {
+        return None;
+    }
+
+    let mut regions = regions.to_vec();
+    let rows = regions.iter_mut().filter_map(|region| region.row.as_mut());
+    for row in rows.filter(|row| row.state == RegionState::Down && row.failures > 0) {
+        if row.streak_started_at >= Some(since) {
+            (row.state, row.since) = (RegionState::Up, None);
+        }
+    }
+    Some(regions)
 }
 
 fn last_slow_at(

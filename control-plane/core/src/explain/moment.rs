@@ -141,7 +141,7 @@ fn describe_failure_rate(evaluation: &Evaluation) -> Option<String> {
 
 /// Returns a clause for each region that had no data.
 fn describe_missing_data(evaluation: &Evaluation) -> impl Iterator<Item = String> {
-    let votes = explain_votes(&evaluation.regions).into_iter().filter(|vote| !vote.has_data);
+    let votes = explain_votes(evaluation).into_iter().filter(|vote| !vote.has_data);
     votes.map(|vote| format!("region {} had no data ({})", vote.region, vote.explanation))
 }
 

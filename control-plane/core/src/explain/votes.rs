@@ -1,6 +1,6 @@
 //! Explains the state of each region, or why it has no data.
 
-use crate::correlation::{DISTRUSTED, RegionState, RegionView};
+use crate::correlation::{CrossCheck, DISTRUSTED, Evaluation, RegionState, RegionView};
 use crate::notification::{explain_reason, reason_label};
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -22,14 +22,16 @@ pub struct Vote {
 }
 
 /// Explains the state of each region, preserving their order.
-pub fn explain_votes(regions: &[RegionView]) -> Vec<Vote> {
-    regions.iter().map(explain_vote).collect()
+pub fn explain_votes(evaluation: &Evaluation) -> Vec<Vote> {
+    let cross_check =
+        |region: &RegionView| evaluation.unverified_regions.get(&region.region).copied();
+    evaluation.regions.iter().map(|region| explain_vote(region, cross_check(region))).collect()
 }
 
-fn explain_vote(region: &RegionView) -> Vote {
+fn explain_vote(region: &RegionView, cross_check: Option<CrossCheck>) -> Vote {
     let reason = region.reason.as_deref();
     let explanation = match region.state {
-        RegionState::Up => "it sees the target healthy".to_owned(),
+        RegionState::Up => describe_up(cross_check).to_owned(),
         RegionState::Degraded => format!("it sees the target degraded{}", reason_suffix(reason)),
         RegionState::Down => format!("it sees the target down{}", reason_suffix(reason)),
         RegionState::Unknown => describe_no_data(reason.unwrap_or("pending")),
@@ -42,6 +44,17 @@ fn explain_vote(region: &RegionView) -> Vote {
         message: region.message.clone(),
         has_data: region.state != RegionState::Unknown,
         explanation,
+    }
+}
+
+fn describe_up(cross_check: Option<CrossCheck>) -> &'static str {
+    match cross_check {
+        None | Some(CrossCheck::Passed) => "it sees the target healthy",
+        Some(CrossCheck::Failed) => "its latest check failed, but the failure is not yet confirmed",
+        // An evaluation doesn't record confirmation checks that passed.
+        Some(CrossCheck::Pending) => {
+            "it has seen no failure, but has had no scheduled check since this failure started"
+        }
     }
 }
 

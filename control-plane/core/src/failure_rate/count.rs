@@ -139,6 +139,7 @@ impl RecentChecks {
         (window.run, window.checked_at) = (Some(run), at);
         self.cause.record_failure(check);
         self.ended_at = None;
+        self.has_failed_together |= self.is_quorum_failing(rule);
 
         let is_global = self.rate.is_none() && self.all_regions_failing(rule);
         let runs = self.regions.values_mut().filter_map(|window| window.run.as_mut());

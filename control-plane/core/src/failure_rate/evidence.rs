@@ -74,7 +74,8 @@ impl RecentChecks {
 
         let since = episodes.first()?.started_at;
         self.regions.values_mut().for_each(|window| window.sample_size = checks);
-        let is_down = percent >= down_threshold(rule, checks * u32::try_from(window_count).ok()?);
+        let is_down = percent >= down_threshold(rule, checks * u32::try_from(window_count).ok()?)
+            && !self.is_failing_in_turn();
         let min_regions = Some(rule.quorum);
         let decided_regions = rule.voters.iter().copied().collect();
         let undecided_regions = Default::default();
@@ -123,7 +124,7 @@ impl RecentChecks {
         } else {
             down_threshold(rule, check_count)
         };
-        let is_down = percent >= limit
+        let is_down = (percent >= limit && (previous_rate.is_down || !self.is_failing_in_turn()))
             || (previous_rate.is_down && self.consecutive_successes >= MIN_SUCCESSES_PER_REGION);
         let state_since =
             if is_down == previous_rate.is_down { previous_rate.state_since } else { at };

@@ -61,6 +61,9 @@ pub struct RecentChecks {
     /// How many failing regions the monitor's quorum required when a failure was last counted.
     #[serde(rename = "needed")]
     quorum: usize,
+    /// Whether the checks have shown a quorum of regions failing at the same time.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_failed_together: bool,
 }
 
 /// A group of failures that started at most one check interval apart, identified by its first
@@ -143,6 +146,11 @@ impl RecentChecks {
             if is_failure { run.is_some_and(|run| !run.is_counting()) } else { run.is_none() };
         // A failing monitor only has no windows if failure rate detection is disabled.
         !self.is_tracking() && (is_repeat_ignored || self.regions.is_empty())
+    }
+
+    /// Returns when the latest episode of intermittent failures started.
+    pub fn last_episode_at(&self) -> Option<Timestamp> {
+        self.episodes.last().map(|episode| episode.started_at)
     }
 
     /// Returns when the failure rate last returned to normal, unless a check has failed since.

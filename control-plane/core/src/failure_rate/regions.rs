@@ -68,6 +68,24 @@ impl RecentChecks {
         (affected_regions().map(|(region_id, _)| *region_id).collect(), sample_windows)
     }
 
+    /// Returns `true` if the current runs of failures overlap in a quorum of regions. A run only
+    /// extends to its latest check, because the region may have recovered since.
+    pub(super) fn is_quorum_failing(&self, rule: &FailureRateRule) -> bool {
+        let runs = || {
+            let windows = self.regions.values();
+            windows.filter_map(|window| Some(window.run?.started_at..=window.checked_at))
+        };
+        runs().any(|run| runs().filter(|other| other.contains(run.start())).count() >= rule.quorum)
+    }
+
+    /// Returns `true` if regions fail for several checks in a row, but never a quorum of them at
+    /// the same time. The target is then always reachable from somewhere, so it is at most degraded.
+    pub(super) fn is_failing_in_turn(&self) -> bool {
+        let sum =
+            |metric: fn(Window) -> u32| self.regions.values().copied().map(metric).sum::<u32>();
+        !self.has_failed_together && 2 * sum(Window::failure_count) >= 3 * sum(Window::run_count)
+    }
+
     /// Returns every region's recent results if failures move from region to region.
     ///
     /// In this pattern, each region fails for a long stretch, but `quorum` regions rarely fail at

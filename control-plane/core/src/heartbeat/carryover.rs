@@ -58,7 +58,7 @@ impl PingHistory {
             Some(Carryover { created_at: now, fault: fault.map(Into::into), ping_lost_at, due_at });
     }
 
-    fn carried_failure(&self) -> Option<JobFault> {
+    pub(super) fn carried_failure(&self) -> Option<JobFault> {
         self.carryover()?
             .fault
             .clone()?

@@ -23,7 +23,7 @@ const RECOVERY_DELAY: TimeDelta = TimeDelta::from_secs(3);
 pub struct RecoveryLimiter {
     /// When the recovery budget will be full again.
     pub refilled_at: Timestamp,
-    /// When the most recent delayed recovery takes effect.
+    /// When the most recent recovery takes effect, which is in the future while it is delayed.
     pub settles_at: Option<Timestamp>,
     /// The job's failure, which still applies until its delayed recovery takes effect at
     /// `settles_at`.
@@ -59,7 +59,7 @@ impl RecoveryLimiter {
             + REFILL_INTERVAL;
         let lingering_fault = self.delayed_fault(now).map(|(fault, _)| fault);
         if lingering_fault.is_none() && refilled_at - now <= MAX_RECOVERY_BURST * REFILL_INTERVAL {
-            *self = Self { refilled_at, settles_at: None, fault: None };
+            *self = Self { refilled_at, settles_at: Some(now), fault: None };
             return;
         }
 

@@ -9,6 +9,7 @@ mod crontab;
 mod description;
 mod downtime;
 mod flood;
+mod maintenance;
 mod schedule;
 
 use crate::assignment::Slots;
@@ -34,6 +35,10 @@ pub use schedule::validate_schedule;
 
 /// The placeholder region name for a job. This is not a valid name for a real region.
 pub const JOB_REGION_NAME: &str = "the job";
+
+/// Maximum time for which a spooled ping postpones its job's deadlines. Without a limit, a spool
+/// that can't be drained would hide missed pings indefinitely.
+const MAX_SPOOL_WAIT: TimeDelta = TimeDelta::from_hours(1);
 
 /// Redacts the ping URL's key from a job's log. Scripts that trace their commands print the key,
 /// and logs are visible to viewers.
@@ -94,6 +99,8 @@ pub struct PingHistory {
     pub carryover: Option<Carryover>,
     /// Periods since the last ping during which no control plane could receive pings, oldest first.
     pub downtimes: Vec<Range<Timestamp>>,
+    /// The arrival time of the oldest ping that was accepted but is still waiting in the spool.
+    pub oldest_spooled_at: Option<Timestamp>,
 }
 
 /// A job's health at a point in time.
@@ -108,6 +115,8 @@ pub struct JobStatus {
     pub fault: Option<JobFault>,
     /// Set if the job has no known fault, but no ping confirms that it is healthy.
     pub no_data: Option<NoData>,
+    /// When the job last recovered from a fault, if known.
+    pub recovered_at: Option<Timestamp>,
 }
 
 /// The reason why a job's state is unknown.
@@ -171,6 +180,12 @@ impl PingHistory {
         self.started_at.max(self.ended_at).unwrap_or(self.watched_since)
     }
 
+    /// Returns the time up to which this history contains every accepted ping. A deadline after
+    /// that time may have been met by a spooled ping.
+    fn complete_through(&self, now: Timestamp) -> Timestamp {
+        self.oldest_spooled_at.filter(|at| (now - MAX_SPOOL_WAIT..now).contains(at)).unwrap_or(now)
+    }
+
     /// Returns the fault from the last run, if that run failed.
     fn last_run_fault(&self) -> Option<JobFault> {
         let (stored_failure, since) = self.failure.as_deref().zip(self.ended_at)?;
@@ -192,6 +207,7 @@ pub fn job_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> Jo
 
 /// Returns the job's status without applying any delay to recoveries.
 fn immediate_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> JobStatus {
+    let now = pings.complete_through(now);
     let mut status = status_from_pings(spec, pings, now);
     if let Some((assumed_pings, no_data)) = downtime::assume_lost_pings(spec, pings) {
         let assumed_status = status_from_pings(spec, &assumed_pings, now);
@@ -228,9 +244,16 @@ fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) ->
     let running_since = pings.running_since();
     let run_deadline =
         running_since.map(|started_at| started_at.saturating_add(to_time_delta(options.max_run)));
+    let healthy_until = |next_change_at| JobStatus {
+        due_at,
+        next_change_at,
+        fault: None,
+        no_data: None,
+        recovered_at: pings.recoveries.settles_at,
+    };
     let with_fault = |state, since, reason, Description { message, summary }| {
         let fault = JobFault { state, since, reason, message, summary };
-        JobStatus { due_at, next_change_at: Timestamp::MAX, fault: Some(fault), no_data: None }
+        JobStatus { fault: Some(fault), ..healthy_until(Timestamp::MAX) }
     };
 
     if let (Some(started_at), Some(run_deadline)) =
@@ -251,7 +274,7 @@ fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) ->
     if let Some(run_deadline) =
         run_deadline.filter(|_| running_since.is_some_and(|started_at| started_at < missed_at))
     {
-        return JobStatus { due_at, next_change_at: run_deadline, fault: None, no_data: None };
+        return healthy_until(run_deadline);
     }
 
     let message = || overdue_message(pings, due_at);
@@ -261,12 +284,7 @@ fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) ->
             next_change_at: missed_at,
             ..with_fault(RegionState::Degraded, at, &LATE, message())
         },
-        _ => JobStatus {
-            due_at,
-            next_change_at: late_at.unwrap_or(missed_at),
-            fault: None,
-            no_data: None,
-        },
+        _ => healthy_until(late_at.unwrap_or(missed_at)),
     }
 }
 
@@ -277,14 +295,17 @@ pub fn job_region(revision: i64, status: JobStatus, now: Timestamp) -> MonitorRe
     let summary = status.fault.as_ref().and_then(|fault| fault.summary.clone());
     let fault = status
         .fault
-        .map(|fault| (fault.state, fault.since, fault.reason.word, Some(fault.message)));
-    let no_data =
-        status.no_data.map(|no_data| (RegionState::Unknown, no_data.since, no_data.reason, None));
-    let row = fault.or(no_data).map(|(state, since, reason, message)| StateRow {
+        .map(|fault| (fault.state, fault.since, Some(fault.reason.word), Some(fault.message)));
+    let no_data = status
+        .no_data
+        .map(|no_data| (RegionState::Unknown, no_data.since, Some(no_data.reason), None));
+    // Date the recovery from the ping's arrival, which is earlier than `now` if it was spooled.
+    let recovery = status.recovered_at.map(|at| (RegionState::Up, at, None, None));
+    let row = fault.or(no_data).or(recovery).map(|(state, since, reason, message)| StateRow {
         revision,
         state,
         since: Some(since),
-        failures: u32::from(state != RegionState::Unknown),
+        failures: u32::from(matches!(state, RegionState::Down | RegionState::Degraded)),
         successes: 0,
         streak_started_at: Some(since),
         latest_slot: 0,
@@ -292,7 +313,7 @@ pub fn job_region(revision: i64, status: JobStatus, now: Timestamp) -> MonitorRe
         streak_broken_at: None,
         confirmation: None,
         observed_at: Some(now),
-        reason: Some(reason.to_owned()),
+        reason: reason.map(str::to_owned),
         message,
         failure: summary.map(|summary| Box::new(Observed::Summary(summary).into())),
     });
@@ -376,6 +397,19 @@ mod tests {
         assert_eq!(job_status(&spec, &pings, ts(0)).next_change_at, ts(70 * MINUTE));
         pings.record_ping(&spec, PingKind::Start, None, ts(MINUTE));
         assert_eq!(job_status(&spec, &pings, ts(MINUTE)).next_change_at, ts(61 * MINUTE));
+    }
+
+    #[test]
+    fn spooled_ping_postpones_only_later_deadlines_for_limited_time() {
+        let spec = heartbeat_spec(r#""grace": "10m""#);
+        let spooled_at = |minute| PingHistory {
+            oldest_spooled_at: Some(ts(minute * MINUTE)),
+            ..PingHistory::default()
+        };
+        let missed = "heartbeat_missed: no report yet";
+        assert_eq!(fault_summary(&spec, &spooled_at(69), 75), "");
+        assert_eq!(fault_summary(&spec, &spooled_at(71), 75), missed);
+        assert_eq!(fault_summary(&spec, &spooled_at(69), 200), missed);
     }
 
     #[test]

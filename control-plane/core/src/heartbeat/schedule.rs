@@ -57,6 +57,14 @@ fn next_run(cron: &Crontab, started_at: Timestamp, ended_at: Timestamp) -> Optio
     })
 }
 
+/// Returns when the first run that starts at or after `at` is due.
+pub(super) fn first_due_from(spec: &MonitorSpec, at: Timestamp) -> Timestamp {
+    match parse_crontab(&spec.heartbeat) {
+        Ok(Some(cron)) => cron.next_after(at - TimeDelta::MILLISECOND).unwrap_or(Timestamp::MAX),
+        Ok(None) | Err(_) => at.saturating_add(to_time_delta(spec.interval)),
+    }
+}
+
 /// Returns the time range in which a healthy job's next ping should arrive.
 pub(super) fn expected_ping_window(spec: &MonitorSpec, pings: &PingHistory) -> Range<Timestamp> {
     if let Some(started_at) = pings.running_since() {

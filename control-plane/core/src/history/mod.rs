@@ -20,7 +20,9 @@ use crate::correlation::SlotReport;
 use crate::ids::RegionId;
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 pub use replay::{Replay, ReplayPolicy};
 pub use votes::{PastRegion, RegionAbility, Revocation};
@@ -179,6 +181,15 @@ impl History {
     pub fn revision_at(&self, now: Timestamp) -> Option<&Revision> {
         let latest_revision = self.revisions.iter().rfind(|revision| revision.created_at <= now);
         latest_revision.filter(|revision| !revision.deleted)
+    }
+
+    /// Returns the start times of the failed checks in all regions.
+    pub fn failure_times(&self) -> BTreeSet<Timestamp> {
+        let failure_times = self.arrivals.iter().filter_map(|arrival| match &arrival.report {
+            SlotReport::Check(check) if check.outcome == Outcome::Fail => Some(check.started_at),
+            _ => None,
+        });
+        failure_times.collect()
     }
 
     /// Looks up a revision by number.

@@ -29,7 +29,9 @@ pub fn correct_span(
     all_recovered: bool,
     delay: Option<DetectionDelay>,
 ) -> Option<CorrectedSpan> {
-    let started_at = started_at.unwrap_or(incident.started_at);
+    let started_at = started_at
+        .filter(|at| *at < incident.started_at || !incident.details.was_unconfirmed)
+        .unwrap_or(incident.started_at);
     let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
     let mut summary = incident.summary.clone();
     let mut details = incident.details.clone();
@@ -69,4 +71,20 @@ pub fn correct_span(
     let original_values = (incident.started_at, incident.recovered_at, &incident.summary);
     let has_changed = (started_at, recovered_at, &summary) != original_values;
     has_changed.then_some(CorrectedSpan { started_at, recovered_at, summary, details, event })
+}
+
+/// Marks a resolved incident as detected late, because only the verdict history showed that its
+/// outage needed an alert.
+pub fn confirm_late(incident: &Incident, delay: DetectionDelay) -> CorrectedSpan {
+    let Incident { started_at, recovered_at, .. } = *incident;
+    let mut summary = incident.summary.clone();
+    let mut details = incident.details.clone();
+    if details.delay.is_none() {
+        details.delay = Some(delay);
+        summary.push_str(&sentence::delay_suffix(details.delay));
+    }
+
+    let time_range = format_time_range(started_at, incident.ended_at());
+    let event = Some(format!("The checks confirm an outage {time_range}, so it is reported late"));
+    CorrectedSpan { started_at, recovered_at, summary, details, event }
 }

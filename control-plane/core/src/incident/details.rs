@@ -1,6 +1,6 @@
 //! Incident data that has no database column of its own. Summaries are generated from this data.
 
-use super::DetectionDelay;
+use super::{CrashLoop, Criteria, DetectionDelay, Realert, Relapse};
 use crate::ids::ChannelId;
 use crate::recovery::{FailedRegion, StoredResolution};
 use hyperverge_protocol::monitor::Quorum;
@@ -22,6 +22,20 @@ pub struct Details {
     /// - Intermittent failures became a full outage.
     #[serde(skip_serializing_if = "is_default")]
     pub relapses: u32,
+    #[serde(skip_serializing_if = "is_default")]
+    pub relapse: Option<Relapse>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub realert: Option<Realert>,
+    /// Set if short outages added up, so that the alert doesn't wait for `notify_after`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub crash_loop: Option<CrashLoop>,
+    /// The check that the monitor last failed. Not stored by older versions.
+    #[serde(skip_serializing_if = "is_default")]
+    pub criteria: Option<Criteria>,
+    /// Whether the outage started while only regions without data kept it from the quorum. Results
+    /// that those regions report later never postpone its start.
+    #[serde(skip_serializing_if = "is_default")]
+    pub was_unconfirmed: bool,
     /// Channels that aren't notified of an SLO incident, because they already know about the
     /// underlying outages.
     #[serde(skip_serializing_if = "is_default")]

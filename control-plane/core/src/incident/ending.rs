@@ -50,16 +50,39 @@ pub(super) fn unrecovered_condition(
     input: &Input,
     open_incident: &OpenIncident,
 ) -> Option<Condition> {
+    let is_down = input.evaluation.verdict == Verdict::Down;
+    let close_reason = find_close_reason(input, open_incident).filter(|_| !is_down)?;
+    Some(closing_condition(input, open_incident, close_reason))
+}
+
+/// Closes the incident of a monitor that is passing, if it has only passed since an edit changed
+/// its check.
+pub(super) fn edited_condition(
+    input: &Input,
+    open_incident: &OpenIncident,
+    now: Timestamp,
+) -> Option<Condition> {
+    let (failed_criteria, criteria) = open_incident.details.criteria.zip(input.criteria)?;
+    let has_recovered_first = input.settle_until.is_some()
+        || input.edited_at.is_some_and(|edited_at| recovered_at(input, now) < edited_at);
+    let is_comparable = criteria.is_as_strict_as(failed_criteria, open_incident.is_outage());
+    (!has_recovered_first && !is_comparable)
+        .then(|| closing_condition(input, open_incident, IncidentCloseReason::SubjectChanged))
+}
+
+fn closing_condition(
+    input: &Input,
+    open_incident: &OpenIncident,
+    close_reason: IncidentCloseReason,
+) -> Condition {
     let Input { name, labels, evaluation, .. } = input;
-    let close_reason =
-        find_close_reason(input, open_incident).filter(|_| evaluation.verdict != Verdict::Down)?;
     let (summary, reason) =
         sentence::unrecovered_summary(name, open_incident, close_reason, evaluation);
     let outcome = ResolutionOutcome::Unrecovered(close_reason);
     let mut resolution = build_resolution(open_incident, labels, summary, reason);
     resolution.regions = Some(evaluation.regions.clone());
     resolution.reasons.push(evaluation.describe_votes());
-    Some(Condition::Resolved(outcome, resolution))
+    Condition::Resolved(outcome, resolution)
 }
 
 fn find_close_reason(input: &Input, open_incident: &OpenIncident) -> Option<IncidentCloseReason> {

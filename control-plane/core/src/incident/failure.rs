@@ -1,14 +1,15 @@
 //! Builds the description of a monitor's failure, and decides which notification to request.
 
 use super::life_cycle::failing_regions;
+use super::outage::UNRELATED_FAILURE_AGE;
 use super::severity::severity_with_cause;
 use super::{
     Details, Failure, Finding, Input, NotificationRequest, NotifyPolicy, OpenIncident, OutagePhase,
-    QuorumFailure, flap, sentence, slow,
+    QuorumFailure, crash_loop, flap, relapse, sentence, slow,
 };
 use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
 use crate::notification::NoticeKind;
-use crate::time::{TimeDelta, Timestamp};
+use crate::time::Timestamp;
 use crate::time_text::format_elapsed;
 
 /// Builds the failure that opens a new incident.
@@ -20,12 +21,14 @@ pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -
         Some(NotificationRequest { kind: NoticeKind::Opened, due_at, is_low_priority });
     let started_at = match finding {
         Finding::Down | Finding::Degraded => evaluation.since,
-        Finding::Local | Finding::Unconfirmed => {
-            evaluation.first_down_at().or(slow::first_slow_at(evaluation))
-        }
+        Finding::Local => evaluation.first_down_at().or(slow::first_slow_at(evaluation)),
+        Finding::Unconfirmed => evaluation.first_down_at().map(|at| unconfirmed_start(input, at)),
         Finding::NoData => input.unknown_since,
     };
-    build_failure(input, None, finding, started_at.unwrap_or(now), notification, "")
+    let mut failure =
+        build_failure(input, None, finding, started_at.unwrap_or(now), notification, "");
+    add_crash_loop(&mut failure, input, None, now);
+    failure
 }
 
 /// Builds the failure that updates an open incident.
@@ -35,6 +38,50 @@ pub(super) fn updated_failure(
     finding: Finding,
     now: Timestamp,
 ) -> Failure {
+    let evaluation = &input.evaluation;
+    let previous = &open_incident.details;
+    let (notification, skip_reason) = choose_notification(input, open_incident, finding, now);
+    let is_notified_relapse = notification.is_some()
+        && (reaches_quorum(open_incident, evaluation)
+            || open_incident.is_failure_rate() != evaluation.is_failure_rate());
+
+    let new_relapse = relapse::detect(input, open_incident, is_notified_relapse, now);
+    let realert = relapse::due_realert(input, open_incident, now).filter(|_| new_relapse.is_none());
+    let realert_notification = realert.map(|_| NotificationRequest {
+        kind: NoticeKind::Widened,
+        due_at: now + input.group_wait,
+        is_low_priority: false,
+    });
+
+    let started_at = updated_start(input, open_incident, finding, notification.is_some());
+    let notification = realert_notification.or(notification);
+    let mut failure =
+        build_failure(input, Some(open_incident), finding, started_at, notification, skip_reason);
+    failure.details.relapses = previous.relapses + u32::from(is_notified_relapse);
+    failure.details.relapse = new_relapse.or(previous.relapse);
+    failure.details.realert = realert.or(previous.realert);
+    failure.details.was_unconfirmed |= previous.was_unconfirmed;
+    add_crash_loop(&mut failure, input, Some(open_incident), now);
+
+    if realert.is_some() {
+        failure.reasons.push("it is down again for too long to count as flapping".to_owned());
+    }
+    let time_below_quorum = started_at - open_incident.started_at;
+    if time_below_quorum.is_positive() {
+        let duration = format_elapsed(time_below_quorum);
+        failure.reasons.push(format!("before that, it failed below its quorum for {duration}"));
+    }
+    failure
+}
+
+/// Returns the notification that an update requests, and the explanation to record if there is
+/// none.
+fn choose_notification(
+    input: &Input,
+    open_incident: &OpenIncident,
+    finding: Finding,
+    now: Timestamp,
+) -> (Option<NotificationRequest>, &'static str) {
     let evaluation = &input.evaluation;
     let reached_quorum = reaches_quorum(open_incident, evaluation);
     // Count the failing regions to tell whether the failure has spread. The incident's scope can't
@@ -46,7 +93,8 @@ pub(super) fn updated_failure(
     let became_full_outage = open_incident.is_failure_rate() && !evaluation.is_failure_rate();
     let is_intermittent = evaluation.is_failure_rate() || evaluation.is_recovery_uncertain;
     let is_flapping = || {
-        input.flap.is_flapping(&input.transitions, flap::Transition { at: now, is_outage: true })
+        (open_incident.is_flapping && input.flap.changes > 0)
+            || input.flap.is_flapping(&input.transitions, flap::Transition::new(now, true))
     };
     let group_deadline = now + input.group_wait;
     let schedule_notification = |kind, due_at| {
@@ -54,7 +102,7 @@ pub(super) fn updated_failure(
     };
     let is_worse = finding > Finding::from_stored(open_incident.verdict, open_incident.scope);
 
-    let (notification, skip_reason) = match open_incident.phase {
+    match open_incident.phase {
         _ if finding != Finding::Down => {
             // Don't notify about a warning left over from an outage, because it gets its own
             // incident.
@@ -85,30 +133,57 @@ pub(super) fn updated_failure(
             ),
             "",
         ),
-    };
-
-    // Report the outage as starting when the quorum was reached, rather than when the first region
-    // failed.
-    let became_degraded =
-        finding == Finding::Degraded && notification.is_some() && !open_incident.stays_warning;
-    let resets_start =
-        became_degraded || (reached_quorum && open_incident.phase == OutagePhase::None);
-    let new_start = evaluation.since.filter(|_| resets_start);
-    let started_at = new_start.unwrap_or(open_incident.started_at);
-    let mut failure =
-        build_failure(input, Some(open_incident), finding, started_at, notification, skip_reason);
-
-    let is_relapse =
-        notification.is_some() && (reached_quorum || became_full_outage || became_intermittent);
-    failure.details.relapses = open_incident.details.relapses + u32::from(is_relapse);
-    if let Some(time_below_quorum) = new_start
-        .map(|start| start - open_incident.started_at)
-        .filter(|time_below_quorum| *time_below_quorum > TimeDelta::ZERO)
-    {
-        let duration = format_elapsed(time_below_quorum);
-        failure.reasons.push(format!("before that, it failed below its quorum for {duration}"));
     }
-    failure
+}
+
+/// Returns the start time of an incident that is being updated.
+///
+/// An outage starts when the quorum was reached, rather than when the first region failed. If
+/// regions without data were all that kept it from the quorum, it has already started, and their
+/// return only confirms it.
+fn updated_start(
+    input: &Input,
+    open_incident: &OpenIncident,
+    finding: Finding,
+    is_notified: bool,
+) -> Timestamp {
+    let started_at = open_incident.started_at;
+    let is_first_outage = open_incident.phase == OutagePhase::None;
+    let was_unconfirmed =
+        Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::Unconfirmed;
+    let resets_start = match finding {
+        _ if was_unconfirmed => false,
+        Finding::Unconfirmed if is_first_outage => return unconfirmed_start(input, started_at),
+        Finding::Down => is_first_outage && reaches_quorum(open_incident, &input.evaluation),
+        Finding::Degraded => is_notified && !open_incident.stays_warning,
+        _ => false,
+    };
+    input.evaluation.since.filter(|_| resets_start).unwrap_or(started_at)
+}
+
+/// Returns the start of an unconfirmed outage whose first region failed at `first_failed_at`. If
+/// the other regions passed their checks for a long time after that, it starts when their data
+/// ended.
+fn unconfirmed_start(input: &Input, first_failed_at: Timestamp) -> Timestamp {
+    let is_much_later = |at: &Timestamp| *at - first_failed_at > UNRELATED_FAILURE_AGE;
+    input.evaluation.since.filter(is_much_later).unwrap_or(first_failed_at)
+}
+
+/// Marks the failure as a crash loop if its incident already is one, or has just become one.
+fn add_crash_loop(
+    failure: &mut Failure,
+    input: &Input,
+    open_incident: Option<&OpenIncident>,
+    now: Timestamp,
+) {
+    let known_crash_loop = open_incident.and_then(|incident| incident.details.crash_loop);
+    failure.details.crash_loop = known_crash_loop.or_else(|| crash_loop::detect(input, now));
+
+    let needs_explanation =
+        failure.verdict == Verdict::Down && !open_incident.is_some_and(OpenIncident::is_announced);
+    if let Some(crash_loop) = failure.details.crash_loop.filter(|_| needs_explanation) {
+        failure.summary += &sentence::crash_loop_note(crash_loop);
+    }
 }
 
 /// Returns `true` if the monitor is now down, but its incident doesn't show it as down yet.
@@ -144,6 +219,16 @@ fn build_failure(
                 .map(|cause| sentence::describe_cause(cause, &evaluation.regions)),
             rule: input.rule,
         });
+    // The criteria follow an edit once the edited check fails as badly. A failure rate can't show
+    // that, because it includes checks from before the edit.
+    let is_current_check_failing =
+        (quorum_failure.is_some() || previous_failure.is_none()) && !evaluation.is_failure_rate();
+    let previous_criteria = open.and_then(|incident| incident.details.criteria);
+    let criteria = match finding {
+        Finding::NoData => None,
+        _ if is_current_check_failing => input.criteria.or(previous_criteria),
+        _ => previous_criteria.or(input.criteria),
+    };
     let quorum_failure = quorum_failure.or_else(|| previous_failure.cloned());
 
     Failure {
@@ -158,6 +243,8 @@ fn build_failure(
         details: Details {
             failure_percent: evaluation.failure_percent,
             quorum_failure,
+            criteria,
+            was_unconfirmed: finding == Finding::Unconfirmed,
             ..Details::default()
         },
         notify: NotifyPolicy::Explicit(notification),

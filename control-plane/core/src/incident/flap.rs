@@ -8,7 +8,8 @@
 //! - The incident resolves, with one notification, once the target has been continuously healthy
 //!   for `settle`. Every later recovery of the same incident must also settle, however much time
 //!   has passed. A user can skip the wait while the target is up.
-//! - Reaching the quorum again sends no notification if that transition reaches the limit.
+//! - Reaching the quorum again sends no notification if that transition reaches the limit, or if the
+//!   incident is already flapping. A lasting outage still alerts (see `relapse.rs`).
 //!
 //! Transitions that were below the quorum, or whose notification was suppressed, are counted
 //! separately.
@@ -29,6 +30,17 @@ pub struct Transition {
     /// scheduled.
     #[serde(rename = "loud")]
     pub is_outage: bool,
+    /// Set if the entry instead records an outage shorter than `notify_after` that ended at `at`
+    /// (see `crash_loop.rs`). Such an entry doesn't count towards flapping.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "downtime_ms")]
+    pub downtime: Option<TimeDelta>,
+}
+
+impl Transition {
+    pub fn new(at: Timestamp, is_outage: bool) -> Self {
+        Self { at, is_outage, downtime: None }
+    }
 }
 
 /// The flap detection settings from a monitor's policy.
@@ -61,6 +73,7 @@ impl FlapRule {
     pub fn count_in_window(self, transitions: &[Transition], next: Transition) -> usize {
         let is_relevant = |transition: &&Transition| {
             transition.is_outage == next.is_outage
+                && transition.downtime.is_none()
                 && (TimeDelta::ZERO..=self.window).contains(&(next.at - transition.at))
         };
         transitions.iter().filter(is_relevant).count()
@@ -78,8 +91,11 @@ pub fn mark_unnotified(transitions: &[Transition], since: Timestamp) -> Vec<Tran
 
 /// Appends a transition, dropping the oldest if the list is full.
 pub fn append_transition(transitions: &[Transition], next: Transition) -> Vec<Transition> {
-    let first_kept = transitions.len().saturating_sub(MAX_TRANSITIONS - 1);
-    transitions[first_kept..].iter().copied().chain([next]).collect()
+    let (short_outages, state_changes): (Vec<&Transition>, Vec<&Transition>) =
+        transitions.iter().partition(|entry| entry.downtime.is_some());
+    let first_kept = state_changes.len().saturating_sub(MAX_TRANSITIONS - 1);
+    let kept = short_outages.into_iter().chain(state_changes.into_iter().skip(first_kept));
+    kept.copied().chain([next]).collect()
 }
 
 #[cfg(test)]
@@ -88,14 +104,14 @@ mod tests {
     use crate::time::units::{ms, ts};
 
     fn transitions_at(times: &[Timestamp]) -> Vec<Transition> {
-        times.iter().map(|at| Transition { at: *at, is_outage: true }).collect()
+        times.iter().map(|at| Transition::new(*at, true)).collect()
     }
 
     #[test]
     fn fourth_transition_in_window_is_flapping() {
         let rule = FlapRule { changes: 4, window: ms(1_000), settle: ms(0) };
         let is_flapping = |times: &[Timestamp], now| {
-            rule.is_flapping(&transitions_at(times), Transition { at: now, is_outage: true })
+            rule.is_flapping(&transitions_at(times), Transition::new(now, true))
         };
         assert!(!is_flapping(&[ts(100), ts(200)], ts(300)));
         assert!(is_flapping(&[ts(100), ts(200), ts(300)], ts(400)));
@@ -103,10 +119,7 @@ mod tests {
         assert!(!is_flapping(&[ts(100), ts(200), ts(300)], ts(1_101)));
         let disabled_rule = FlapRule { changes: 0, ..rule };
         assert!(
-            !disabled_rule.is_flapping(
-                &transitions_at(&[ts(1); 30]),
-                Transition { at: ts(2), is_outage: true }
-            )
+            !disabled_rule.is_flapping(&transitions_at(&[ts(1); 30]), Transition::new(ts(2), true))
         );
     }
 
@@ -115,21 +128,23 @@ mod tests {
         let rule = FlapRule { changes: 4, window: ms(1_000), settle: ms(0) };
         let mut transitions = transitions_at(&[ts(100), ts(200), ts(300)]);
         transitions[0].is_outage = false;
-        assert!(!rule.is_flapping(&transitions, Transition { at: ts(400), is_outage: true }));
+        assert!(!rule.is_flapping(&transitions, Transition::new(ts(400), true)));
         assert!(
-            !rule.is_flapping(&transitions, Transition { at: ts(400), is_outage: false }),
+            !rule.is_flapping(&transitions, Transition::new(ts(400), false)),
             "a warning, then an outage"
         );
-        assert!(rule.is_flapping(
-            &mark_unnotified(&transitions, ts(0)),
-            Transition { at: ts(400), is_outage: false }
-        ));
+        assert!(
+            rule.is_flapping(
+                &mark_unnotified(&transitions, ts(0)),
+                Transition::new(ts(400), false)
+            )
+        );
     }
 
     #[test]
     fn flap_history_drops_oldest_transitions_when_full() {
         let transitions = (0..100).fold(Vec::new(), |transitions, at| {
-            append_transition(&transitions, Transition { at: ts(at), is_outage: true })
+            append_transition(&transitions, Transition::new(ts(at), true))
         });
         assert_eq!(transitions, transitions_at(&(68..100).map(ts).collect::<Vec<_>>()));
     }

@@ -52,7 +52,9 @@ impl Change {
     /// A new outage clears the flag. Any earlier flapping affected too few regions to be an outage,
     /// so it shouldn't delay this outage's resolution.
     pub fn is_flapping_after(&self, was_flapping: bool) -> bool {
-        self.kind == EventKind::Delayed || (was_flapping && !self.opens_outage())
+        self.kind == EventKind::Delayed
+            || self.details.crash_loop.is_some()
+            || (was_flapping && !self.opens_outage())
     }
 
     /// Returns `true` if this change requests the first notification for an outage.
@@ -126,7 +128,17 @@ fn has_changed(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) 
         || open_incident.details.members != failure.details.members
         || open_incident.details.exempt_channels != failure.details.exempt_channels
         || open_incident.details.definition != failure.details.definition
+        || has_alerting_state_changed(&open_incident.details, &failure.details)
         || !failing_regions(&open_incident.regions).eq(failing_regions(&failure.regions))
+}
+
+/// Returns `true` if state that later alerts depend on must be stored. An incident from an older
+/// version gets its criteria with its next change, so that an upgrade changes nothing.
+fn has_alerting_state_changed(old: &Details, new: &Details) -> bool {
+    old.relapse != new.relapse
+        || old.realert != new.realert
+        || old.crash_loop != new.crash_loop
+        || (old.criteria.is_some() && old.criteria != new.criteria)
 }
 
 /// Builds the incident update for an ongoing failure. `adds_channels` is set if the incident now

@@ -21,6 +21,8 @@
 //! - Resolves once a failed region has recovered, the verdict is up and no region is down (see
 //!   `ending.rs`). An outage resolves even if a warning remains. A flapping incident must settle
 //!   first.
+//! - Alerts despite flapping or `notify_after` if the downtime lasts or adds up (see `relapse.rs` and
+//!   `crash_loop.rs`).
 //!
 //! Every change has a human-readable summary and reasons. Changes that may matter to recipients
 //! also create an [`NotificationRequest`]. When the intent is due, [`crate::paging`] decides which channels to
@@ -31,6 +33,8 @@ pub mod certificate;
 pub mod channel;
 mod condition;
 mod correction;
+mod crash_loop;
+mod criteria;
 mod details;
 pub mod disk;
 mod ending;
@@ -45,13 +49,14 @@ pub mod old_rows;
 mod open;
 mod outage;
 mod plan;
+mod relapse;
 pub mod secret;
 mod sentence;
 mod severity;
 mod slow;
 mod stored;
 
-use crate::correlation::Evaluation;
+use crate::correlation::{Evaluation, Verdict};
 use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
@@ -62,7 +67,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use crate::recovery::IncidentCloseReason;
 pub use announcement::{Announcement, OutagePhase};
 pub use condition::{Condition, Failure, NotifyPolicy, Resolution};
-pub use correction::{CorrectedSpan, correct_span};
+pub use correction::{CorrectedSpan, confirm_late, correct_span};
+pub use crash_loop::CrashLoop;
+pub use criteria::Criteria;
 pub use details::{Details, FailureRule, QuorumFailure, RecoveryText};
 pub use ending::{close_unrecovered, recovered_at};
 pub use finding::{Finding, NO_DATA_AFTER, UNCONFIRMED_AFTER};
@@ -74,6 +81,7 @@ pub use life_cycle::{Change, reconcile};
 pub use open::OpenIncident;
 pub use outage::{Track, recovery_window};
 pub use plan::plan;
+pub use relapse::{REALERT_AFTER, Realert, Relapse};
 pub(crate) use severity::severity_with_cause;
 pub use severity::{SEVERITY_LABEL, severity};
 pub use stored::Incident;
@@ -187,6 +195,35 @@ pub struct Input {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[serde(rename = "revoked")]
     pub revoked_regions: BTreeSet<String>,
+    /// The monitor's state before this evaluation. Absent from evidence stored by older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous: Option<PreviousState>,
+    /// The monitor's current check, if the monitor is failing or has an open incident.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub criteria: Option<Criteria>,
+    /// When the monitor was last edited, if ever.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edited_at: Option<Timestamp>,
+}
+
+/// A monitor's verdict before an evaluation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PreviousState {
+    pub verdict: Verdict,
+    pub since: Timestamp,
+    /// When the open incident's outage ended, if it has.
+    pub recovered_at: Option<Timestamp>,
+}
+
+impl PreviousState {
+    /// Returns when the monitor stopped being down. Missing data alone doesn't end an outage.
+    fn outage_ended_at(self) -> Option<Timestamp> {
+        match self.verdict {
+            Verdict::Down => None,
+            Verdict::Unknown => self.recovered_at,
+            Verdict::Up | Verdict::Degraded => self.recovered_at.or(Some(self.since)),
+        }
+    }
 }
 
 impl Input {
@@ -212,6 +249,9 @@ impl Input {
             failure_rate_disabled: rate_percent.is_none(),
             rule: Some(FailureRule { quorum: policy.quorum, rate_percent }),
             revoked_regions: BTreeSet::new(),
+            previous: None,
+            criteria: None,
+            edited_at: None,
         }
     }
 }

@@ -36,6 +36,8 @@ pub struct OpenIncident {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_above_warning")]
     pub has_open_warning: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acknowledged_at: Option<Timestamp>,
     #[serde(default, skip_serializing_if = "Details::is_empty")]
     pub details: Details,
 }
@@ -61,6 +63,7 @@ impl OpenIncident {
             max_down_scope: None,
             stays_warning: false,
             has_open_warning: false,
+            acknowledged_at: None,
             details: Details::default(),
         }
     }

@@ -14,7 +14,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 const RESULT_DELIVERY: TimeDelta = TimeDelta::from_secs(2);
 /// A region that started failing this long before an outage is assumed to have an unrelated
 /// problem, and isn't expected to recover with the others.
-const UNRELATED_FAILURE_AGE: TimeDelta = TimeDelta::from_mins(10);
+pub(super) const UNRELATED_FAILURE_AGE: TimeDelta = TimeDelta::from_mins(10);
 
 /// A category of incident. A monitor can have one open incident in each category at the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,7 +5,7 @@ use super::failure::{initial_failure, reaches_quorum, updated_failure};
 use super::severity::severity_with_cause;
 use super::{
     Change, Condition, EventKind, Finding, Input, OpenIncident, OutagePhase, Plan, Resolution,
-    flap, outage, reconcile, slow,
+    crash_loop, flap, outage, reconcile, slow,
 };
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
@@ -49,6 +49,7 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
         || input.transitions.clone(),
         |change| updated_transitions(input, change, now),
     );
+    let transitions = crash_loop::update_short_outages(input, transitions, now);
     Plan { change, settle_until, transitions }
 }
 
@@ -58,6 +59,7 @@ fn belongs_to_previous_incident(input: &Input, now: Timestamp) -> bool {
     let ended_at = input
         .transitions
         .last()
+        .filter(|transition| transition.downtime.is_none())
         .map(|transition| transition.at)
         .filter(|at| (TimeDelta::MILLISECOND..LATE_FAILURE_WINDOW).contains(&(now - *at)));
     let last_failure = input.evaluation.first_down_at().max(input.evaluation.last_failed_at);
@@ -113,6 +115,10 @@ fn resolve_unless_flapping(
     proof: Proof,
     now: Timestamp,
 ) -> (Condition, Option<Timestamp>) {
+    if let Some(closing_condition) = ending::edited_condition(input, open_incident, now) {
+        return (closing_condition, None);
+    }
+
     let settle_deadline = now.saturating_add(input.flap.settle);
     let resolve_at = match input.settle_until {
         _ if input.settle_skipped_by.is_some() => None,
@@ -121,7 +127,7 @@ fn resolve_unless_flapping(
         Some(until) => Some(until.min(settle_deadline)).filter(|until| now < *until),
         None if is_exempt_from_flapping(input, open_incident, now) => None,
         None => {
-            let transition = flap::Transition { at: now, is_outage: open_incident.is_alerting() };
+            let transition = flap::Transition::new(now, open_incident.is_alerting());
             let is_flapping = input.flap.is_flapping(&input.transitions, transition)
                 // Once an incident has flapped, every later recovery must also wait, even if the
                 // flapping has slowed down.
@@ -172,7 +178,7 @@ fn build_flapping_update(
 /// Explains why the incident is considered to be flapping.
 fn flapping_reason(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> String {
     let window = format_elapsed(input.flap.window);
-    let transition = flap::Transition { at: now, is_outage: open_incident.is_alerting() };
+    let transition = flap::Transition::new(now, open_incident.is_alerting());
     match (input.flap.count_in_window(&input.transitions, transition), input.flap.changes) {
         (count, limit) if count + 1 >= limit as usize => format!(
             "it opened or resolved {count} times within {window} already, \
@@ -185,7 +191,7 @@ fn flapping_reason(input: &Input, open_incident: &OpenIncident, now: Timestamp) 
 /// Returns the transitions to store after applying `change`.
 fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<flap::Transition> {
     let append = |is_outage| {
-        flap::append_transition(&input.transitions, flap::Transition { at: now, is_outage })
+        flap::append_transition(&input.transitions, flap::Transition::new(now, is_outage))
     };
     let just_transitioned = input.transitions.last().is_some_and(|transition| transition.at == now);
     match (&input.open_incident, change.kind()) {
@@ -196,7 +202,9 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
                 .transitions
                 .iter()
                 .copied()
-                .filter(|transition| transition.at < open_incident.opened_at)
+                .filter(|transition| {
+                    transition.downtime.is_some() || transition.at < open_incident.opened_at
+                })
                 .collect()
         }
         (Some(open_incident), EventKind::Resolved) if open_incident.is_alerting() => append(true),
@@ -204,7 +212,7 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
         // Nobody was notified of this outage, so flap detection treats it as a warning.
         (Some(open_incident), EventKind::Resolved) => flap::append_transition(
             &flap::mark_unnotified(&input.transitions, open_incident.opened_at),
-            flap::Transition { at: now, is_outage: false },
+            flap::Transition::new(now, false),
         ),
         (Some(open_incident), _)
             if open_incident.is_announced() && reaches_quorum(open_incident, &input.evaluation) =>
@@ -229,16 +237,36 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
     }
 }
 
-/// Returns `true` if flap detection should ignore an incident that is resolving. This prevents two
+/// Returns `true` if flap detection should ignore an incident that is resolving. This prevents three
 /// problems:
 ///
 /// - An outage that never triggered an alert could keep a warning open.
-/// - Several brief failures could add up to the `notify_after` delay.
+/// - Rare, brief failures could keep an incident open until it has lasted for `notify_after`.
+/// - One failure could count several times, because its regions report it one after another.
 fn is_exempt_from_flapping(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> bool {
     let duration = || recovered_at(input, now) - open_incident.started_at;
-    let is_too_short = input.notify_after.is_some_and(|min_duration| duration() < min_duration);
+    let is_too_short = open_incident.details.crash_loop.is_none()
+        && input.notify_after.is_some_and(|min_duration| duration() < min_duration);
     recovery_before_opening(open_incident, &input.evaluation).is_some()
+        || repeats_previous_incident(input, open_incident)
         || (open_incident.is_failure_rate() && !open_incident.has_open_warning)
-        || (open_incident.has_open_warning && !open_incident.is_alerting())
+        || (open_incident.has_open_warning
+            && !open_incident.is_alerting()
+            && open_incident.details.crash_loop.is_none())
         || (is_too_short && !open_incident.is_announced() && !open_incident.stays_warning)
+}
+
+/// Returns `true` if late results opened the incident for a failure that had already started
+/// before the previous incident resolved. The target then didn't recover and fail again.
+fn repeats_previous_incident(input: &Input, open_incident: &OpenIncident) -> bool {
+    let OpenIncident { started_at, opened_at, .. } = *open_incident;
+    let was_opened_late = input.recovery_window.is_some_and(|delay| opened_at - started_at > delay);
+    let overlaps_previous = input.transitions.iter().any(|transition| {
+        transition.downtime.is_none() && (started_at..opened_at).contains(&transition.at)
+    });
+    was_opened_late
+        && overlaps_previous
+        && !open_incident.is_alerting()
+        && !open_incident.is_flapping
+        && open_incident.details.crash_loop.is_none()
 }

@@ -1,6 +1,6 @@
 //! Builds the human-readable summaries of incidents.
 
-use super::{DetectionDelay, Finding, OpenIncident, RecoveryText};
+use super::{CrashLoop, DetectionDelay, Finding, OpenIncident, RecoveryText};
 use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB_REGION_NAME;
@@ -75,6 +75,12 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
         evaluation.regions_in(RegionState::Down).filter(|_| finding == Finding::Degraded);
     let down_text: String = down_regions.map(region_failure_clause).collect();
     format!("{name} {status}{cause}{down_text}")
+}
+
+/// Returns a sentence such as `. Short outages add up to 8m of the last 15m`.
+pub(super) fn crash_loop_note(CrashLoop { downtime, window }: CrashLoop) -> String {
+    let downtime = format_elapsed(downtime);
+    format!(". Short outages add up to {downtime} of the last {}", format_elapsed(window))
 }
 
 fn slow_region_names(evaluation: &Evaluation) -> String {
@@ -219,6 +225,12 @@ pub(super) fn unrecovered_summary(
                 "{name} has not recovered, but its quorum was raised above the failing regions{past_cause}{remaining_warning}"
             ),
             "the policy needs more failing regions",
+        ),
+        IncidentCloseReason::SubjectChanged => (
+            format!(
+                "{name} passes since its check was edited, but may not have recovered{past_cause}{remaining_warning}"
+            ),
+            "an edit changed what counts as failing",
         ),
         IncidentCloseReason::RuleDisabled => (
             format!(

@@ -17,13 +17,14 @@ const MAX_LISTED_MEMBERS: usize = 3;
 /// about the incident.
 pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     let topic = match &notice.group {
-        Some(group) => group_topic(group),
+        Some(group) => group_topic(group) + &group_suffix(notice, group),
         None => topic(failure_notice(notice, opening)),
     };
     let reminder_prefix = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
     // Use the same headline tag however the incident ended, because email integrations rely on that
     // tag to close alerts. The reason goes after the tag.
-    let resolution = notice.resolution().filter(|resolution| !resolution.is_recovery());
+    let has_recoveries = notice.group.as_ref().is_some_and(|group| group.recovered_count > 0);
+    let resolution = notice.resolution().filter(|end| !end.is_recovery() && !has_recoveries);
     let resolution_prefix =
         resolution.map(|end| format!("{}: ", sanitise_line(&end.kind_label()))).unwrap_or_default();
     format!("[{reminder_prefix}{}] {resolution_prefix}{topic}", status_tag(notice))
@@ -71,6 +72,22 @@ fn group_topic(group: &NoticeGroup) -> String {
     match count.saturating_sub(names.len()) {
         0 => format!("{title}: {}", names.join(", ")),
         remaining => format!("{title}: {} and {remaining} more", names.join(", ")),
+    }
+}
+
+/// Returns the cause of an open group, such as ` (connection refused)`. For a resolved group in
+/// which only some monitors recovered, returns their number instead.
+fn group_suffix(notice: &Notice, group: &NoticeGroup) -> String {
+    if notice.kind == NoticeKind::Resolved {
+        return match group.recovered_count {
+            count @ 1.. if group.unrecovered.is_some() => format!(" ({count} recovered)"),
+            _ => String::new(),
+        };
+    }
+    match group.errors.as_slice() {
+        [] => String::new(),
+        [error] => format!(" ({})", sanitise_line(error)),
+        [error, ..] => format!(" ({}, and other errors)", sanitise_line(error)),
     }
 }
 

@@ -68,6 +68,8 @@ pub const LATE_AFTER: TimeDelta = TimeDelta::from_mins(2);
 pub const MAX_MESSAGE_TEXT_CHARS: usize = 300;
 /// Maximum number of group members listed in a notification.
 pub const MAX_NOTICE_MEMBERS: usize = 30;
+/// Maximum number of distinct errors that a group notification gives as its cause.
+pub const MAX_NOTICE_ERRORS: usize = 3;
 /// Maximum number of deliveries loaded for one incident and recipient.
 pub const MAX_DELIVERY_QUEUE_ROWS: usize = 200;
 /// Maximum number of channels per route.

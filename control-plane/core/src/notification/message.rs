@@ -13,7 +13,7 @@ use super::{
     Notice, NoticeDigest, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeMember,
     NoticeRegion, explain_reason,
 };
-use crate::correlation::TOO_FEW_REGIONS;
+use crate::correlation::{CrossCheck, TOO_FEW_REGIONS};
 use crate::heartbeat::JOB_REGION_NAME;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
@@ -48,6 +48,12 @@ impl Message {
 /// If an incident resolved at least this long after its target recovered, the message mentions the
 /// delay.
 const MIN_REPORTED_RESOLUTION_DELAY: TimeDelta = TimeDelta::from_mins(1);
+
+/// Explains a resolution that covers only part of a group. It promises no further message, because
+/// the other monitors belong to other channels, or are dependants that alert only if they keep
+/// failing.
+const PARTIAL_RESOLUTION_NOTE: &str = "This covers only the monitors named here. If another monitor \
+    with the same cause keeps failing, that is reported separately to its own channels.";
 
 /// The state of an incident at the time when a message is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -145,10 +151,11 @@ pub fn compose(notice: &Notice, opening: Option<&Notice>, context: &DeliveryCont
 /// Composes a digest that combines several notifications.
 fn compose_digest(notice: &Notice, digest: &NoticeDigest, context: &DeliveryContext) -> Message {
     let NoticeDigest { lines, open, resolved, .. } = digest;
-    let counts = match (open, resolved) {
-        (open, 0) => format!("{open} open incidents"),
-        (0, resolved_count) => format!("{resolved_count} incidents are over"),
-        (open, resolved_count) => format!("{open} open incidents, {resolved_count} are over"),
+    let open_incidents = digest.open_incidents.unwrap_or(*open);
+    let counts = match (open_incidents, digest.resolved_incidents.unwrap_or(*resolved)) {
+        (open, 0) => format_count(open, "open incident"),
+        (0, resolved) => format!("{} resolved", format_count(resolved, "incident")),
+        (open, resolved) => format!("{}, {resolved} resolved", format_count(open, "open incident")),
     };
 
     let mut members: Vec<String> = lines.iter().map(|line| sanitise_line(line)).collect();
@@ -161,7 +168,7 @@ fn compose_digest(notice: &Notice, digest: &NoticeDigest, context: &DeliveryCont
     Message {
         headline: format!("[SUMMARY] {counts}"),
         lead: format!(
-            "{counts}. There were many notifications within minutes, so this one says all of them."
+            "{counts}. Many notifications were due within minutes, so this summary combines those that you have not received yet."
         ),
         notes: build_notes(notice, context),
         facts: Vec::new(),
@@ -181,19 +188,7 @@ fn lead_sentence(notice: &Notice) -> String {
             let delay_note =
                 delay_reason.map(|delay_note| format!(". {delay_note}")).unwrap_or_default();
             let title = sanitise_line(&group.title);
-            let stopped_monitors_text = match group.stopped_count {
-                0 if group.unrecovered.is_some() => {
-                    return format!(
-                        "{title}: not all have recovered, so the failure may go on{delay_note}"
-                    );
-                }
-                0 => return format!("{title}: all of it is over after {duration}{delay_note}"),
-                1 => "1 monitor was".to_owned(),
-                count => format!("{count} monitors were"),
-            };
-            format!(
-                "{title}: {stopped_monitors_text} deleted or disabled, so the failure may go on{delay_note}"
-            )
+            format!("{title}: {}{delay_note}", describe_group_resolution(group, &duration))
         }
         (Some(group), NoticeKind::Widened, _) => match describe_new_members(notice, group) {
             Some(update) => format!("{update}. {}", sanitise_line(&group.summary)),
@@ -201,6 +196,26 @@ fn lead_sentence(notice: &Notice) -> String {
         },
         (Some(group), ..) => sanitise_line(&group.summary),
     }
+}
+
+/// Describes how a group's incidents ended, for example
+/// `69 recovered after 5m, but 1 monitor was deleted or disabled`.
+fn describe_group_resolution(group: &NoticeGroup, duration: &str) -> String {
+    let unrecovered = match group.stopped_count {
+        0 if group.unrecovered.is_none() => return format!("all of it is over after {duration}"),
+        0 => "not all have recovered".to_owned(),
+        1 => "1 monitor was deleted or disabled".to_owned(),
+        count => format!("{count} monitors were deleted or disabled"),
+    };
+    match group.recovered_count {
+        0 => format!("{unrecovered}, so the failure may go on"),
+        count => format!("{count} recovered after {duration}, but {unrecovered}"),
+    }
+}
+
+/// Formats a count with its noun, for example `1 monitor` or `3 monitors`.
+fn format_count(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Describes the incidents added to a group since its last notification, for example
@@ -232,7 +247,9 @@ fn affected_lines(notice: &Notice) -> Vec<String> {
         }
         (None, None) => return Vec::new(),
     };
-    if omitted_count > 0 {
+    if omitted_count > 0 && lines.is_empty() {
+        lines.push(format!("{} that other channels cover", format_count(omitted_count, "monitor")));
+    } else if omitted_count > 0 {
         lines.push(format!("and {omitted_count} more"));
     }
     lines
@@ -284,10 +301,7 @@ fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let is_resolved = notice.kind == NoticeKind::Resolved;
 
     add_fact("What", Some(describe_target(notice)));
-    add_fact(
-        "Why",
-        describe_cause(failure_notice(notice, opening)).filter(|_| notice.group.is_none()),
-    );
+    add_fact("Why", describe_errors(failure_notice(notice, opening)));
     add_fact(
         "Output",
         notice.output.as_deref().map(sanitise_line).filter(|output| !output.is_empty()),
@@ -315,6 +329,13 @@ fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     );
     add_fact("Runbook", notice.runbook.as_deref().map(sanitise_line));
     facts
+}
+
+/// Describes the error of an incident, or the most common errors in a group.
+fn describe_errors(notice: &Notice) -> Option<String> {
+    let Some(group) = &notice.group else { return describe_cause(notice) };
+    let errors: Vec<String> = group.errors.iter().map(|error| sanitise_line(error)).collect();
+    (!errors.is_empty()).then(|| errors.join("; "))
 }
 
 /// Describes when the incident resolved, if that was noticeably later than the target's recovery.
@@ -375,9 +396,15 @@ fn build_notes(notice: &Notice, context: &DeliveryContext) -> Vec<String> {
         );
     }
 
+    if notice.realert.is_new && notice.digest.is_none() {
+        notes.push(
+            "It had recovered but is down again, so this alert needs a new acknowledgement."
+                .to_owned(),
+        );
+    }
     notes.extend(notice.follow_up.as_ref().filter(|_| notice.digest.is_none()).map(follow_up_line));
     if notice.is_partial && notice.digest.is_none() {
-        notes.push("Other monitors with the same cause have not recovered yet.".to_owned());
+        notes.push(PARTIAL_RESOLUTION_NOTE.to_owned());
     }
 
     if let Some(delay) = context.late_by() {
@@ -418,6 +445,9 @@ fn current_state_line(incident: &CurrentIncidentState) -> String {
 
 /// Formats a region's state, for example `eu-west: down, answered 500, expected 200-299`.
 fn region_line(region: &NoticeRegion) -> String {
+    if let Some(Ok(result)) = region.reason.as_deref().map(str::parse::<CrossCheck>) {
+        return format!("{}: {}", sanitise_line(&region.region), result.description());
+    }
     let line = format!("{}: {}", sanitise_line(&region.region), sanitise_line(&region.state));
     let message = region.message.as_deref().map(sanitise_line).filter(|text| !text.is_empty());
     let detail = message.or_else(|| Some(sanitise_line(explain_reason(region.reason.as_deref()?))));

@@ -46,7 +46,7 @@ pub(crate) use message::sanitise_line;
 pub use message::{CurrentIncidentState, DeliveryContext, Fact, Link, Message, compose};
 pub use notice::{
     Notice, NoticeAffectedMonitors, NoticeDigest, NoticeEnd, NoticeFollowUp, NoticeGroup,
-    NoticeKind, NoticeMember, NoticeRegion, NoticeSubject, UnknownNoticeKind,
+    NoticeKind, NoticeMember, NoticeRealert, NoticeRegion, NoticeSubject, UnknownNoticeKind,
 };
 pub use outgoing::{Content, HttpRequest, HttpResponse, OutgoingMessage, Payload, Subscription};
 pub use reasons::{explain_reason, reason_label, summarise_cause, summarise_failure};

@@ -98,7 +98,8 @@ pub struct NoticeRegion {
     pub state: String,
     #[serde(rename = "since_ms")]
     pub since: Option<Timestamp>,
-    /// The string form of a `protocol::outcome::Reason`.
+    /// The string form of a `protocol::outcome::Reason`. For a region that is `up`, it is the string
+    /// form of a [`crate::correlation::CrossCheck`] that hasn't passed, if any.
     pub reason: Option<String>,
     /// One-sentence description shown to users.
     pub message: Option<String>,
@@ -199,6 +200,20 @@ pub struct Notice {
     /// Whether the incident is a warning rather than an outage. Not stored by older versions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_low_priority: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub realert: NoticeRealert,
+}
+
+/// How often an alert was raised again because of a lasting relapse.
+///
+/// Alerting services ignore updates to an alert that someone has acknowledged there, so each
+/// re-alert replaces the service's alert with a new one.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NoticeRealert {
+    /// Number of re-alerts on this channel so far, including this notification.
+    pub count: u32,
+    /// Whether this notification is a re-alert.
+    pub is_new: bool,
 }
 
 /// How an incident ended.
@@ -249,9 +264,17 @@ pub struct NoticeFollowUp {
 pub struct NoticeDigest {
     /// The headlines of the combined notifications, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub lines: Vec<String>,
-    /// Number of incidents in the digest that are still open.
+    /// Number of alerts in the digest that are still open.
     pub open: usize,
+    /// Number of alerts in the digest that are resolved.
     pub resolved: usize,
+    /// Number of incidents that are open on the channel, including those reported before the
+    /// digest. Not stored by older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub open_incidents: Option<usize>,
+    /// Number of incidents in the resolved alerts. Not stored by older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resolved_incidents: Option<usize>,
     /// The highest severity among the open incidents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<String>,
@@ -260,7 +283,7 @@ pub struct NoticeDigest {
 /// The monitors that have no data because an agent or region is offline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeAffectedMonitors {
-    /// Monitor names, up to [`super::limits::MAX_NOTICE_MEMBERS`].
+    /// Names of the channel's own monitors, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub monitors: Vec<String>,
     /// Total number of affected monitors.
     pub count: usize,
@@ -276,7 +299,11 @@ pub struct NoticeGroup {
     pub title: String,
     /// One-sentence description shown to users.
     pub summary: String,
-    /// Member names, up to [`super::limits::MAX_NOTICE_MEMBERS`].
+    /// The most common errors of the channel's own monitors, such as `connection refused`, up to
+    /// [`super::limits::MAX_NOTICE_ERRORS`]. Not stored by older versions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub errors: Vec<String>,
+    /// Names of the channel's own monitors, up to [`super::limits::MAX_NOTICE_MEMBERS`].
     pub members: Vec<String>,
     /// Total number of incidents in the group.
     pub count: usize,
@@ -295,10 +322,13 @@ pub struct NoticeGroup {
     /// Number of members that are currently failing. Not stored by older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_count: Option<usize>,
-    /// Number of monitors in the group that were deleted or disabled while failing.
+    /// Number of the channel's own monitors that have recovered. Not stored by older versions.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub recovered_count: usize,
+    /// Number of the channel's own monitors that were deleted or disabled while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub stopped_count: usize,
-    /// Describes the first incident in the group that was closed without recovering, if any.
+    /// Describes the first of the channel's own incidents that was closed without recovering.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unrecovered: Option<NoticeEnd>,
     /// When the first member started failing. Not stored by older versions.

@@ -42,8 +42,9 @@ pub fn send_time(recent_messages: RecentMessages, batch_size: usize, now: Timest
     }
 }
 
-/// Combines `notices`, which must be in chronological order, into a digest.
-pub fn build_digest(notices: &[Notice]) -> Option<Notice> {
+/// Combines `notices`, which must be in chronological order, into a digest. `open_on_channel` is
+/// the number of open incidents in all of the channel's alerts, including those sent earlier.
+pub fn build_digest(notices: &[Notice], open_on_channel: usize) -> Option<Notice> {
     let mut latest_by_incident: BTreeMap<IncidentId, &Notice> = BTreeMap::new();
     for notice in notices {
         latest_by_incident.insert(notice.incident_id, notice);
@@ -58,10 +59,17 @@ pub fn build_digest(notices: &[Notice]) -> Option<Notice> {
     let open_notices = latest_notices.iter().filter(|notice| notice.kind != NoticeKind::Resolved);
     let severity = open_notices.filter_map(|notice| notice.severity.parse::<Severity>().ok()).max();
 
+    let open_count = latest_notices.len() - resolved_count;
+    let resolved_sizes = latest_notices[open_count..]
+        .iter()
+        .map(|notice| notice.group.as_ref().map_or(1, |group| group.count));
+
     let digest = NoticeDigest {
         lines: lines.collect(),
-        open: latest_notices.len() - resolved_count,
+        open: open_count,
         resolved: resolved_count,
+        open_incidents: Some(open_on_channel.max(open_count)),
+        resolved_incidents: Some(resolved_sizes.sum()),
         severity: severity.map(|severity| severity.as_str().to_owned()),
     };
     Some(Notice { digest: Some(digest), ..last_notice.clone() })
@@ -79,8 +87,9 @@ mod tests {
             severity: severity.to_owned(),
             ..crate::notification::sample::sample_notice(kind, ts(0))
         };
-        let severity =
-            |notices: &[Notice]| build_digest(notices).and_then(|notice| notice.digest?.severity);
+        let severity = |notices: &[Notice]| {
+            build_digest(notices, 0).and_then(|notice| notice.digest?.severity)
+        };
         let outage = make_notice(1, NoticeKind::Opened, "critical");
         let recovery = make_notice(1, NoticeKind::Resolved, "critical");
         let (warning, other_recovery) = (

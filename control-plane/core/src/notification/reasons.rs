@@ -109,7 +109,7 @@ fn explain_check_reason(reason: Reason) -> &'static str {
 
 /// Describes a failed check briefly enough for a headline, such as `connection refused`.
 ///
-/// `message` is only parsed if there are no `failure` details.
+/// `message` is only parsed if there are no `failure` details, but it may be quoted.
 pub fn summarise_failure(
     reason: &str,
     message: Option<&str>,
@@ -126,7 +126,13 @@ pub fn summarise_failure(
         Some(failure) => summarise(failure, MAX_DESCRIPTION_CHARS),
         None => message.and_then(|message| legacy::summary(reason, message, MAX_DESCRIPTION_CHARS)),
     };
-    summary.unwrap_or_else(|| reason_label(reason))
+    // Some reasons, such as `header`, have no short label, and only the message identifies what
+    // was wrong.
+    let lacks_label = Reason::parse(reason).is_some_and(|reason| short_label(reason).is_none());
+    let short_message = message.filter(|message| {
+        lacks_label && (1..=2 * MAX_DESCRIPTION_CHARS).contains(&message.chars().count())
+    });
+    summary.or_else(|| short_message.map(str::to_owned)).unwrap_or_else(|| reason_label(reason))
 }
 
 /// Summarises the failure reported by a region whose reason is `cause`.
@@ -187,37 +193,44 @@ pub fn reason_label(reason: &str) -> String {
         return label.to_owned();
     }
 
-    let label = match Reason::parse(reason) {
-        Some(Reason::DnsNxdomain) => "the name does not exist",
-        Some(Reason::DnsNoAddress) => "the name has no address",
-        Some(Reason::DnsServfail) => "the name servers fail",
-        Some(Reason::DnsTimeout | Reason::TimeoutResolve) => "timeout resolving the name",
-        Some(Reason::ConnectRefused) => "connection refused",
-        Some(Reason::ConnectReset) => "connection reset",
-        Some(Reason::ConnectUnreachable) => "host unreachable",
-        Some(Reason::TimeoutConnect) => "timeout connecting",
-        Some(Reason::TimeoutTls) => "timeout in the TLS handshake",
-        Some(Reason::TimeoutProcessing) => "timeout waiting for the answer",
-        Some(Reason::TimeoutTransfer) => "timeout reading the answer",
-        Some(Reason::TlsExpired) => "certificate expired",
-        Some(Reason::TlsNotYetValid) => "certificate not valid yet",
-        Some(Reason::TlsWrongHost) => "certificate for another host",
-        Some(Reason::TlsUnknownIssuer) => "certificate of an unknown issuer",
-        Some(Reason::TlsSelfSigned) => "self-signed certificate",
-        Some(Reason::TlsHandshake) => "TLS handshake failed",
-        Some(Reason::CertificateDays) => "certificate expires soon",
-        Some(Reason::ResetProcessing) => "connection closed before the answer",
-        Some(Reason::ResetTransfer) => "connection closed within the answer",
-        Some(Reason::HttpMalformed) => "malformed answer",
-        Some(Reason::Inverted) => "answers although it should not",
-        Some(Reason::TokenServer) => "its token server gives no token",
-        Some(Reason::Status) => "unexpected status",
-        Some(Reason::Body) => "unexpected body",
-        Some(Reason::Latency) => "too slow",
-        Some(Reason::SomeAddresses) => "some addresses fail",
-        _ => return reason.replace('_', " "),
-    };
-    label.to_owned()
+    match Reason::parse(reason) {
+        Some(reason) => short_label(reason).unwrap_or(explain_check_reason(reason)).to_owned(),
+        None => reason.replace('_', " "),
+    }
+}
+
+/// Returns a label for the most common reasons that is shorter than their explanation.
+fn short_label(reason: Reason) -> Option<&'static str> {
+    Some(match reason {
+        Reason::DnsNxdomain => "the name does not exist",
+        Reason::DnsNoAddress => "the name has no address",
+        Reason::DnsServfail => "the name servers fail",
+        Reason::DnsTimeout | Reason::TimeoutResolve => "timeout resolving the name",
+        Reason::ConnectRefused => "connection refused",
+        Reason::ConnectReset => "connection reset",
+        Reason::ConnectUnreachable => "host unreachable",
+        Reason::TimeoutConnect => "timeout connecting",
+        Reason::TimeoutTls => "timeout in the TLS handshake",
+        Reason::TimeoutProcessing => "timeout waiting for the answer",
+        Reason::TimeoutTransfer => "timeout reading the answer",
+        Reason::TlsExpired => "certificate expired",
+        Reason::TlsNotYetValid => "certificate not valid yet",
+        Reason::TlsWrongHost => "certificate for another host",
+        Reason::TlsUnknownIssuer => "certificate of an unknown issuer",
+        Reason::TlsSelfSigned => "self-signed certificate",
+        Reason::TlsHandshake => "TLS handshake failed",
+        Reason::CertificateDays => "certificate expires soon",
+        Reason::ResetProcessing => "connection closed before the answer",
+        Reason::ResetTransfer => "connection closed within the answer",
+        Reason::HttpMalformed => "malformed answer",
+        Reason::Inverted => "answers although it should not",
+        Reason::TokenServer => "its token server gives no token",
+        Reason::Status => "unexpected status",
+        Reason::Body => "unexpected body",
+        Reason::Latency => "too slow",
+        Reason::SomeAddresses => "some addresses fail",
+        _ => return None,
+    })
 }
 
 #[cfg(test)]
@@ -227,7 +240,20 @@ mod tests {
     #[test]
     fn reason_label_handles_known_and_unknown_codes() {
         assert_eq!(reason_label("connect_refused"), "connection refused");
-        assert_eq!(reason_label("tls_weak"), "tls weak");
+        assert_eq!(reason_label("tls_weak"), "it offers only weak encryption");
         assert_eq!(reason_label("from_the_future"), "from the future");
+    }
+
+    #[test]
+    fn failure_without_short_label_is_never_summarised_as_bare_code() {
+        let details = FailureDetails::default();
+        let summarise = |message| summarise_failure("header", message, Some(&details));
+        let missing_header = "the answer has no header etag";
+        assert_eq!(summarise(Some(missing_header)), missing_header);
+
+        let long_message = "x".repeat(500);
+        for message in [None, Some(long_message.as_str())] {
+            assert_eq!(summarise(message), "a header of its answer is not as expected");
+        }
     }
 }

@@ -121,6 +121,7 @@ pub(super) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {
         follow_up: None,
         is_partial: false,
         severity_increased: false,
+        realert: Default::default(),
         is_low_priority: false,
     }
 }

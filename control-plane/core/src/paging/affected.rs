@@ -1,6 +1,8 @@
 //! Finds the monitors affected by an offline agent or region.
 
+use super::{MonitorRouting, RecipientResolver};
 use crate::correlation::Verdict;
+use crate::ids::ChannelId;
 use crate::notification::NoticeAffectedMonitors;
 use crate::notification::limits::MAX_NOTICE_MEMBERS;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -9,10 +11,8 @@ use std::collections::BTreeSet;
 /// The impact of an offline region on the monitors that it checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AffectedMonitors {
-    /// Names of the first few monitors that have no data, in alphabetical order.
-    pub monitor_names: Vec<String>,
-    /// Total number of monitors that have no data.
-    pub count: usize,
+    /// The monitors that have no data, in alphabetical order.
+    pub monitors: Vec<MonitorRouting>,
     /// The channels configured on the monitors that have no data.
     pub channels: BTreeSet<String>,
     /// The channels configured on any of the region's monitors.
@@ -34,18 +34,21 @@ impl AffectedMonitors {
             if verdict != Verdict::Unknown {
                 continue;
             }
-            affected.count += 1;
             affected.channels.extend(spec.notify.iter().cloned());
-            if affected.monitor_names.len() < MAX_NOTICE_MEMBERS {
-                affected.monitor_names.push(spec.name.clone());
-            }
+            affected.monitors.push(MonitorRouting::from_spec(spec));
         }
         affected
     }
-}
 
-impl From<&AffectedMonitors> for NoticeAffectedMonitors {
-    fn from(affected: &AffectedMonitors) -> Self {
-        Self { monitors: affected.monitor_names.clone(), count: affected.count }
+    /// Names the first few monitors that are routed to the channel, and counts all monitors.
+    pub(super) fn for_channel(
+        &self,
+        recipients: &RecipientResolver,
+        channel_id: ChannelId,
+    ) -> NoticeAffectedMonitors {
+        let own =
+            self.monitors.iter().filter(|monitor| recipients.is_routed_to(monitor, channel_id));
+        let names = own.take(MAX_NOTICE_MEMBERS).map(|monitor| monitor.attributes.name.clone());
+        NoticeAffectedMonitors { monitors: names.collect(), count: self.monitors.len() }
     }
 }

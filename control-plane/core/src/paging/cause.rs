@@ -108,7 +108,10 @@ impl Cause {
         let sentence = format!("{} {state}", self.describe_members(member_count));
         match self.kind {
             CauseKind::Certificate if verdict == Verdict::Degraded => {
-                format!("{} need a new one soon", self.describe_members(member_count))
+                format!(
+                    "{} need a new one, because it expires soon",
+                    self.describe_members(member_count)
+                )
             }
             CauseKind::TokenServer => {
                 format!(
@@ -153,8 +156,6 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
     let attributes = &candidate.attributes;
     let parents = candidate.parents.iter().filter(|parent| could_have_caused(parent, candidate));
     let parents = parents.map(|parent| &parent.name);
-    let regions = (!attributes.regions.is_empty())
-        .then(|| attributes.regions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
 
     let to_cause = |kind| move |value: &String| Cause::new(kind, value.clone());
     parents
@@ -164,8 +165,23 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
         .chain(attributes.host.iter().map(to_cause(CauseKind::Host)))
         .chain(attributes.addresses.iter().map(to_cause(CauseKind::Address)))
         .chain(attributes.networks.iter().map(to_cause(CauseKind::Network)))
-        .chain(regions.iter().map(to_cause(CauseKind::Region)))
+        .chain(region_cause(candidate).filter(|_| !attributes.are_regions_unverified))
         .collect()
+}
+
+/// Returns the causes of the open groups that `candidate` may join.
+///
+/// A region's outage can exhaust the budget for confirmation checks. The remaining incidents must
+/// still join its group rather than each send an alert.
+pub(super) fn joinable_causes(candidate: &Candidate) -> BTreeSet<Cause> {
+    let mut causes = possible_causes(candidate);
+    causes.extend(region_cause(candidate).filter(|_| !candidate.predates_upgrade));
+    causes
+}
+
+fn region_cause(candidate: &Candidate) -> Option<Cause> {
+    let regions = Vec::from_iter(candidate.attributes.regions.iter().map(String::as_str));
+    (!regions.is_empty()).then(|| Cause::new(CauseKind::Region, regions.join(", ")))
 }
 
 /// Returns `true` if the failure could have been caused by a monitor that `candidate` depends on.

@@ -1,6 +1,7 @@
 //! The database changes that result from a paging plan.
 
-use super::{Plan, StoredGroup, SuppressionReason};
+use super::{Plan, StoredGroup, SuppressionPhase, SuppressionReason};
+use crate::correlation::ExtraCheck;
 use crate::ids::{GroupId, IncidentId};
 use crate::incident::Announcement;
 use crate::notification::NoticeKind;
@@ -33,6 +34,8 @@ pub struct PagingChanges {
     pub to_reconcile: BTreeMap<Option<GroupId>, BTreeSet<IncidentId>>,
     /// Evidence to attach to each incident's next message, keyed by incident ID.
     pub evidence: BTreeMap<IncidentId, Value>,
+    /// The checks that postponed notifications are waiting for.
+    pub extra_checks: BTreeSet<ExtraCheck>,
 }
 
 /// Incidents to add to a group.
@@ -104,6 +107,7 @@ pub struct PostponedNotification {
     pub incident_id: IncidentId,
     pub event_number: i64,
     pub due_at: Timestamp,
+    pub phase: SuppressionPhase,
     /// Human-readable reason for the postponement.
     pub reason: String,
 }

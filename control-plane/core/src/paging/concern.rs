@@ -213,7 +213,7 @@ impl<'a> EvidenceSelector<'a> {
             .iter()
             .map(|position| self.input.candidates[*position].clone())
             .collect();
-        let causes: BTreeSet<_> = candidates.iter().flat_map(cause::possible_causes).collect();
+        let causes: BTreeSet<_> = candidates.iter().flat_map(cause::joinable_causes).collect();
         let groups = self.input.groups.iter().filter(|group| {
             causes.contains(&group.cause)
                 || candidates.iter().any(|candidate| candidate.group == Some(group.id))

@@ -253,9 +253,15 @@ impl ChangesBuilder<'_> {
                     incident_id,
                     event_number: *event,
                     due_at: suppression.until,
+                    phase: suppression.phase,
                     reason: suppression.explanation.clone(),
                 }
             }));
+
+            if let Some(candidate) = self.candidates.get(&incident_id) {
+                let checks = self.snapshot.awaited_checks(candidate, suppression, self.now);
+                self.changes.extra_checks.extend(checks);
+            }
 
             let has_same_reason = |event: &i64| {
                 previous_reasons.get(&(incident_id, *event)) == Some(&&*suppression.explanation)

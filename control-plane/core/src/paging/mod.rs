@@ -12,9 +12,12 @@
 //! | File | Responsibility |
 //! |---|---|
 //! | `stage.rs` | The next action for one incident, and what delays its announcement |
+//! | `fresh_check.rs` | The new check that an alert needs after a suppression |
 //! | `parents.rs` | How long a monitor waits for the monitors in its `depends_on` |
 //! | `cause.rs`, `groups/` | Grouping incidents with a common cause into one alert |
+//! | `late.rs` | Outages that ended before anyone was notified |
 //! | `decide.rs`, `membership.rs` | The changes to store |
+//! | `job_grace.rs` | Waiting for a job's next run after a maintenance window |
 //! | `parts.rs` | Splitting a large plan across transactions |
 //! | `concern.rs`, `evidence.rs` | The evidence stored with each decision |
 //! | `recipients.rs` | The channels responsible for an incident |
@@ -27,19 +30,23 @@ mod changes;
 mod concern;
 mod decide;
 mod evidence;
+mod fresh_check;
 mod group;
 mod groups;
+mod job_grace;
+mod late;
 mod membership;
 mod network;
 mod notice;
 mod parents;
 mod parts;
 mod recipients;
+mod regions;
 mod snapshot;
 mod stage;
 mod warnings;
 
-use crate::correlation::{Scope, Verdict};
+use crate::correlation::{LatestResults, Scope, Verdict};
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeKind;
 use crate::notification::suppression::ActiveSuppression;
@@ -52,8 +59,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use affected::AffectedMonitors;
 pub use alerts::{
     AlertChanges, AlertKey, AlertLevel, AlertMembership, AlertMessage, AlertSnapshot,
-    FORECAST_HORIZON, FollowUp, Forecast, Outbox, RESUME_GRACE_PERIOD, ReconcileRequest,
-    SeverityChange, forecast, reconcile_alerts,
+    FORECAST_HORIZON, FollowUp, Forecast, InheritedAcknowledgement, LinkCoverage, Outbox,
+    PassedCheck, RESUME_GRACE_PERIOD, ReconcileRequest, SeverityChange, forecast, link_coverage,
+    reconcile_alerts,
 };
 pub use cause::{Cause, CauseKind, shared_causes};
 pub use changes::{
@@ -63,11 +71,15 @@ pub use changes::{
 pub use concern::{EvidenceScope, EvidenceSelector, GroupEvidence, SuppressionReason};
 pub use decide::{DecisionContext, changes_from_plan};
 pub use evidence::MAX_EVIDENCE_CANDIDATES;
+pub use fresh_check::{FRESH_CHECK_TIMEOUT, SuppressionPhase, has_just_ended};
 pub use group::{GroupState, StoredGroup};
+pub use job_grace::JobMaintenance;
+pub use late::DroppedAlert;
 pub use network::network_prefix;
-pub use parents::{Parent, ParentState};
-pub use parts::DeferredBatches;
-pub use recipients::{ChannelTarget, RecipientResolver};
+pub use parents::{Parent, ParentState, outage_suppresses};
+pub use parts::{BatchedPlan, DeferredBatches, PlanBatch};
+pub use recipients::{ChannelTarget, MonitorRouting, RecipientResolver};
+pub use regions::needs_cross_check;
 pub use snapshot::{
     AlertDeliveryStatus, LastOutage, MAX_NOTIFICATION_DELAY, MonitorFacts, MonitorPopulation,
     PagingSnapshot, ParentFacts, QueuedNotification, RECENT_WARNING_WINDOW, causes_to_count,
@@ -156,6 +168,9 @@ pub struct Candidate {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "found_late")]
     pub detected_late: bool,
+    /// Whether the outage has ended, and late results may be about to reveal related outages.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_related_outages: bool,
     /// Whether a sustained outage has just ended, with the last regions possibly still recovering.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "recovers")]
@@ -179,6 +194,12 @@ pub struct Candidate {
     /// When the failure ended, if the incident is resolved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_at: Option<Timestamp>,
+    /// The stored state of the suppression of the pending notifications.
+    #[serde(default, skip_serializing_if = "SuppressionPhase::is_none")]
+    pub suppression_phase: SuppressionPhase,
+    /// The monitor's latest results, or `None` if a check can't confirm this kind of incident.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latest_results: Option<LatestResults>,
 }
 
 impl Candidate {
@@ -215,9 +236,12 @@ pub struct GroupingAttributes {
     pub networks: BTreeSet<String>,
     /// The certificate's SHA-256 fingerprint. Only set for certificate failures.
     pub certificate: Option<String>,
-    /// The regions that are down. Only set if the other regions are healthy, or there are no other
-    /// regions.
+    /// The regions that are down. Only set if no other region failed its latest check.
     pub regions: BTreeSet<String>,
+    /// Whether no other region has been checked since the failure started. The incident is then no
+    /// evidence against `regions`, but can join a group that other incidents have established.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub are_regions_unverified: bool,
 }
 
 /// An open group of incidents with a common cause.
@@ -355,6 +379,9 @@ pub struct SuppressedNotifications {
     pub events: Vec<i64>,
     pub until: Timestamp,
     pub reason: SuppressionReason,
+    /// The phase to store with the notifications.
+    #[serde(skip_serializing_if = "SuppressionPhase::is_none")]
+    pub phase: SuppressionPhase,
     /// Human-readable form of `reason`.
     #[serde(rename = "why")]
     pub explanation: String,
@@ -367,15 +394,18 @@ struct StoredSuppressedIntents {
     events: Vec<i64>,
     until: Timestamp,
     reason: Option<SuppressionReason>,
+    #[serde(default)]
+    phase: SuppressionPhase,
     #[serde(rename = "why")]
     explanation: String,
 }
 
 impl From<StoredSuppressedIntents> for SuppressedNotifications {
     fn from(stored: StoredSuppressedIntents) -> Self {
-        let StoredSuppressedIntents { incident_id, events, until, reason, explanation } = stored;
+        let StoredSuppressedIntents { incident_id, events, until, reason, phase, explanation } =
+            stored;
         let reason = reason.unwrap_or_else(|| SuppressionReason::from_legacy_text(&explanation));
-        Self { incident_id, events, until, reason, explanation }
+        Self { incident_id, events, until, reason, phase, explanation }
     }
 }
 

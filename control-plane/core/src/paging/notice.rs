@@ -1,8 +1,9 @@
 //! Turns an incident into the content of a notification.
 
 use super::PagingSnapshot;
+use super::regions::notice_regions;
 use crate::incident::{DetectionDelay, Incident};
-use crate::notification::{Notice, NoticeAffectedMonitors, NoticeEnd, NoticeKind, NoticeSubject};
+use crate::notification::{Notice, NoticeEnd, NoticeKind, NoticeSubject};
 
 impl PagingSnapshot {
     /// Builds a notification that describes the current state of `incident`.
@@ -30,7 +31,7 @@ impl PagingSnapshot {
             severity: incident.severity.as_str().to_owned(),
             summary: incident.summary.clone(),
             cause: incident.cause.clone(),
-            regions: incident.regions.clone(),
+            regions: notice_regions(monitor, incident),
             started_at: incident.started_at,
             opened_at: incident.opened_at,
             resolved_at: incident.resolved_at,
@@ -46,9 +47,7 @@ impl PagingSnapshot {
             opening_included: false,
             incident_url: format!("{url}/#incident-{}", incident.id),
             group: None,
-            affected: (self.affected_monitors.get(&incident.id))
-                .filter(|_| incident.resolved_at.is_none())
-                .map(NoticeAffectedMonitors::from),
+            affected: None,
             digest: None,
             output: monitor
                 .and_then(|monitor| monitor.output.clone())
@@ -57,6 +56,7 @@ impl PagingSnapshot {
             is_partial: false,
             is_low_priority: !incident.paged,
             severity_increased: false,
+            realert: Default::default(),
         }
     }
 }

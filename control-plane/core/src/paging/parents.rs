@@ -5,15 +5,19 @@
 //! | Down, with an alert that is sent, pending or suppressed | Delayed, because the child is failing for the same reason |
 //! | Down, but nobody is being notified | Sent |
 //! | Recovered | Delayed until the child fails a check that started after the recovery |
-//! | Being confirmed | Delayed until the result arrives, for up to a minute |
-//! | Not checked since the child failed | Delayed until the parent's next check, for up to a minute |
+//! | Its latest check failed, or it is being confirmed | Delayed until the result arrives, for up to a minute |
+//! | Not checked since the child failed | Delayed while the parent is checked, for up to a minute |
 //! | Down when its data stopped | Delayed for two more minutes |
 //! | No data | Sent, because missing data doesn't explain the failure |
 //!
+//! - A parent only delays alerts of its own severity or lower.
 //! - A child that started failing after the parent's data stopped is not delayed.
 //! - In a dependency cycle, only the monitors that failed later are delayed.
 
 use super::{Candidate, RECHECK_INTERVAL};
+use crate::correlation::{Scope, Verdict};
+use crate::incident::severity;
+use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +28,69 @@ pub struct Parent {
     /// The monitor's name.
     pub name: String,
     pub state: ParentState,
+    /// Whether the parent's outages are less severe than the child's alert, and can't suppress it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_less_severe: bool,
+}
+
+/// Returns `true` if an outage of a monitor with `parent_labels` suppresses a dependent monitor's
+/// alert. Otherwise, a warning in a chat channel could replace somebody's page.
+pub fn outage_suppresses(
+    parent_labels: &BTreeMap<String, String>,
+    alert_severity: Severity,
+) -> bool {
+    severity(Verdict::Down, Scope::Global, parent_labels) >= alert_severity
+}
+
+impl Candidate {
+    /// Returns the parents that may have failed together with this monitor, but whose checks
+    /// haven't shown yet whether they are down.
+    pub(super) fn unchecked_parents(&self, now: Timestamp) -> impl Iterator<Item = &Parent> {
+        self.suppressing_parents().filter(move |parent| match parent.state {
+            ParentState::Confirming { until } => now < until,
+            ParentState::Healthy { last_healthy_at, .. } => {
+                self.awaits_parent_check(last_healthy_at, now)
+            }
+            ParentState::Down | ParentState::StaleWhileDown { .. } | ParentState::Unknown => false,
+        })
+    }
+
+    fn suppressing_parents(&self) -> impl Iterator<Item = &Parent> {
+        self.parents.iter().filter(|parent| !parent.is_less_severe)
+    }
+
+    /// Returns when to reconsider the alert, if it must still wait because a parent recovered at
+    /// `recovered_at`.
+    fn delay_after_parent_recovery(
+        &self,
+        recovered_at: Timestamp,
+        now: Timestamp,
+    ) -> Option<Timestamp> {
+        if recovered_at <= self.started_at {
+            return None;
+        }
+
+        let can_be_checked = self.latest_results.is_some() && !self.resolved;
+        let max_grace_period = if can_be_checked { RECONNECT_GRACE_PERIOD } else { TimeDelta::MAX };
+        let grace_ends_at = recovered_at.saturating_add(self.recovery_window.min(max_grace_period));
+        let max_age = self.recovery_window.saturating_mul(MAX_GRACE_PERIOD_MULTIPLIER);
+        let recheck_at = now.saturating_add(RECHECK_INTERVAL);
+        if now < grace_ends_at && now - self.started_at <= max_age {
+            return Some(grace_ends_at.min(recheck_at));
+        }
+
+        // An alert that was suppressed gets a new check, so it needn't wait for a scheduled one.
+        let gets_fresh_check =
+            can_be_checked && !self.suppression_phase.is_none() && now >= grace_ends_at;
+        let lacks_later_failure = self.quorum_failed_at.is_some_and(|at| at <= recovered_at);
+        (lacks_later_failure && !gets_fresh_check).then_some(recheck_at)
+    }
+
+    /// Returns `true` if both monitors may have failed together, and this one was checked first.
+    fn awaits_parent_check(&self, parent_healthy_at: Option<Timestamp>, now: Timestamp) -> bool {
+        parent_healthy_at.is_some_and(|at| at < self.started_at)
+            && now - self.started_at < PARENT_WAIT_TIMEOUT
+    }
 }
 
 /// Limits how long a monitor's alert is delayed after its dependency recovers. The limit is this
@@ -31,6 +98,9 @@ pub struct Parent {
 ///
 /// Without it, a flapping dependency could hide the failure indefinitely.
 const MAX_GRACE_PERIOD_MULTIPLIER: i64 = 3;
+
+/// How long a monitor's target gets to reconnect to a recovered dependency before it is checked.
+const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
 
 /// How long to delay a monitor's alert if its dependency was down and then stopped reporting. This
 /// gives the dependency's agent time to reconnect, or another agent time to take over and report.
@@ -110,7 +180,7 @@ impl<'a> DependencyGraph<'a> {
         child: &'a Candidate,
         now: Timestamp,
     ) -> Option<ParentSuppression<'a>> {
-        let parents = child.parents.iter();
+        let parents = child.suppressing_parents();
         let mut suppressions =
             parents.filter_map(|parent| self.suppression_from_parent(child, parent, now));
         let first_suppression = suppressions.next()?;
@@ -167,32 +237,18 @@ impl<'a> DependencyGraph<'a> {
                 down_parent: None,
             }),
             ParentState::Healthy { since, last_healthy_at } => {
-                let grace_ends_at = since.saturating_add(child.recovery_window);
-                let outages_overlapped = since > child.started_at;
-                let max_grace = child.recovery_window.saturating_mul(MAX_GRACE_PERIOD_MULTIPLIER);
-                let within_max_grace = now - child.started_at <= max_grace;
-                let in_grace_period = within_max_grace && now < grace_ends_at;
-                if outages_overlapped
-                    && (in_grace_period || child.quorum_failed_at.is_some_and(|at| at <= since))
-                {
+                if let Some(until) = child.delay_after_parent_recovery(since, now) {
                     return Some(ParentSuppression {
-                        until: if in_grace_period { grace_ends_at.min(until) } else { until },
+                        until,
                         explanation: format!("{name}, which it depends on, has just come back"),
                         down_parent: None,
                     });
                 }
 
-                // Wait for the parent's next check, in case both failed together and the child was
-                // simply checked first.
-                let parent_unchecked = last_healthy_at.is_some_and(|at| at < child.started_at);
-                (parent_unchecked && now - child.started_at < PARENT_WAIT_TIMEOUT).then(|| {
-                    ParentSuppression {
-                        until: now.saturating_add(TimeDelta::from_secs(1)),
-                        explanation: format!(
-                            "it depends on {name}, which has not been checked since"
-                        ),
-                        down_parent: None,
-                    }
+                child.awaits_parent_check(last_healthy_at, now).then(|| ParentSuppression {
+                    until: now.saturating_add(TimeDelta::from_secs(1)),
+                    explanation: format!("it depends on {name}, which has not been checked since"),
+                    down_parent: None,
                 })
             }
         }

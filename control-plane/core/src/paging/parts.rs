@@ -6,12 +6,78 @@
 //! is never split, and a monitor is never separated from its dependants.
 
 use super::stage::is_resolution_pending;
-use super::{Candidate, GroupRef, Input, Plan, SuppressionReason};
+use super::{Candidate, GroupRef, Input, PagingSnapshot, Plan, SuppressionReason};
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeKind;
 use crate::subject::SubjectKind;
 use crate::time::Timestamp;
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// A notification plan, and its division into transactions.
+#[derive(Debug)]
+pub struct BatchedPlan {
+    input: Input,
+    plan: Plan,
+    deferred: DeferredBatches,
+    planned_at: Timestamp,
+}
+
+/// The part of a notification plan that one transaction writes.
+#[derive(Debug)]
+pub struct PlanBatch<'a> {
+    /// The input from which `plan` was computed.
+    pub input: Cow<'a, Input>,
+    pub plan: Plan,
+}
+
+impl BatchedPlan {
+    /// Plans the notifications for `input`, in batches of at most `batch_size` incidents.
+    pub fn new(input: Input, batch_size: usize, now: Timestamp) -> Self {
+        let plan = super::plan(&input, now);
+        let deferred = DeferredBatches::new(&input, &plan, batch_size, now);
+        Self { input, plan, deferred, planned_at: now }
+    }
+
+    /// Returns `true` if the first transaction handles the incident.
+    pub fn is_in_first_batch(&self, incident_id: &IncidentId) -> bool {
+        !self.deferred.excluded_ids.contains(incident_id)
+    }
+
+    /// Returns the incidents of each transaction after the first.
+    pub fn deferred_batches(&self) -> &[BTreeSet<IncidentId>] {
+        &self.deferred.batches
+    }
+
+    /// Returns the plan for the first transaction. Pass `refreshed_snapshot` if any of its
+    /// incidents have changed since planning.
+    pub fn first_batch(&self, refreshed_snapshot: Option<&PagingSnapshot>) -> PlanBatch<'_> {
+        let input = match refreshed_snapshot {
+            Some(snapshot) => Input {
+                population: self.input.population.clone(),
+                ..snapshot.planner_input(self.planned_at)
+            },
+            None if self.deferred.excluded_ids.is_empty() => {
+                return PlanBatch { input: Cow::Borrowed(&self.input), plan: self.plan.clone() };
+            }
+            None => self.input.clone(),
+        };
+        let (input, plan) = self.deferred.plan_first_batch(input, self.planned_at);
+        PlanBatch { input: Cow::Owned(input), plan }
+    }
+
+    /// Returns the plan for one of the deferred batches. Incidents that have changed since planning
+    /// are left for the next run.
+    pub fn deferred_batch(
+        &self,
+        batch: &BTreeSet<IncidentId>,
+        changed_ids: &BTreeSet<IncidentId>,
+    ) -> PlanBatch<'_> {
+        let plan =
+            self.plan.filter_incidents(&|id| batch.contains(id) && !changed_ids.contains(id));
+        PlanBatch { input: Cow::Borrowed(&self.input), plan }
+    }
+}
 
 /// The incidents that are left for later transactions when a large notification plan is split up.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -1,13 +1,15 @@
 //! Resolves the channels to notify of an incident.
 
 use super::{AffectedMonitors, PagingSnapshot};
+use crate::correlation::{Scope, Verdict};
 use crate::ids::{ChannelId, IncidentId};
-use crate::incident::Incident;
+use crate::incident::{Incident, severity};
 use crate::notification::route::{
     IncidentAttributes, NO_ROUTE_REASON, Recipients, Route, matching_routes, select_recipients,
 };
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Explanation recorded when an incident doesn't require a route, but there is no channel to
@@ -30,6 +32,29 @@ pub struct ChannelTarget {
     pub is_disabled: bool,
     /// Interval between reminders about an unacknowledged outage.
     pub remind_every: Option<TimeDelta>,
+    /// The channel's recipients, as returned by `Channel::recipients`.
+    pub recipients: Vec<String>,
+}
+
+/// The data that determines where a monitor's outage alerts go, whether or not it has an incident.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MonitorRouting {
+    pub(super) attributes: IncidentAttributes,
+    notify: Vec<String>,
+}
+
+impl MonitorRouting {
+    pub fn from_spec(spec: &MonitorSpec) -> Self {
+        let attributes = IncidentAttributes {
+            subject: SubjectKind::Monitor,
+            name: spec.name.clone(),
+            labels: spec.labels.clone(),
+            severity: severity(Verdict::Down, Scope::Global, &spec.labels),
+            verdict: Verdict::Down,
+            scope: Scope::Global,
+        };
+        Self { attributes, notify: spec.notify.clone() }
+    }
 }
 
 /// Maps incidents to channels using an organisation's routes.
@@ -69,6 +94,27 @@ impl RecipientResolver {
             Recipients::Defaults => self.default_channels().collect(),
             Recipients::Nobody { .. } => Vec::new(),
         }
+    }
+
+    /// Returns `true` if an outage of the monitor would currently be sent to the channel.
+    pub(super) fn is_routed_to(&self, monitor: &MonitorRouting, channel_id: ChannelId) -> bool {
+        let Some(channel) = self.channels.get(&channel_id) else { return false };
+        match select_recipients(&monitor.notify, self.active_routes(), &monitor.attributes) {
+            Recipients::Channels(names) => names.contains(&channel.name),
+            Recipients::Defaults => channel.is_default,
+            Recipients::Nobody { .. } => false,
+        }
+    }
+
+    /// Returns the channels in the escalation steps of the routes that match `incident`.
+    pub(super) fn escalation_channels(
+        &self,
+        snapshot: &PagingSnapshot,
+        incident: &Incident,
+    ) -> BTreeSet<ChannelId> {
+        let routes = matching_routes(self.active_routes(), &snapshot.routing_attributes(incident));
+        let steps = routes.into_iter().flat_map(|route| &route.escalate);
+        steps.flat_map(|step| self.channels_by_name(&step.channels)).collect()
     }
 
     /// Removes a failing channel from `channels`, because it can't report its own failure. If none
@@ -144,7 +190,6 @@ impl RecipientResolver {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::correlation::{Scope, Verdict};
     use crate::incident::{IncidentState, Track};
     use crate::severity::Severity;
     use crate::time::units::ts;

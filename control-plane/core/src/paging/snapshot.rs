@@ -1,14 +1,18 @@
 //! Builds the input to [`super::plan`] from stored state.
 
+use super::job_grace::JobMaintenance;
+use super::late::is_detected_late;
 use super::parents::PARENT_WAIT_TIMEOUT;
+use super::regions::suspect_regions;
 use super::warnings::WARNING_DELAY_REASON;
 use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, GroupingAttributes, Input, Parent,
-    ParentState, PendingNotification, StoredGroup, network_prefix, shared_causes,
+    ParentState, PendingNotification, StoredGroup, SuppressionPhase, network_prefix,
+    outage_suppresses, shared_causes,
 };
 use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::confirmation::LastConfirmation;
-use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
+use crate::correlation::{LatestOutcome, LatestResults, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::ids::{GroupId, IncidentId, MonitorId};
 use crate::incident::{Finding, Incident, Track, recovery_window, severity};
 use crate::notification::NoticeKind;
@@ -37,9 +41,6 @@ const MIN_NOTIFIABLE_OUTAGE: TimeDelta = TimeDelta::from_secs(5);
 const REGION_RECOVERY_GRACE: TimeDelta = TimeDelta::from_secs(30);
 /// Extra time allowed for a region's results to arrive, under load or after being offline.
 const MAX_RESULT_LAG: TimeDelta = TimeDelta::from_mins(5);
-/// Failure reasons that imply a response from the target, and therefore a working network.
-const REASONS_WITH_RESPONSE: [&str; 6] =
-    ["status", "body", "header", "response", "assertion", "tls_expired"];
 /// Maximum delay of a pending notification, slightly above the 10-minute limit on the group wait. A
 /// notification scheduled further ahead means that the clock was set back, so it becomes due
 /// immediately.
@@ -63,6 +64,7 @@ pub struct PagingSnapshot {
     /// Delivery status of the parents' alerts, keyed by incident ID.
     pub delivery_statuses: BTreeMap<IncidentId, AlertDeliveryStatus>,
     pub suppressions: Vec<Suppression>,
+    pub job_maintenance: JobMaintenance,
     /// Resolved incidents that were suppressed for their entire duration.
     pub fully_suppressed: BTreeSet<IncidentId>,
     /// When each region last reported any target as healthy, keyed by region name. Loaded only if a
@@ -74,6 +76,8 @@ pub struct PagingSnapshot {
     pub affected_monitors: BTreeMap<IncidentId, AffectedMonitors>,
     /// When an upgrade enabled notifications for monitors that are degraded or have no data.
     pub upgraded_at: Option<Timestamp>,
+    /// Whether late results have arrived that the verdict history doesn't include yet.
+    pub has_history_backlog: bool,
 }
 
 /// The delivery status of an alert, ordered from worst to best.
@@ -93,6 +97,7 @@ pub struct QueuedNotification {
     pub pending: PendingNotification,
     /// The reason that the notification was most recently postponed.
     pub suppression_reason: Option<String>,
+    pub suppression_phase: SuppressionPhase,
 }
 
 /// The configuration and current state of an incident's monitor.
@@ -102,16 +107,22 @@ pub struct MonitorFacts {
     pub verdict: Verdict,
     /// When the outage in the monitor's open incident ended.
     pub recovered_at: Option<Timestamp>,
+    /// When the monitor's flapping incident will resolve, if the monitor is currently healthy.
+    pub settle_until: Option<Timestamp>,
     /// When the monitor was last edited. An edit resets its check counters.
     pub revised_at: Option<Timestamp>,
     /// Whether failures are intermittent, in which case an apparent recovery may be a coincidence.
     pub is_intermittent: bool,
     /// When a quorum of regions was last known to be failing (see [`Candidate::quorum_failed_at`]).
     pub failed_at: Option<Timestamp>,
+    pub latest_results: LatestResults,
     /// The IP addresses at which the target was last reached.
     pub addresses: BTreeSet<String>,
     /// SHA-256 fingerprint of the target's certificate, if the failure concerns the certificate.
     pub certificate: Option<String>,
+    /// The result of the latest check in each region, keyed by region name. Only loaded if the
+    /// incident [needs it](super::needs_cross_check).
+    pub latest_outcomes: BTreeMap<String, LatestOutcome>,
     /// The tail of a failed job's output.
     pub output: Option<String>,
 }
@@ -127,43 +138,54 @@ pub struct LastOutage {
 }
 
 /// The stored state of a monitor that other monitors depend on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ParentFacts {
+    /// The monitor's ID, if it may be checked ahead of its schedule.
+    pub checkable_id: Option<MonitorId>,
+    pub labels: BTreeMap<String, String>,
     pub verdict: Verdict,
     pub since: Timestamp,
     pub confirmation: Option<LastConfirmation>,
     pub last_outage: Option<LastOutage>,
     /// When a region last reported the monitor as healthy.
     pub last_healthy_at: Option<Timestamp>,
+    /// When a region most recently started failing, if its latest check failed too.
+    pub failing_since: Option<Timestamp>,
 }
 
 impl ParentFacts {
     /// Returns the monitor's state as it affects dependent monitors.
     pub fn state(&self) -> ParentState {
-        match (
-            self.verdict,
-            self.last_outage,
-            self.confirmation.filter(|confirmation| confirmation.active),
-        ) {
-            (Verdict::Down, ..) => ParentState::Down,
+        match (self.verdict, self.last_outage) {
+            (Verdict::Down, _) => return ParentState::Down,
             // The results went stale during an outage, and no region has reported a recovery since.
-            (Verdict::Unknown, Some(outage), _) if outage.is_ongoing => {
-                ParentState::StaleWhileDown { since: self.since }
+            (Verdict::Unknown, Some(outage)) if outage.is_ongoing => {
+                return ParentState::StaleWhileDown { since: self.since };
             }
-            (Verdict::Unknown, ..) => ParentState::Unknown,
-            (_, _, Some(confirmation)) => ParentState::Confirming {
-                until: confirmation.requested_at.saturating_add(PARENT_CONFIRMATION_TIMEOUT),
-            },
-            // The incident may still be open because a few regions are failing. In that case, use
-            // the monitor's last status change as the recovery time.
-            (_, Some(outage), None) => ParentState::Healthy {
-                since: outage.resolved_at.unwrap_or(self.since),
-                last_healthy_at: self.last_healthy_at,
-            },
-            (_, None, None) => ParentState::Healthy {
-                since: Timestamp::UNIX_EPOCH,
-                last_healthy_at: self.last_healthy_at,
-            },
+            (Verdict::Unknown, _) => return ParentState::Unknown,
+            (Verdict::Up | Verdict::Degraded, _) => {}
+        }
+
+        // A finished round of checks that didn't take the monitor down shows that it was healthy.
+        let round_at = |is_active| {
+            self.confirmation
+                .filter(|round| round.active == is_active)
+                .map(|round| round.requested_at)
+        };
+        let last_healthy_at = self.last_healthy_at.map(|at| at.max(round_at(false).unwrap_or(at)));
+        let unconfirmed_since = self.failing_since.filter(|at| Some(*at) > last_healthy_at);
+        if let Some(at) = round_at(true).or(unconfirmed_since) {
+            return ParentState::Confirming {
+                until: at.saturating_add(PARENT_CONFIRMATION_TIMEOUT),
+            };
+        }
+
+        // The incident may still be open because a few regions are failing. In that case, use the
+        // monitor's last status change as the recovery time.
+        let recovered_at = self.last_outage.map(|outage| outage.resolved_at.unwrap_or(self.since));
+        ParentState::Healthy {
+            since: recovered_at.unwrap_or(Timestamp::UNIX_EPOCH),
+            last_healthy_at,
         }
     }
 }
@@ -173,7 +195,10 @@ impl PagingSnapshot {
     pub fn planner_input(&self, now: Timestamp) -> Input {
         let mut notifications_by_incident: BTreeMap<IncidentId, Vec<PendingNotification>> =
             BTreeMap::new();
+        let mut phases: BTreeMap<IncidentId, SuppressionPhase> = BTreeMap::new();
         for notification in &self.pending_notifications {
+            let phase = phases.entry(notification.incident_id).or_default();
+            *phase = notification.suppression_phase.max(*phase);
             let PendingNotification { due_at, .. } = notification.pending;
             let due_at = if due_at - now > MAX_NOTIFICATION_DELAY { now } else { due_at };
             let incident_notifications =
@@ -188,6 +213,7 @@ impl PagingSnapshot {
             delayed_for_grouping.map(|notification| notification.incident_id).collect();
         let has_pending_notifications =
             notifications_by_incident.keys().any(|id| self.incidents.contains_key(id));
+        let is_discovering_outages = self.is_discovering_outages(now);
 
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
@@ -199,6 +225,10 @@ impl PagingSnapshot {
                 let was_delayed = delayed_for_grouping.contains(&incident.id);
                 candidates.push(Candidate {
                     has_waited_for_group: was_delayed,
+                    suppression_phase: phases.get(&incident.id).copied().unwrap_or_default(),
+                    awaits_related_outages: is_discovering_outages
+                        && incident.resolved_at.is_some()
+                        && (self.has_history_backlog || is_detected_late(incident)),
                     ..self.build_candidate(incident, notifications, has_pending_notifications, now)
                 });
             }
@@ -258,14 +288,13 @@ impl PagingSnapshot {
     ) -> Candidate {
         let monitor = self.monitor(incident);
         let spec = monitor.map(|monitor| &*monitor.spec);
-        let parents = spec.into_iter().flat_map(|spec| &spec.depends_on).map(|name| Parent {
-            name: name.clone(),
-            state: self.parents.get(name).map_or(ParentState::Unknown, ParentFacts::state),
-        });
         let attributes = self.routing_attributes(incident);
         let is_outage = incident.paged
             || notifications.iter().any(|notification| !notification.is_low_priority);
-        let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
+        let severity = self.notification_severity(incident, is_outage);
+        let notify_after = spec
+            .filter(|_| incident.details.crash_loop.is_none())
+            .map(|spec| spec.policy.notify_after_ms());
 
         // Look up the silences and maintenance that applied at the time of the failure. If the
         // notification is late, a silence that started after the outage must not block it.
@@ -275,7 +304,7 @@ impl PagingSnapshot {
         let ids = [incident.id, group.map_or(incident.id, |group| group.lead_incident_id)];
 
         Candidate {
-            severity: Some(self.notification_severity(incident, is_outage)),
+            severity: Some(severity),
             notify_at: notify_after
                 .map(TimeDelta::from_millis)
                 .filter(|delay| delay.is_positive() && incident.track != Track::Certificate)
@@ -297,18 +326,22 @@ impl PagingSnapshot {
                 .filter(|_| has_pending_notifications)
                 .map(|monitor| grouping_attributes(monitor, incident))
                 .unwrap_or_default(),
-            parents: parents.collect(),
+            parents: spec.map(|spec| self.build_parents(spec, severity)).unwrap_or_default(),
             interval: spec.map_or(TimeDelta::ZERO, |spec| to_time_delta(spec.interval.0)),
             recovery_window: spec.map_or(TimeDelta::ZERO, |spec| match spec.kind {
                 Kind::Heartbeat => recovery_window(spec).min(MAX_HEARTBEAT_RECHECK),
                 _ => recovery_window(spec),
             }),
-            suppression: incident_suppression(&self.suppressions, &attributes, &ids, failed_at),
+            suppression: incident_suppression(&self.suppressions, &attributes, &ids, failed_at)
+                .or_else(|| self.extended_maintenance(incident, failed_at)),
             others_healthy_at: self.sole_region_healthy_at(incident),
             notified_by_region: self.is_covered_by_region_alert(incident),
-            detected_late: incident.resolved_at == Some(incident.opened_at),
+            detected_late: is_detected_late(incident),
+            awaits_related_outages: false,
             is_recovering: monitor.is_some_and(|monitor| is_recovering(monitor, incident, now)),
             has_waited_for_group: false,
+            suppression_phase: SuppressionPhase::None,
+            latest_results: monitor.and_then(|monitor| latest_results(monitor, incident)),
             was_fully_suppressed: self.fully_suppressed.contains(&incident.id),
             predates_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
@@ -317,6 +350,19 @@ impl PagingSnapshot {
                     Finding::Degraded | Finding::NoData
                 ),
         }
+    }
+
+    fn build_parents(&self, spec: &MonitorSpec, alert_severity: Severity) -> Vec<Parent> {
+        let build_parent = |name: &String| {
+            let facts = self.parents.get(name);
+            Parent {
+                name: name.clone(),
+                state: facts.map_or(ParentState::Unknown, ParentFacts::state),
+                is_less_severe: facts
+                    .is_some_and(|facts| !outage_suppresses(&facts.labels, alert_severity)),
+            }
+        };
+        spec.depends_on.iter().map(build_parent).collect()
     }
 
     fn is_alert_undelivered(&self, incident: &Incident, now: Timestamp) -> bool {
@@ -377,6 +423,14 @@ fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<Timesta
     }
 }
 
+/// Returns the monitor's latest results, if a new check could show that the incident is over.
+pub(super) fn latest_results(monitor: &MonitorFacts, incident: &Incident) -> Option<LatestResults> {
+    let is_checkable = monitor.spec.kind != Kind::Heartbeat
+        && incident.track != Track::Certificate
+        && incident.finding() != Finding::NoData;
+    is_checkable.then_some(monitor.latest_results)
+}
+
 fn is_recovering(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
     // Allow extra time for a region whose results arrive late. A flapping incident doesn't need
     // this, because late results aren't what keeps it open.
@@ -412,32 +466,16 @@ fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingA
             ..GroupingAttributes::default()
         };
     }
+    let regions = suspect_regions(monitor, incident);
     GroupingAttributes {
         token_server: None,
         host: Some(monitor.spec.connection_host().to_lowercase()),
         addresses: monitor.addresses.clone(),
         networks: monitor.addresses.iter().filter_map(|address| network_prefix(address)).collect(),
         certificate: monitor.certificate.clone().filter(|_| is_certificate_related(incident)),
-        regions: failing_regions(incident),
+        regions: regions.names,
+        are_regions_unverified: regions.is_unverified,
     }
-}
-
-/// Returns the failing regions that could themselves be the cause of the failure. There are two
-/// cases:
-///
-/// - Other regions report the monitor as healthy.
-/// - The monitor has only one region, and the target didn't respond.
-///
-/// In the second case, a target failure looks the same as a failure of the region's network.
-fn failing_regions(incident: &Incident) -> BTreeSet<String> {
-    let has_responded =
-        incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause));
-    if incident.scope == Scope::Global && (incident.regions.len() > 1 || has_responded) {
-        return BTreeSet::new();
-    }
-    let down_state = RegionState::Down.as_str();
-    let down_regions = incident.regions.iter().filter(|region| region.state == down_state);
-    down_regions.map(|region| region.region.clone()).collect()
 }
 
 fn to_time_delta(duration: Duration) -> TimeDelta {

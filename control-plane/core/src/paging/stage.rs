@@ -1,6 +1,7 @@
 //! Determines the next notification step for a single incident.
 
 use super::cause::has_parent_as_cause;
+use super::fresh_check::{SuppressionPhase, delay_for_fresh_check};
 use super::parents::DependencyGraph;
 use super::{Candidate, PendingNotification, RECHECK_INTERVAL, SuppressionReason};
 use crate::correlation::Verdict;
@@ -15,6 +16,9 @@ const REGION_CHECK_TIMEOUT: TimeDelta = TimeDelta::from_secs(30);
 /// Explanation recorded when an outage notification is dropped because too few regions are still
 /// failing.
 pub const QUORUM_LOST_REASON: &str = "it fell below its quorum before the notification was due";
+
+pub(super) const STALE_RESULTS_REASON: &str = "the results of its regions are too old";
+pub(super) const RECOVERING_REASON: &str = "its regions are recovering";
 
 const RESOLVED_WHILE_SUPPRESSED_REASON: &str = "it was over while the notification was suppressed";
 
@@ -49,7 +53,9 @@ pub(super) enum NotificationStep<'a> {
     },
     /// Too few regions are still failing for the monitor to be down, so only low-priority
     /// notifications may follow.
-    BelowQuorum,
+    BelowQuorum {
+        explanation: &'static str,
+    },
     /// The notification is delayed. `down_parent` is set if the cause is a parent monitor that is
     /// down.
     Suppressed {
@@ -60,9 +66,10 @@ pub(super) enum NotificationStep<'a> {
     },
 }
 
-/// Returns the next notification step for `candidate` at `now`.
+/// Returns the next notification step for `candidate`, whose suppression is in `phase` at `now`.
 pub(super) fn next_step<'a>(
     candidate: &'a Candidate,
+    phase: SuppressionPhase,
     graph: &DependencyGraph<'a>,
     now: Timestamp,
 ) -> NotificationStep<'a> {
@@ -79,11 +86,10 @@ pub(super) fn next_step<'a>(
         return NotificationStep::Idle;
     }
 
-    let resolution = pending_resolution(candidate);
     if let Some(opening_notification) = find_notification(NoticeKind::Opened, false) {
-        return step_for_new_outage(candidate, *opening_notification, resolution, graph, now);
+        return step_for_new_outage(candidate, phase, *opening_notification, graph, now);
     }
-    if let Some(resolution) = resolution {
+    if let Some(resolution) = pending_resolution(candidate) {
         return match find_notification(NoticeKind::Opened, true) {
             Some(_) => NotificationStep::Discard {
                 explanation: "it was over before the notification was due",
@@ -96,10 +102,11 @@ pub(super) fn next_step<'a>(
     }
 
     if let Some(escalation) = find_notification(NoticeKind::Widened, false) {
-        return match delay_for_suppression(candidate, now) {
+        let delay = delay_for_suppression(candidate, now);
+        return match delay.or_else(|| delay_for_fresh_check(candidate, phase, now)) {
             _ if escalation.due_at > now => NotificationStep::Idle,
             _ if candidate.verdict == Verdict::Unknown => delay_for_stale_results(now),
-            _ if candidate.verdict != Verdict::Down => NotificationStep::BelowQuorum,
+            _ if candidate.verdict != Verdict::Down => step_below_quorum(candidate),
             Some(step) => step,
             None => NotificationStep::Escalate {
                 event_number: escalation.event_number,
@@ -109,8 +116,8 @@ pub(super) fn next_step<'a>(
     }
 
     if let Some(opening_notification) = find_notification(NoticeKind::Opened, true) {
-        return match step_for_new_warning(candidate, *opening_notification, graph, now) {
-            step if opening_notification.due_at <= now => step,
+        return match step_for_new_warning(candidate, phase, *opening_notification, graph, now) {
+            step if is_due(candidate, phase, opening_notification, now) => step,
             NotificationStep::Announce { .. }
                 if candidate.is_degraded() || candidate.attributes.token_server.is_some() =>
             {
@@ -144,21 +151,44 @@ fn pending_resolution(candidate: &Candidate) -> Option<&PendingNotification> {
     candidate.pending.iter().rfind(|notification| notification.kind == NoticeKind::Resolved)
 }
 
+/// Returns `true` if a notification must be decided at `now`.
+///
+/// Suppressed notifications are reconsidered at different times. All become due as soon as their
+/// suppression ends, so that their monitors are checked and announced together.
+pub(super) fn is_due(
+    candidate: &Candidate,
+    phase: SuppressionPhase,
+    notification: &PendingNotification,
+    now: Timestamp,
+) -> bool {
+    notification.due_at <= now
+        || (candidate.suppression_phase == SuppressionPhase::Active && phase.ended_at().is_some())
+}
+
+fn step_below_quorum(candidate: &Candidate) -> NotificationStep<'static> {
+    let explanation = match candidate.suppression_phase {
+        SuppressionPhase::None => QUORUM_LOST_REASON,
+        SuppressionPhase::Active | SuppressionPhase::Ended(_) => RESOLVED_WHILE_SUPPRESSED_REASON,
+    };
+    NotificationStep::BelowQuorum { explanation }
+}
+
 fn step_for_new_outage<'a>(
     candidate: &'a Candidate,
+    phase: SuppressionPhase,
     opening_notification: PendingNotification,
-    resolution: Option<&PendingNotification>,
     graph: &DependencyGraph<'a>,
     now: Timestamp,
 ) -> NotificationStep<'a> {
-    let is_due = opening_notification.due_at <= now;
+    let is_due = is_due(candidate, phase, &opening_notification, now);
+    let resolution = pending_resolution(candidate);
     let is_resolved = resolution.is_some() || candidate.resolved;
     let find_suppression = || {
         delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now))
     };
 
     if is_resolved {
-        if candidate.was_fully_suppressed {
+        if candidate.was_fully_suppressed || candidate.recovered_before_fresh_check(now) {
             return NotificationStep::Discard { explanation: RESOLVED_WHILE_SUPPRESSED_REASON };
         }
         if candidate.notify_at.is_some_and(|at| candidate.ended_at.unwrap_or(now) < at) {
@@ -183,6 +213,7 @@ fn step_for_new_outage<'a>(
 
     let step = match candidate.verdict {
         Verdict::Down => (find_suppression().or_else(|| delay_for_notify_after(candidate, now)))
+            .or_else(|| delay_for_fresh_check(candidate, phase, now))
             .or_else(|| delay_for_region_check(candidate, now)),
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => {
             Some(delay_for_stale_results(now))
@@ -190,9 +221,9 @@ fn step_for_new_outage<'a>(
         // Delay the notification while the regions recover. Skip the delay if a dependency may be
         // the cause, because users already know that the dependency or its group has failed.
         _ if candidate.is_recovering && !has_parent_as_cause(candidate) => {
-            Some(delay_for_region_results("its regions are recovering", now))
+            Some(delay_for_region_results(RECOVERING_REASON, now))
         }
-        _ => Some(NotificationStep::BelowQuorum),
+        _ => Some(step_below_quorum(candidate)),
     };
 
     match step {
@@ -209,6 +240,7 @@ fn step_for_new_outage<'a>(
 
 fn step_for_new_warning<'a>(
     candidate: &'a Candidate,
+    phase: SuppressionPhase,
     opening_notification: PendingNotification,
     graph: &DependencyGraph<'a>,
     now: Timestamp,
@@ -229,13 +261,14 @@ fn step_for_new_warning<'a>(
 
     let suppression =
         delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now));
-    suppression.or_else(|| delay_for_notify_after(candidate, now)).unwrap_or(
-        NotificationStep::Announce {
+    suppression
+        .or_else(|| delay_for_notify_after(candidate, now))
+        .or_else(|| delay_for_fresh_check(candidate, phase, now))
+        .unwrap_or(NotificationStep::Announce {
             event_number: opening_notification.event_number,
             low_priority: true,
             resolved: false,
-        },
-    )
+        })
 }
 
 fn delay_for_parent<'a>(
@@ -277,7 +310,7 @@ fn delay_for_notify_after(
 }
 
 fn delay_for_stale_results(now: Timestamp) -> NotificationStep<'static> {
-    delay_for_region_results("the results of its regions are too old", now)
+    delay_for_region_results(STALE_RESULTS_REASON, now)
 }
 
 fn delay_for_region_results(explanation: &str, now: Timestamp) -> NotificationStep<'static> {

@@ -14,7 +14,7 @@
 //! | `outages.rs` | When outages start and end |
 //! | `failures.rs` | When incidents below the quorum end |
 //! | `rewrite.rs` | Which stored verdicts change |
-//! | `repair.rs` | Which incidents are missing or have the wrong time span |
+//! | `repair.rs` | Which incidents are missing, have the wrong time span or need a late alert |
 //!
 //! [`StreakCounter`]: crate::correlation::StreakCounter
 //! [`evaluate_votes`]: crate::correlation::evaluate_votes
@@ -36,12 +36,11 @@ use crate::uptime::VerdictChange;
 use std::ops::Range;
 
 pub use failures::{RegionFailure, end_time_repairs};
+pub use outages::provisional_end;
 pub use rates::may_have_failure_rate;
-pub use repair::{ExistingIncident, IncidentRepair, plan_repairs};
+pub use repair::{ExistingIncident, IncidentRepair, earlier_span_repairs, plan_repairs};
 pub use rewrite::{Correction, HistoryRewrite, plan_rewrite};
-pub use window::{
-    LATE_RESULT_THRESHOLD, MAX_RESOLUTION_DELAY, RecomputeCause, RecomputeRequest, Window,
-};
+pub use window::{MAX_RESOLUTION_DELAY, RecomputeCause, RecomputeRequest, Window};
 
 /// The verdict history for a time range.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -88,8 +87,11 @@ impl Outage {
     /// Regional failures that overlapped only briefly are excluded, because a recovery notification
     /// for them would be misleading.
     pub fn is_notifiable(&self) -> bool {
-        !self.is_brief
-            && self.ended_at.is_none_or(|end| end - self.started_at >= MIN_NOTIFIABLE_OUTAGE)
+        !self.is_brief && !self.is_momentary()
+    }
+
+    fn is_momentary(&self) -> bool {
+        self.ended_at.is_some_and(|end| end - self.started_at < MIN_NOTIFIABLE_OUTAGE)
     }
 }
 

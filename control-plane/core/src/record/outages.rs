@@ -1,9 +1,10 @@
 //! Finds the start and end of each outage.
 
-use super::Outage;
 use super::region::{TransitionsByRegion, transitions_until};
 use super::window::interval;
+use super::{Outage, Window};
 use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
+use crate::history::Revision;
 use crate::recovery::{FailedRegion, IncidentCloseReason, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -107,6 +108,25 @@ impl<'a> OutageFinder<'a> {
             _ => {}
         }
     }
+}
+
+/// Returns the end of the last outage, if checks after `window` may still move it earlier without
+/// causing another recomputation.
+///
+/// A recovery counts from a region's first successful check, but only once enough have followed.
+/// Real-time evaluation normally marks the history as outdated at that point. It can't do so after
+/// an edit, which resets its counters.
+pub fn provisional_end(
+    outages: &[Outage],
+    latest_revision: &Revision,
+    window: &Window,
+) -> Option<Timestamp> {
+    let Revision { number, spec, created_at, deleted } = latest_revision;
+    let was_edited = *number > 1 && window.read_range.contains(created_at);
+    let outage = outages.last().filter(|_| was_edited && spec.enabled && !deleted)?;
+    outage.ended_at.filter(|end| {
+        outage.all_up_at.is_none() && window.range.end - *end < max_recovery_time(spec)
+    })
 }
 
 /// Returns the longest time that real-time evaluation can take to detect a recovery.

@@ -3,6 +3,7 @@
 
 use super::{Outage, RecomputeCause, Window};
 use crate::ids::IncidentId;
+use crate::paging::DroppedAlert;
 use crate::recovery::ResolutionOutcome;
 use crate::time::Timestamp;
 
@@ -25,6 +26,8 @@ pub struct ExistingIncident {
     pub is_rate: bool,
     /// Whether the monitor stayed up throughout, with only individual regions failing or slow.
     pub is_local: bool,
+    /// Set if the incident was resolved without an outage alert, although nothing suppressed it.
+    pub dropped_alert: Option<DroppedAlert>,
 }
 
 /// A change that makes the incidents consistent with the verdict history.
@@ -41,6 +44,8 @@ pub enum IncidentRepair<'a> {
     /// Splits the open incident at a recovery that real-time evaluation missed. The incident is
     /// resolved, and a new one is opened for the `next` outage.
     Split { recovered_at: Timestamp, end: ResolutionOutcome, next: &'a Outage },
+    /// Sends the alert that real-time evaluation dropped, because the history confirms the outage.
+    SendDroppedAlert(IncidentId),
 }
 
 /// Compares the outages in a window with the incidents that overlap the window, and returns the
@@ -67,6 +72,9 @@ pub fn plan_repairs<'a>(
             cause,
         ));
         repairs.extend(repairs_for_incident(incident, retained_outages, window, cause));
+        if confirms_dropped_alert(incident, retained_outages, cause) {
+            repairs.push(IncidentRepair::SendDroppedAlert(incident.id));
+        }
         repairs.extend(earlier_outages.iter().copied().map(IncidentRepair::CreateMissing));
     }
 
@@ -90,6 +98,58 @@ pub fn plan_repairs<'a>(
     let unreported_outages = outages.iter().zip(&owners).filter(is_missing);
     repairs.extend(unreported_outages.map(|(outage, _)| IncidentRepair::CreateMissing(outage)));
     repairs
+}
+
+/// Returns the corrections for the resolved incidents of `earlier_outages`.
+///
+/// These outages ended before `window`, but their history was rewritten too, in order to calculate
+/// a failure rate. They were reported earlier, so only their times can change.
+pub fn earlier_span_repairs(
+    earlier_outages: &[Outage],
+    outages: &[Outage],
+    incidents: &[ExistingIncident],
+    window: &Window,
+) -> Vec<IncidentRepair<'static>> {
+    let repair = |outage: &Outage| {
+        let incident_id = owning_incident(outage, incidents, window, false)?;
+        let incident = incidents.iter().find(|incident| incident.id == incident_id)?;
+        let all_outages = earlier_outages.iter().chain(outages);
+        let is_only_outage = all_outages.filter(|other| overlaps(incident, other)).count() == 1;
+        let is_plain_outage =
+            !incident.flaps && !incident.is_rate && !outage.worst_evaluation.is_failure_rate();
+        let has_moved =
+            (incident.started_at, incident.ended_at?) != (outage.started_at, outage.ended_at?);
+        (is_only_outage && is_plain_outage && has_moved).then_some(IncidentRepair::UpdateSpan {
+            incident_id,
+            started_at: Some(outage.started_at),
+            recovered_at: outage.ended_at,
+        })
+    };
+    earlier_outages.iter().filter_map(repair).collect()
+}
+
+/// Returns `true` if the incident's alert was dropped, although its outage deserves a notification.
+///
+/// A brief overlap between regional failures doesn't, unless late results are the reason that the
+/// alert wasn't sent while it lasted.
+fn confirms_dropped_alert(
+    incident: &ExistingIncident,
+    outages: &[&Outage],
+    cause: RecomputeCause,
+) -> bool {
+    let Some(dropped_alert) = incident.dropped_alert else { return false };
+    let were_results_late =
+        cause == RecomputeCause::LateResults || dropped_alert == DroppedAlert::AfterStaleResults;
+    let deserves_notification = |outage: &&Outage| {
+        outage.ended_at.is_some()
+            && !outage.worst_evaluation.is_failure_rate()
+            && (outage.is_notifiable() || (were_results_late && !outage.is_momentary()))
+    };
+    // Any later outages that follow a recovery get their own incidents.
+    let own_count = (1..outages.len())
+        .find(|index| !incident.flaps && outages[*index].follows_recovery)
+        .unwrap_or(outages.len());
+    cause != RecomputeCause::Upgrade && outages[..own_count].iter().any(deserves_notification)
 }
 
 /// Returns the index in `outages` of the outage that users were notified of.

@@ -21,7 +21,8 @@ pub struct HistoryRewrite {
     pub changes: Option<Vec<VerdictChange>>,
     pub corrections: Vec<Correction>,
     /// Set if the recomputed and stored histories disagree about the monitor's status at the end of
-    /// the range. Holds the time at which the recomputed status started.
+    /// the range. Holds the time at which the recomputed status started. Also set if that time is
+    /// still provisional (see [`provisional_end`](super::provisional_end)).
     pub differs_since: Option<Timestamp>,
 }
 

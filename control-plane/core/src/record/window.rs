@@ -3,22 +3,18 @@
 use super::HistoryRewrite;
 use crate::correlation::Thresholds;
 use crate::history::Revision;
+use crate::overload::STALE_RESULT_THRESHOLD;
 use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::ops::Range;
 
-/// A result is late if it arrives this long after its check ended. Agents send a batch at least
-/// every ten seconds.
-pub const LATE_RESULT_THRESHOLD: TimeDelta = TimeDelta::from_secs(30);
 /// Maximum time that a recovery notification waits for late results.
 pub const MAX_RESOLUTION_DELAY: TimeDelta = TimeDelta::from_secs(75);
 /// Maximum time that recomputation waits for online agents to finish sending their backlog.
 const MAX_BACKLOG_WAIT: TimeDelta = TimeDelta::from_mins(10);
 /// Maximum time that recomputation is postponed while the monitor's state keeps changing.
 const MAX_DEBOUNCE: TimeDelta = TimeDelta::from_secs(15);
-/// Maximum lag of an agent that has no backlog: the longest check timeout plus one batch interval.
-const MAX_AGENT_LAG: TimeDelta = TimeDelta::from_secs(75);
 /// Minimum and maximum delay before retrying a recomputation.
 const RETRY_DELAY_BOUNDS: (TimeDelta, TimeDelta) =
     (TimeDelta::from_secs(1), TimeDelta::from_mins(5));
@@ -75,7 +71,7 @@ impl RecomputeRequest {
     pub fn is_ready(&self, complete_through: Timestamp, now: Timestamp) -> bool {
         let elapsed = now - self.marked_at;
         complete_through >= self.until
-            || (elapsed >= MAX_DEBOUNCE && now - complete_through <= MAX_AGENT_LAG)
+            || (elapsed >= MAX_DEBOUNCE && now - complete_through <= STALE_RESULT_THRESHOLD)
             || !(TimeDelta::ZERO..MAX_BACKLOG_WAIT).contains(&elapsed)
     }
 
@@ -176,6 +172,21 @@ impl Window {
             .min(now + TimeDelta::MILLISECOND)
             .max(self.read_range.end);
         Self { range: start..self.range.end, read_range: read_from..read_until, ..*self }
+    }
+
+    /// Extends the window over the time without checks that follows it, so that days of downtime
+    /// take one step. `next_check_at` is when the first check after `read_range` was due.
+    #[must_use]
+    pub fn extend_over_gap(&self, next_check_at: Option<Timestamp>, now: Timestamp) -> Self {
+        let remaining = self.complete_through.saturating_since(self.range.end);
+        let gap = next_check_at.map_or(remaining, |at| at - self.read_range.end);
+        let extension = gap.min(remaining).max(TimeDelta::ZERO);
+        let read_until = (self.read_range.end + extension).min(now + TimeDelta::MILLISECOND);
+        Self {
+            range: self.range.start..self.range.end + extension,
+            read_range: self.read_range.start..read_until,
+            ..*self
+        }
     }
 
     /// Returns `true` if the window reaches the end of the complete results.

@@ -2,6 +2,7 @@
 
 use crate::correlation::{RegionState, RegionView};
 use crate::time::{TimeDelta, Timestamp};
+use crate::uptime::{State, Timeline};
 use serde::{Deserialize, Serialize};
 
 /// Proof that a monitor or other resource has recovered. Every recovery requires this value, which
@@ -37,6 +38,12 @@ impl Proof {
             | Observation::SecretRefresh(at) => (at, failed_at),
         };
         (observed_at >= earliest_valid || earliest_valid > now).then_some(Self(()))
+    }
+
+    /// Returns a proof if a monitor's `history` shows that it was responding at time `at`. History
+    /// ends where results go stale, so this requires recent successful checks.
+    pub(crate) fn from_history(history: &Timeline, at: Timestamp) -> Option<Self> {
+        matches!(history.state_at(at), State::Up | State::Degraded).then_some(Self(()))
     }
 
     /// Returns proof of recovery if the checks from any of `failed_regions` have improved. If that

@@ -3,6 +3,7 @@
 use super::ComponentState;
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::Incident;
+use crate::recovery::Proof;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorHistory, State};
 
@@ -24,6 +25,22 @@ pub struct StatusMonitorData {
     pub history: MonitorHistory,
 }
 
+/// The state of one monitor, as far as visitors are concerned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PublicState {
+    Paused,
+    /// There is no data, and no sign of a failure.
+    Unknown,
+    Maintenance,
+    Up(Proof),
+    /// Some checks, addresses or regions are failing. Other warnings aren't shown publicly.
+    Degraded,
+    /// The monitor failed, and nothing proves that it is healthy. Unlike `Unknown`, this keeps the
+    /// component from being up, whatever its other monitors report.
+    Unresolved,
+    Down,
+}
+
 /// Returns the state of a component. `has_missing_monitor` is set if the component refers to a
 /// monitor that doesn't exist.
 pub(super) fn component_state(
@@ -32,51 +49,73 @@ pub(super) fn component_state(
     now: Timestamp,
 ) -> ComponentState {
     let states = Vec::from_iter(monitors.iter().map(|monitor| monitor.public_state(now)));
-    match states.iter().max() {
-        Some(State::Down) => ComponentState::Disrupted,
-        Some(State::Degraded) => ComponentState::Degraded,
-        Some(State::Unresolved) => ComponentState::Unknown,
-        _ if states.contains(&State::Maintenance) => ComponentState::Maintenance,
-        // A component with no monitors is up unless its state is set manually.
-        Some(State::Up) | None if !has_missing_monitor => ComponentState::Up,
-        _ => ComponentState::Unknown,
+    let has_proof = states.iter().any(|state| matches!(state, PublicState::Up(_)));
+    if states.contains(&PublicState::Down) {
+        ComponentState::Disrupted
+    } else if states.contains(&PublicState::Unresolved) {
+        ComponentState::Unknown
+    } else if states.contains(&PublicState::Degraded) {
+        ComponentState::Degraded
+    } else if states.contains(&PublicState::Maintenance) {
+        ComponentState::Maintenance
+    } else if has_missing_monitor {
+        ComponentState::Unknown
+    } else if has_proof || states.is_empty() {
+        // A component without monitors is managed by hand, so it is up until a user says otherwise.
+        ComponentState::Up
+    } else if states.contains(&PublicState::Unknown) {
+        ComponentState::Unknown
+    } else {
+        ComponentState::Paused
     }
 }
 
 impl StatusMonitorData {
-    /// Returns the state shown to visitors. `Degraded` means that some checks, addresses or regions
-    /// are failing. Other warnings aren't shown publicly.
-    fn public_state(&self, now: Timestamp) -> State {
+    fn public_state(&self, now: Timestamp) -> PublicState {
         if self.is_paused {
-            return State::Unchecked;
+            return PublicState::Paused;
         }
         if self.history.maintenance.iter().any(|window| window.contains(&now)) {
-            return State::Maintenance;
+            return PublicState::Maintenance;
         }
 
-        let state = match (self.verdict, self.history.verdicts.state_at(now)) {
-            (Verdict::Down, _) => self.outage_state(now),
-            (Verdict::Unknown, _) | (_, State::Unknown | State::Unresolved) => State::Unknown,
-            (Verdict::Up | Verdict::Degraded, _) => State::Up,
+        let state = match self.verdict {
+            Verdict::Down => self.outage_state(now),
+            _ => self.state_without_outage(now),
         };
+        let is_partial = self.evaluation.as_ref().is_some_and(Evaluation::is_partial_failure);
+        if is_partial && state != PublicState::Down { PublicState::Degraded } else { state }
+    }
 
-        let Some(evaluation) = &self.evaluation else { return state };
-        let is_recovery_unconfirmed = self.verdict != Verdict::Down
-            && self.open_incidents.iter().any(|incident| {
-                incident.is_visible() && incident.recovery_proof(evaluation).is_none()
-            });
+    /// Returns the state to show visitors while the monitor's verdict is not `down`.
+    fn state_without_outage(&self, now: Timestamp) -> PublicState {
+        // After a monitor is edited, its stored verdict is out of date until checks resume, so the
+        // fresh evaluation must have data too.
+        let has_data = self.verdict != Verdict::Unknown
+            && (self.evaluation.as_ref()).is_none_or(|fresh| fresh.verdict != Verdict::Unknown);
+        let proof = Proof::from_history(&self.history.verdicts, now).filter(|_| has_data);
+
         let is_failing =
             |region: &RegionView| matches!(region.state, RegionState::Down | RegionState::Degraded);
-        match state {
-            _ if evaluation.is_partial_failure() => state.max(State::Degraded),
-            State::Up if is_recovery_unconfirmed && evaluation.regions.iter().any(is_failing) => {
-                State::Degraded
+        let has_failing_region =
+            self.evaluation.iter().flat_map(|fresh| &fresh.regions).any(is_failing);
+        let mut outages = self.open_incidents.iter().filter(|incident| incident.is_visible());
+        let has_open_outage = outages.clone().next().is_some();
+        let has_recovered = outages.all(|incident| {
+            self.evaluation.as_ref().and_then(|fresh| incident.recovery_proof(fresh)).is_some()
+        });
+
+        match proof {
+            Some(proof) if has_recovered => PublicState::Up(proof),
+            Some(_) if has_failing_region => PublicState::Degraded,
+            // One healthy region that returns doesn't end an outage that other regions still report.
+            _ if !has_recovered || (has_open_outage && has_failing_region) => {
+                PublicState::Unresolved
             }
-            _ if is_recovery_unconfirmed => State::Unresolved,
-            // After a monitor is edited, its stored verdict is out of date until checks resume, so
-            // prefer the fresh evaluation.
-            State::Up if evaluation.verdict == Verdict::Unknown => State::Unknown,
-            _ => state,
+            _ if self.history.verdicts.state_at(now) >= State::Unresolved => {
+                PublicState::Unresolved
+            }
+            _ => PublicState::Unknown,
         }
     }
 
@@ -84,7 +123,7 @@ impl StatusMonitorData {
     ///
     /// For a short time after an outage starts, the page keeps showing the previous state. This
     /// delay is skipped if a maintenance window ended during the outage.
-    fn outage_state(&self, now: Timestamp) -> State {
+    fn outage_state(&self, now: Timestamp) -> PublicState {
         let outages =
             self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
         let start = outages.map(|incident| incident.started_at).fold(self.since, Timestamp::min);
@@ -92,16 +131,19 @@ impl StatusMonitorData {
             self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
         let start = recorded_outage.map_or(start, |outage| outage.start);
 
-        if self.history.maintenance.iter().any(|window| (start..=now).contains(&window.end)) {
-            return State::Down;
+        let outlasted_maintenance =
+            self.history.maintenance.iter().any(|window| (start..=now).contains(&window.end));
+        if outlasted_maintenance || now - start >= DISRUPTION_DELAY {
+            return PublicState::Down;
         }
-        match self.history.verdicts.state_at(start - TimeDelta::MILLISECOND) {
-            previous_state
-                if previous_state < State::Unresolved && now - start < DISRUPTION_DELAY =>
-            {
-                previous_state
-            }
-            _ => State::Down,
+
+        let before_outage = start - TimeDelta::MILLISECOND;
+        match self.history.verdicts.state_at(before_outage) {
+            State::Down | State::Unresolved => PublicState::Down,
+            State::Degraded => PublicState::Degraded,
+            // Without data from just before the outage, it may have started much earlier.
+            _ => Proof::from_history(&self.history.verdicts, before_outage)
+                .map_or(PublicState::Unresolved, PublicState::Up),
         }
     }
 }

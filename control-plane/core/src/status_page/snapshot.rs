@@ -20,6 +20,8 @@ pub enum ComponentState {
     Disrupted,
     Maintenance,
     Unknown,
+    /// All of the component's monitors are paused. It doesn't affect the page's overall status.
+    Paused,
 }
 string_enum!(
     ComponentState,
@@ -28,7 +30,8 @@ string_enum!(
     Degraded = "degraded",
     Disrupted = "disrupted",
     Maintenance = "maintenance",
-    Unknown = "unknown"
+    Unknown = "unknown",
+    Paused = "paused"
 );
 
 impl ComponentState {
@@ -40,6 +43,7 @@ impl ComponentState {
             Self::Disrupted => "Disrupted",
             Self::Maintenance => "Planned work",
             Self::Unknown => "No data",
+            Self::Paused => "Paused",
         }
     }
 }
@@ -223,7 +227,9 @@ fn overall_status(
     groups: &[(String, Vec<ComponentStatus>)],
     active_posts: &[Post],
 ) -> (ComponentState, String) {
-    let components = || groups.iter().flat_map(|(_, components)| components);
+    let all_components = || groups.iter().flat_map(|(_, components)| components);
+    let components =
+        || all_components().filter(|component| component.state != ComponentState::Paused);
     let names_in_state = |state| {
         components()
             .filter(move |component| component.state == state)
@@ -250,6 +256,9 @@ fn overall_status(
     disruption.unwrap_or_else(|| match in_maintenance.as_slice() {
         [name] => (ComponentState::Maintenance, format!("{name}: planned work is under way")),
         [_, ..] => (ComponentState::Maintenance, "Planned work is under way".to_owned()),
+        _ if components().next().is_none() && all_components().next().is_some() => {
+            (ComponentState::Paused, "Monitoring is paused".to_owned())
+        }
         _ if components().next().is_some()
             && components().all(|component| component.state == ComponentState::Unknown) =>
         {
@@ -403,7 +412,7 @@ mod tests {
             (vec![paused_monitor(), unknown_monitor()], "There is no data for Shop"),
             (vec![monitor_with_verdict(Verdict::Down, NOW - DAY)], "Shop is disrupted"),
             (vec![paused_monitor(), up_monitor()], "Everything is up"),
-            (vec![paused_monitor(), paused_monitor()], "There is no data for Shop"),
+            (vec![paused_monitor(), paused_monitor()], "Everything is up"),
         ] {
             let monitors = ["a", "b"].map(str::to_owned).into_iter().zip(monitors).collect();
             let snapshot = build_snapshot(
@@ -414,6 +423,40 @@ mod tests {
             );
             assert_eq!(snapshot.headline, headline, "{monitors:?}");
         }
+    }
+
+    #[test]
+    fn page_with_only_paused_components_is_not_up() {
+        let mut page = test_page(ComponentStateOverride::Automatic);
+        page.groups[0].components.truncate(1);
+        let paused_monitor =
+            StatusMonitorData { is_paused: true, ..monitor_with_verdict(Verdict::Up, NOW) };
+        let monitors = ["a", "b"].map(|name| (name.to_owned(), paused_monitor.clone())).into();
+        let snapshot = build_snapshot(&page, &monitors, Vec::new(), NOW);
+        assert_eq!(snapshot.groups[0].1[0].state, ComponentState::Paused);
+        assert_eq!(snapshot.headline, "Monitoring is paused");
+    }
+
+    #[test]
+    fn component_is_not_up_without_proof() {
+        use Verdict::{Down, Unknown, Up};
+        let ago = |secs| NOW - TimeDelta::from_secs(secs);
+        let monitor_with_history = |verdict, changes: &[(i64, Verdict)]| {
+            let changes = Vec::from_iter(changes.iter().map(|(at, to)| (ago(*at), Some(*to))));
+            let mut monitor = monitor_with_verdict(verdict, ago(10));
+            monitor.history.verdicts = Timeline::from_verdicts(&changes).mark_unresolved_outages();
+            monitor
+        };
+        let healthy_monitor = monitor_with_verdict(Up, NOW - DAY);
+
+        let region_returned = monitor_with_history(Down, &[(900, Up), (600, Unknown), (10, Down)]);
+        let results_stopped = monitor_with_history(Unknown, &[(900, Down), (10, Unknown)]);
+        for monitor in [region_returned, results_stopped] {
+            let state = component_state(&[&monitor, &healthy_monitor], false, NOW);
+            assert_eq!(state, ComponentState::Unknown, "{monitor:?}");
+        }
+        let never_checked = monitor_with_history(Up, &[]);
+        assert_eq!(component_state(&[&never_checked], false, NOW), ComponentState::Unknown);
     }
 
     #[test]

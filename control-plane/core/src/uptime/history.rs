@@ -49,6 +49,7 @@ pub struct OutageIncident {
 #[derive(Debug, Clone, Default)]
 pub struct MonitorHistory {
     pub verdicts: Timeline,
+    /// Sorted maintenance periods, including the outage tails that extend them (see `tail.rs`).
     pub maintenance: Vec<Range<Timestamp>>,
     /// Manual corrections, sorted by start time.
     pub corrections: Vec<ManualCorrection>,
@@ -69,6 +70,24 @@ impl MonitorHistory {
         self.measured_timeline()
             .overlay(&excluded_ranges, State::Excluded)
             .zip_with(&manual_outages, Ord::max)
+    }
+
+    /// Returns `true` if the monitor was down or degraded at any time in `range`.
+    pub fn was_failing(&self, range: Range<Timestamp>) -> bool {
+        self.verdicts.spans(range).any(|(_, state)| matches!(state, State::Down | State::Degraded))
+    }
+
+    /// Marks a heartbeat monitor's faults as unknown during `downtime`, in which no control plane
+    /// could have received the ping that ends them.
+    ///
+    /// Healthy time is unaffected, because a successful ping is valid until the next deadline.
+    pub fn mark_pings_lost(&mut self, downtime: &Range<Timestamp>) {
+        let gap = Timeline::from_ranges(std::slice::from_ref(downtime), State::Unknown);
+        let verdicts = self.verdicts.zip_with(&gap, |state, gap| match (state, gap) {
+            (State::Down | State::Degraded, State::Unknown) => State::Unknown,
+            _ => state,
+        });
+        self.verdicts = verdicts.mark_unresolved_outages();
     }
 
     /// Returns the time ranges of the corrections of the given `kind`.

@@ -5,10 +5,12 @@
 
 mod coverage;
 mod history;
+mod tail;
 mod timeline;
 
 pub use coverage::HistoryCoverage;
 pub use history::{CorrectionKind, ManualCorrection, MonitorHistory, OutageIncident};
+pub use tail::outage_tails;
 pub use timeline::{State, StateCounts, Timeline};
 
 use crate::correlation::Verdict;

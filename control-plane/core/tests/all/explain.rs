@@ -5,7 +5,7 @@
 
 use crate::units::ms;
 use hyperverge_control_core::correlation::{
-    Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
+    CrossCheck, Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
 };
 use hyperverge_control_core::explain::{
     HeadlineInput, MonitorAtTime, NoticeStatus, NotificationState, ReplayOutcome, StoredDecision,
@@ -67,6 +67,9 @@ fn incident_input(states: &[RegionState], open_incident: Option<OpenIncident>) -
         failure_rate_disabled: false,
         rule: None,
         revoked_regions: Default::default(),
+        previous: None,
+        criteria: None,
+        edited_at: None,
     }
 }
 
@@ -102,6 +105,7 @@ fn open_incident(verdict: Verdict, scope: Scope, was_notified: bool) -> OpenInci
         is_flapping: false,
         max_down_scope: was_notified.then_some(scope),
         has_open_warning: false,
+        acknowledged_at: None,
         stays_warning: false,
         details: Default::default(),
     }
@@ -129,7 +133,7 @@ proptest! {
         let verdict = if paged { Verdict::Down } else { Verdict::Up };
         let mut input = incident_input(&states, is_open.then(|| open_incident(verdict, scope, paged)));
         input.flap = flap::FlapRule { changes: 4, window: ms(1_800_000), settle: ms(600_000) };
-        input.transitions = turns.into_iter().map(|at| flap::Transition { at, is_outage: true }).collect();
+        input.transitions = turns.into_iter().map(|at| flap::Transition::new(at, true)).collect();
         input.settle_until = settle_until;
         if let Some(change) = plan(&input, NOW).change {
             let evidence = evidence_json(&input, &change);
@@ -236,7 +240,7 @@ fn each_reason_for_missing_region_data_has_distinct_explanation() {
     let explanation_for = |reason: &str| {
         let region =
             RegionView { reason: Some(reason.into()), ..region_view(0, RegionState::Unknown) };
-        let vote = explain_votes(&[region]).remove(0);
+        let vote = explain_votes(&evaluate(vec![region], Quorum::Majority)).remove(0);
         assert!(!vote.has_data);
         vote.explanation
     };
@@ -422,4 +426,14 @@ fn headline_describes_incident_in_one_sentence() {
 
     (input.notices, input.not_notified_reason) = (&[], Some("no route names it"));
     assert!(incident_headline(&input).contains("nobody was notified (no route names it)"));
+}
+
+#[test]
+fn region_is_only_called_healthy_after_passing_a_check() {
+    let mut evaluation = evaluate_states(&[RegionState::Up; 3]);
+    let names = evaluation.regions.iter().map(|view| view.region.clone());
+    evaluation.unverified_regions = names.zip([CrossCheck::Failed, CrossCheck::Pending]).collect();
+    let votes = explain_votes(&evaluation);
+    let is_healthy = Vec::from_iter(votes.iter().map(|vote| vote.explanation.contains("healthy")));
+    assert_eq!(is_healthy, [false, false, true]);
 }

@@ -61,6 +61,9 @@ fn incident_input(open_incident: Option<OpenIncident>, evaluation: Evaluation) -
         failure_rate_disabled: false,
         rule: None,
         revoked_regions: Default::default(),
+        previous: None,
+        criteria: None,
+        edited_at: None,
     }
 }
 
@@ -97,6 +100,7 @@ fn apply_change(
             .is_flapping_after(open_incident.is_some_and(|incident| incident.is_flapping)),
         max_down_scope: widest_scope.max(down_scope),
         has_open_warning: false,
+        acknowledged_at: None,
         stays_warning: false,
         details: change.details().clone(),
     })
@@ -171,6 +175,8 @@ fn alert_level(incident: &OpenIncident) -> AlertLevel {
         relapses: incident.details.relapses,
         regions: incident.regions.iter().filter(|region| region.state == D).count(),
         is_global: incident.scope == Scope::Global,
+        realerted_at: None,
+        realerts: 0,
     }
 }
 
@@ -529,7 +535,7 @@ fn continuous_flapping_sends_only_three_notifications() {
 
 #[test]
 fn flap_count_ignores_transitions_outside_window() {
-    let flap_transitions = vec![Transition { at: ts(0), is_outage: true }; 9];
+    let flap_transitions = vec![Transition::new(ts(0), true); 9];
     let mut fixture = IncidentFixture { flap_transitions, ..IncidentFixture::default() };
     let now = 10 * DAY;
     for (minute, states) in (0..).zip([[D, D, D], [O, O, O], [D, D, D]]) {

@@ -1,6 +1,7 @@
 //! Tests how the paging planner groups, suppresses and sends pending notifications.
 
 mod dependencies;
+mod fresh_checks;
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};
@@ -43,6 +44,7 @@ pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
         notified_by_region: false,
         predates_upgrade: false,
         detected_late: false,
+        awaits_related_outages: false,
         is_recovering: false,
         has_waited_for_group: false,
         was_fully_suppressed: false,
@@ -58,6 +60,8 @@ pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
         suppression: None,
         ended_at: None,
         notify_at: None,
+        suppression_phase: Default::default(),
+        latest_results: None,
         severity: None,
     }
 }
@@ -67,7 +71,7 @@ fn plan_candidates(candidates: Vec<Candidate>) -> Plan {
 }
 
 fn child_candidate(number: u128, parent: u128, state: ParentState) -> Candidate {
-    let parents = vec![Parent { name: format!("monitor-{parent}"), state }];
+    let parents = vec![Parent { name: format!("monitor-{parent}"), state, is_less_severe: false }];
     Candidate { parents, ..down_candidate(number, &format!("child-{number}.example")) }
 }
 
@@ -628,9 +632,11 @@ pub(crate) fn any_candidate() -> impl Strategy<Value = Candidate> {
                 ParentState::Confirming { until: NOW + ms(5_000) },
                 ParentState::Healthy { since: NOW - ms(5_000), last_healthy_at: None },
             ];
-            let parents = parent_states
-                .get(usize::from(parent))
-                .map(|state| Parent { name: format!("monitor-{}", number % 7), state: *state });
+            let parents = parent_states.get(usize::from(parent)).map(|state| Parent {
+                name: format!("monitor-{}", number % 7),
+                state: *state,
+                is_less_severe: false,
+            });
             Candidate {
                 verdict,
                 resolved,

@@ -11,9 +11,11 @@ use hyperverge_control_core::history::{
     RegionAbility, RegionHistory, Revision, Revocation,
 };
 use hyperverge_control_core::ids::{IncidentId, RegionId};
+use hyperverge_control_core::paging::DroppedAlert;
 use hyperverge_control_core::record::{
     ExistingIncident, IncidentRepair, RecomputeCause, RecomputeRequest, VerdictHistory, Window,
-    compute_history, end_time_repairs, plan_repairs, plan_rewrite,
+    compute_history, earlier_span_repairs, end_time_repairs, plan_repairs, plan_rewrite,
+    provisional_end,
 };
 use hyperverge_control_core::uptime::{TimeSpent, Timeline, VerdictChange};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -261,6 +263,7 @@ fn second_outage_in_late_results_gets_separate_incident() {
         flaps: false,
         is_rate: false,
         is_local: false,
+        dropped_alert: None,
     }];
     let span_repair = |end: i64| IncidentRepair::UpdateSpan {
         incident_id: id,
@@ -313,6 +316,7 @@ fn open_incident_is_split_when_late_results_show_recovery() {
         flaps: false,
         is_rate: false,
         is_local: false,
+        dropped_alert: None,
     };
     let span_repair = IncidentRepair::UpdateSpan {
         incident_id: id,
@@ -368,6 +372,7 @@ fn incident_spanning_two_outages_is_trimmed_to_outage_that_alerted() {
         flaps: false,
         is_rate: false,
         is_local: false,
+        dropped_alert: None,
     };
     let outages = compute_full_history(build_history(&["..xxxx....xxx......."], &[]), 20).outages;
     let started_at = Some(10 * SECOND);
@@ -408,6 +413,7 @@ fn missed_outage_gets_incident_unless_brief() {
         flaps: false,
         is_rate: false,
         is_local: false,
+        dropped_alert: None,
     }];
     let mut history = build_history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
     let outages = compute_full_history(history.clone(), 10).outages;
@@ -446,6 +452,76 @@ fn missed_outage_gets_incident_unless_brief() {
     );
 }
 
+/// Returns a resolved incident that was down from `start` to `end`, in milliseconds.
+fn resolved_outage(start: i64, end: i64) -> ExistingIncident {
+    ExistingIncident {
+        id: IncidentId::from_u128(7),
+        started_at: ts(start),
+        ended_at: Some(ts(end)),
+        last_down_at: Some(ts(end)),
+        notified_at: None,
+        flaps: false,
+        is_rate: false,
+        is_local: false,
+        dropped_alert: None,
+    }
+}
+
+#[test]
+fn dropped_alert_for_brief_overlap_is_only_sent_if_results_were_late() {
+    let mut outages = compute_full_history(build_history(&["..xxxx...."], &[]), 10).outages;
+    let mut is_sent = |is_brief, dropped_alert, cause| {
+        outages[0].is_brief = is_brief;
+        let incident = ExistingIncident { dropped_alert, ..resolved_outage(2_000, 6_000) };
+        let repair = IncidentRepair::SendDroppedAlert(incident.id);
+        plan_repairs(&outages, &[incident], &full_window(10), cause).contains(&repair)
+    };
+
+    let below_quorum = Some(DroppedAlert::BelowQuorum);
+    assert!(is_sent(false, below_quorum, RecomputeCause::StateChange));
+    assert!(!is_sent(false, None, RecomputeCause::LateResults));
+    assert!(!is_sent(false, below_quorum, RecomputeCause::Upgrade));
+    assert!(!is_sent(true, below_quorum, RecomputeCause::StateChange));
+    assert!(is_sent(true, below_quorum, RecomputeCause::LateResults));
+    assert!(is_sent(true, Some(DroppedAlert::AfterStaleResults), RecomputeCause::StateChange));
+}
+
+#[test]
+fn outage_end_is_provisional_while_region_recovers_after_edit() {
+    let end_and_provisional_end = |edits: &[(i64, Value)], seconds: usize| {
+        // The first region recovers first, but misses the checks that would confirm it.
+        let regions = ["..xxxx.   ...", "..xxxxx......", "..xxxxx......"];
+        let history = build_history(&regions.map(|pattern| &pattern[..seconds]), edits);
+        let revision = history.revisions.last().unwrap().clone();
+        let outages = compute_full_history(history, seconds).outages;
+        (outages[0].ended_at, provisional_end(&outages, &revision, &full_window(seconds)))
+    };
+
+    let rename = [(3, json!({ "name": "store" }))];
+    let end = Some(ts(7 * SECOND));
+    assert_eq!(end_and_provisional_end(&rename, 9), (end, end));
+    assert_eq!(end_and_provisional_end(&rename, 13), (end, None));
+    assert_eq!(end_and_provisional_end(&[], 9), (end, None), "the live verdict will notice");
+}
+
+#[test]
+fn incident_follows_outage_that_is_rewritten_before_window() {
+    let outages = compute_full_history(build_history(&["..xxxx.....xxx......"], &[]), 20).outages;
+    let window = Window { range: ts(9 * SECOND)..ts(20 * SECOND), ..full_window(20) };
+    let repairs = |end| {
+        earlier_span_repairs(&outages[..1], &outages[1..], &[resolved_outage(2_000, end)], &window)
+    };
+
+    let repair = IncidentRepair::UpdateSpan {
+        incident_id: IncidentId::from_u128(7),
+        started_at: Some(ts(2_000)),
+        recovered_at: Some(ts(6_000)),
+    };
+    assert_eq!(repairs(6_700), [repair]);
+    assert_eq!(repairs(6_000), []);
+    assert_eq!(repairs(14_000), [], "the incident also covers the later outage");
+}
+
 #[test]
 fn local_incident_ends_when_failing_regions_recover() {
     let repaired_end = |regions: &[&str], is_local| {
@@ -460,6 +536,7 @@ fn local_incident_ends_when_failing_regions_recover() {
             flaps: false,
             is_rate: false,
             is_local,
+            dropped_alert: None,
         };
         match end_time_repairs(
             &failures,
@@ -533,6 +610,7 @@ fn history_repair_ignores_incident_after_recomputed_range() {
         flaps: false,
         is_rate: false,
         is_local: false,
+        dropped_alert: None,
     };
     assert_eq!(
         plan_repairs(&outages, &[later_incident], &full_window(6), RecomputeCause::StateChange),
@@ -576,6 +654,19 @@ fn history_recomputation_skips_period_with_deleted_results() {
         [window_start(0), window_start(100), window_start(900)],
         [Some(ts(0)), Some(ts(115 * SECOND)), None]
     );
+}
+
+#[test]
+fn time_without_checks_is_recomputed_in_one_step() {
+    let window =
+        Window { range: ts(0)..ts(100), read_range: ts(0)..ts(110), complete_through: ts(9_000) };
+    let ends = |next_check_at: Option<i64>| {
+        let extended = window.extend_over_gap(next_check_at.map(ts), ts(9_005));
+        (extended.range.end, extended.read_range.end)
+    };
+    assert_eq!(ends(Some(110)), (ts(100), ts(110)));
+    assert_eq!(ends(Some(5_000)), (ts(4_990), ts(5_000)), "no further check is read");
+    assert_eq!(ends(None), (ts(9_000), ts(9_006)));
 }
 
 fn arb_pattern() -> impl Strategy<Value = String> {

@@ -53,6 +53,7 @@ fn snapshot(now: Timestamp, east_reported: bool) -> MonitorSnapshot {
         monitor_id: MonitorId::nil(),
         revision: 2,
         revised_at: Some(EDITED_AT),
+        has_cosmetic_edit: false,
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
         regions: vec![
             east,

@@ -7,7 +7,7 @@ use super::reports::PendingReports;
 use super::verify::VerifiedBatch;
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::ids::{BootId, ConfirmationId};
-use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
+use hyperverge_control_core::overload::is_late;
 use hyperverge_control_core::results::{
     AcceptedRange, AcceptedRow, ConfirmationOrder, NewMissedRange, NewResult, RowValidator,
 };
@@ -109,7 +109,7 @@ fn report_row(
     if let Some(SlotReport::Check(check)) = &validated_row.report {
         eligibility_changes
             .record_check((validated_row.row.monitor_id, validated_row.row.revision), check);
-        if was_undated || now - validated_row.row.ended.to_millis() > LATE_RESULT_THRESHOLD {
+        if was_undated || is_late(validated_row.row.ended.to_millis(), now) {
             reports.invalidate_history(source, validated_row.row.monitor_id, check.started_at);
         }
     }
@@ -126,9 +126,7 @@ fn report_missed_range(
     reports: &mut PendingReports,
     now: Timestamp,
 ) -> NewMissedRange {
-    if let Some(due_at) =
-        validated_range.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD)
-    {
+    if let Some(due_at) = validated_range.due_at.filter(|due_at| is_late(*due_at, now)) {
         reports.invalidate_history(source, validated_range.range.monitor_id, due_at);
     }
     reports.add(

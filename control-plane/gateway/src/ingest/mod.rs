@@ -40,6 +40,7 @@ use crate::limits::{INGEST_QUEUE_CAPACITY, INGEST_RETRY_AFTER};
 use ed25519_dalek::VerifyingKey;
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::results::HostBoot;
+use hyperverge_control_services::metrics::GaugeGuard;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_protocol::wire::{
     BatchAcknowledged, Envelope, Lane, Refusal, RefusalCode, control_frame::Body,
@@ -123,6 +124,8 @@ type IngestResult = Result<BatchOutcome, IngestRejection>;
 struct PendingBatch {
     verified_batch: VerifiedBatch,
     response_tx: oneshot::Sender<IngestResult>,
+    /// Counts the batch as queued, even if the session that submitted it has ended.
+    _queue_gauge: GaugeGuard,
 }
 
 /// A handle through which sessions submit batches. Cheap to clone.
@@ -176,13 +179,15 @@ impl IngestHandle {
             || IngestRejection::busy("this control plane is stopping").for_batch(lane, number);
 
         let (response_tx, response_rx) = oneshot::channel();
-        self.shared.metrics.ingest_queue_batches.inc();
-        let send_result = self.queue.send(PendingBatch { verified_batch, response_tx }).await;
-        let result = match send_result {
+        let pending_batch = PendingBatch {
+            verified_batch,
+            response_tx,
+            _queue_gauge: GaugeGuard::new(&self.shared.metrics.ingest_queue_batches),
+        };
+        let result = match self.queue.send(pending_batch).await {
             Ok(()) => response_rx.await.map_err(|_| shutdown_error()).flatten(),
             Err(_) => Err(shutdown_error()),
         };
-        self.shared.metrics.ingest_queue_batches.dec();
 
         result.map_err(|rejection| rejection.for_batch(lane, number))
     }

@@ -16,6 +16,7 @@ use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
 use hyperverge_control_core::results::HostBoot;
+use hyperverge_control_services::metrics::GaugeGuard;
 use hyperverge_control_services::metrics::labels::Enrolment;
 use hyperverge_control_store::agents::Agent;
 use hyperverge_logging::{debug, info};
@@ -252,6 +253,7 @@ async fn run_session(
 struct SessionGuard<'g> {
     gateway: &'g Gateway,
     admitted_agent: &'g AdmittedAgent,
+    _connected_gauge: GaugeGuard,
 }
 
 impl<'g> SessionGuard<'g> {
@@ -268,8 +270,8 @@ impl<'g> SessionGuard<'g> {
             agent.organisation_id,
             admitted_agent.session_id,
         );
-        gateway.shared.metrics.link_agents_connected.inc();
-        (Self { gateway, admitted_agent }, signals)
+        let connected_gauge = GaugeGuard::new(&gateway.shared.metrics.link_agents_connected);
+        (Self { gateway, admitted_agent, _connected_gauge: connected_gauge }, signals)
     }
 }
 
@@ -278,7 +280,6 @@ impl Drop for SessionGuard<'_> {
         self.gateway
             .registry
             .unregister(&self.admitted_agent.agent.id, self.admitted_agent.session_id);
-        self.gateway.shared.metrics.link_agents_connected.dec();
     }
 }
 

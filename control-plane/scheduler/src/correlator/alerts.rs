@@ -107,6 +107,8 @@ impl AlertPlan {
         incidents::record_announcements(tx, organisation_id, &changes.migrated_announcements)
             .await?;
         incidents::update_severities(tx, organisation_id, &changes.severity_changes, now).await?;
+        incidents::inherit_acknowledgements(tx, organisation_id, &changes.acknowledgements, now)
+            .await?;
         incidents::pin_as_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
             .await?;
         alerts::upsert_members(tx, organisation_id, &changes.sent_alerts).await?;

@@ -3,19 +3,24 @@
 use super::alerts::{self, ReconcileScope};
 use super::fleet::LazyFleet;
 use super::{apply, large_groups, load, lock, neighbours};
-use crate::limits::MAX_INCIDENTS_PER_BATCH;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
+use hyperverge_control_core::overload::OverloadLimits;
 use hyperverge_control_core::paging::{
-    self, DecisionContext, DeferredBatches, Input, PagingChanges, PagingSnapshot, Plan,
-    changes_from_plan,
+    BatchedPlan, DecisionContext, PagingChanges, PagingSnapshot, PlanBatch, changes_from_plan,
 };
 use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_services::evaluation::confirm::request_extra_checks;
 use hyperverge_control_store::{StoreError, Tx, channels, groups};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The changes written by a transaction, and the number of deliveries it enqueued.
-pub(super) type AnnounceOutcome = (PagingChanges, u64);
+/// The changes written by a transaction, and the work that it queued for other tasks.
+#[derive(Default)]
+pub(super) struct AnnounceOutcome {
+    pub(super) changes: PagingChanges,
+    pub(super) enqueued_deliveries: u64,
+    pub(super) requested_rounds: u64,
+}
 
 /// The plan for processing pending notifications in one run of the correlator.
 pub(super) struct NotificationRun<'a> {
@@ -23,9 +28,7 @@ pub(super) struct NotificationRun<'a> {
     public_url: &'a str,
     now: Timestamp,
     snapshot: PagingSnapshot,
-    input: Input,
-    plan: Plan,
-    pub(super) deferred_work: DeferredBatches,
+    pub(super) plan: BatchedPlan,
 }
 
 impl<'a> NotificationRun<'a> {
@@ -48,9 +51,8 @@ impl<'a> NotificationRun<'a> {
             now,
         )
         .await?;
-        let plan = paging::plan(&input, now);
-        let deferred_work = DeferredBatches::new(&input, &plan, MAX_INCIDENTS_PER_BATCH, now);
-        Ok(Self { organisation_id, public_url, now, snapshot, input, plan, deferred_work })
+        let plan = BatchedPlan::new(input, OverloadLimits::DEFAULT.incidents_per_batch, now);
+        Ok(Self { organisation_id, public_url, now, snapshot, plan })
     }
 
     /// Writes the first batch of the plan, replanning if any incidents have changed since the
@@ -60,10 +62,11 @@ impl<'a> NotificationRun<'a> {
         tx: &mut Tx,
     ) -> Result<AnnounceOutcome, StoreError> {
         let Self { organisation_id, now, .. } = *self;
-        let is_included = |id: &IncidentId| !self.deferred_work.excluded_ids.contains(id);
+        let is_included = |id: &IncidentId| self.plan.is_in_first_batch(id);
         let concurrent_changes =
             lock::lock_monitors(tx, organisation_id, &self.snapshot, is_included).await?;
-        if !concurrent_changes.incidents.is_empty() {
+        let has_changed = !concurrent_changes.incidents.is_empty();
+        if has_changed {
             lock::refresh_snapshot(
                 tx,
                 organisation_id,
@@ -72,15 +75,8 @@ impl<'a> NotificationRun<'a> {
                 now,
             )
             .await?;
-        } else if self.deferred_work.excluded_ids.is_empty() {
-            return write_plan(tx, self, &self.input, self.plan.clone()).await;
         }
-
-        let population = self.input.population.clone();
-        let (input, plan) = self
-            .deferred_work
-            .plan_first_batch(Input { population, ..self.snapshot.planner_input(now) }, now);
-        write_plan(tx, self, &input, plan).await
+        write_plan(tx, self, self.plan.first_batch(has_changed.then_some(&self.snapshot))).await
     }
 
     /// Writes one deferred batch of the plan. Incidents that have changed since the snapshot are
@@ -93,18 +89,14 @@ impl<'a> NotificationRun<'a> {
         let concurrent_changes =
             lock::lock_monitors(tx, self.organisation_id, &self.snapshot, |id| batch.contains(id))
                 .await?;
-        let plan = self.plan.filter_incidents(&|id| {
-            batch.contains(id) && !concurrent_changes.incidents.contains(id)
-        });
-        write_plan(tx, self, &self.input, plan).await
+        write_plan(tx, self, self.plan.deferred_batch(batch, &concurrent_changes.incidents)).await
     }
 }
 
 async fn write_plan(
     tx: &mut Tx,
     run: &NotificationRun<'_>,
-    input: &Input,
-    plan: Plan,
+    PlanBatch { input, plan }: PlanBatch<'_>,
 ) -> Result<AnnounceOutcome, StoreError> {
     let NotificationRun { organisation_id, public_url, now, .. } = *run;
     if plan.is_empty() {
@@ -127,14 +119,20 @@ async fn write_plan(
     let recipients = &channels::load_recipient_resolver(tx, organisation_id, now).await?;
     let context = DecisionContext { recipients, previous_groups, include_evidence: true };
     let mut changes =
-        changes_from_plan(&run.snapshot, input, plan, context, &mut clock::new_id, now);
+        changes_from_plan(&run.snapshot, &input, plan, context, &mut clock::new_id, now);
     apply::store_changes(tx, organisation_id, &changes, now).await?;
 
     let incidents = large_groups::defer_large_groups(tx, organisation_id, &changes, now).await?;
-    if incidents.is_empty() {
-        return Ok((changes, 0));
+    let mut enqueued_deliveries = 0;
+    if !incidents.is_empty() {
+        let evidence = std::mem::take(&mut changes.evidence);
+        let request =
+            ReconcileScope { incidents, announced_since: Some(now), evidence, public_url };
+        enqueued_deliveries = alerts::reconcile(tx, organisation_id, request, now).await?;
     }
-    let evidence = std::mem::take(&mut changes.evidence);
-    let request = ReconcileScope { incidents, announced_since: Some(now), evidence, public_url };
-    Ok((changes, alerts::reconcile(tx, organisation_id, request, now).await?))
+
+    // This locks the organisation, so it must come after all other locks.
+    let checks = changes.extra_checks.iter().copied().collect();
+    let requested_rounds = request_extra_checks(tx, organisation_id, checks, now).await?;
+    Ok(AnnounceOutcome { changes, enqueued_deliveries, requested_rounds })
 }

@@ -58,18 +58,21 @@ pub(super) async fn enqueue_deliveries(
         .map(|channel| (channel.id, (channel.config.recipients(), channel)))
         .collect();
     let traces = IncidentTraces::load(tx, organisation_id, &messages, now).await?;
-    messages.iter_mut().for_each(|message| traces.annotate(&mut message.notice));
+    messages.iter_mut().for_each(|message| traces.annotate(message));
 
     let mut user_deliveries = Vec::new();
     let mut integration_deliveries = Vec::new();
-    for AlertMessage { channel_id, notice, .. } in &messages {
+    for AlertMessage { channel_id, only_recipients, notice, .. } in &messages {
         let Some((recipients, channel)) = channels.get(channel_id) else { continue };
         let queue = if channel.kind().info().is_human_facing {
             &mut user_deliveries
         } else {
             &mut integration_deliveries
         };
-        queue.extend(recipients.iter().map(|recipient| NewDelivery {
+        let recipients = recipients.iter().filter(|recipient| {
+            only_recipients.as_ref().is_none_or(|selected| selected.contains(*recipient))
+        });
+        queue.extend(recipients.map(|recipient| NewDelivery {
             organisation_id,
             id: clock::new_id(),
             channel_id: *channel_id,

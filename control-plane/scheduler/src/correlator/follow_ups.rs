@@ -8,7 +8,7 @@
 
 use super::alerts::{self, ReconcileScope};
 use super::large_groups;
-use crate::limits::{HUGE_OUTAGE_THRESHOLD, MAX_FOLLOW_UPS_PER_RUN};
+use crate::limits::MAX_FOLLOW_UPS_PER_RUN;
 use crate::table::FOLLOW_UPS;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_services::shared::Shared;
@@ -67,9 +67,7 @@ async fn acquire_lease_if_needed(
     organisation_id: OrganisationId,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    if !states::unhealthy_region_count_exceeds(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD)
-        .await?
-    {
+    if !states::is_huge_outage(&mut tx, organisation_id).await? {
         return Ok(true);
     }
     drop(tx);

@@ -2,8 +2,9 @@
 
 use super::covered::find_fully_suppressed;
 use super::fleet::LazyFleet;
-use super::{candidates, offline};
+use super::{candidates, job_maintenance, offline};
 use crate::limits;
+use hyperverge_control_core::correlation::accepts_extra_checks;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
@@ -11,12 +12,14 @@ use hyperverge_control_core::paging::{
     QueuedNotification, is_certificate_related,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
-use hyperverge_control_services::alerts::{load_affected_monitors, load_monitor_facts};
+use hyperverge_control_services::alerts::{
+    load_affected_monitors, load_latest_outcomes, load_monitor_facts,
+};
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::intents::PendingNotificationRow as StoredIntent;
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, states, suppressions,
-    target_observations, upgrades,
+    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, record, states,
+    suppressions, target_observations, upgrades,
 };
 use hyperverge_protocol::wire;
 use prost::Message;
@@ -42,10 +45,7 @@ pub(super) async fn load_snapshot(
         loaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
 
     let groups = load_open_groups(tx, organisation_id, &incidents).await?;
-    let primary_ids = groups.values().map(|(group, _)| group.lead_incident_id);
-    let missing_primary_ids = primary_ids.filter(|lead| !incidents.contains_key(lead)).collect();
-    let primary_incidents = incidents::get_many(tx, organisation_id, missing_primary_ids).await?;
-    incidents.extend(primary_incidents.into_iter().map(|incident| (incident.id, incident)));
+    add_primary_incidents(tx, organisation_id, &groups, &mut incidents).await?;
 
     let incidents_to_notify =
         incidents.values().filter(|incident| pending_ids.contains(&incident.id));
@@ -83,7 +83,16 @@ pub(super) async fn load_snapshot(
             .await?,
         affected_monitors: load_affected_monitors(tx, organisation_id, &pending_incidents).await?,
         fully_suppressed: find_fully_suppressed(tx, organisation_id, &pending_incidents).await?,
+        job_maintenance: job_maintenance::load(
+            tx,
+            organisation_id,
+            &pending_incidents,
+            &monitors,
+            now,
+        )
+        .await?,
         upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN_ALERTS).await?,
+        has_history_backlog: record::has_late_results_due(tx, organisation_id, now).await?,
         parents: load_parents(tx, organisation_id, parent_names, now).await?,
         delivery_statuses: delivery_states,
         objectives: objectives::specs_for_incidents(tx, organisation_id, &incidents).await?,
@@ -96,6 +105,20 @@ pub(super) async fn load_snapshot(
         monitors,
         groups,
     })
+}
+
+/// Adds each group's primary incident, unless it is already loaded.
+async fn add_primary_incidents(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    groups: &BTreeMap<GroupId, (StoredGroup, u32)>,
+    incidents: &mut BTreeMap<IncidentId, Incident>,
+) -> Result<(), StoreError> {
+    let primary_ids = groups.values().map(|(group, _)| group.lead_incident_id);
+    let missing_ids = primary_ids.filter(|lead| !incidents.contains_key(lead)).collect();
+    let primary_incidents = incidents::get_many(tx, organisation_id, missing_ids).await?;
+    incidents.extend(primary_incidents.into_iter().map(|incident| (incident.id, incident)));
+    Ok(())
 }
 
 /// Adds the outages of the monitors' direct and indirect dependencies, and the affected monitors.
@@ -154,7 +177,7 @@ async fn load_delivery_states(
 }
 
 pub(super) fn to_queued_notification(
-    StoredIntent { intent, suppression_reason }: StoredIntent,
+    StoredIntent { intent, suppression_reason, suppression_phase }: StoredIntent,
 ) -> QueuedNotification {
     let pending = PendingNotification {
         event_number: intent.event_number,
@@ -162,7 +185,12 @@ pub(super) fn to_queued_notification(
         due_at: intent.due_at,
         is_low_priority: intent.quiet,
     };
-    QueuedNotification { incident_id: intent.incident_id, pending, suppression_reason }
+    QueuedNotification {
+        incident_id: intent.incident_id,
+        pending,
+        suppression_reason,
+        suppression_phase,
+    }
 }
 
 /// Loads the relevant open groups: groups that contain `incidents`, recent groups that other
@@ -199,8 +227,8 @@ async fn load_open_groups(
     Ok(groups_with_counts.collect())
 }
 
-/// Loads the incidents' monitors. If any notification is pending, also loads the IP addresses and
-/// certificates used for grouping.
+/// Loads the incidents' monitors. If any notification is pending, also loads the latest results,
+/// IP addresses and certificates used for grouping.
 pub(super) async fn load_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -212,6 +240,7 @@ pub(super) async fn load_monitors(
     let mut facts_by_id =
         load_monitor_facts(tx, organisation_id, incidents, pending_monitors, now).await?;
     if !nothing_pending {
+        load_latest_outcomes(tx, organisation_id, incidents, &mut facts_by_id).await?;
         let ids = facts_by_id.keys().copied().collect();
         let cutoff = (now - MAX_RESULT_AGE).to_micros();
         let mut addresses =
@@ -264,22 +293,22 @@ async fn load_parents(
     let states = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
     let confirmations = confirmations::load_latest(tx, organisation_id, ids.clone(), now).await?;
     let parent_monitors = states::load_monitors(tx, organisation_id, &ids).await?;
-    let last_healthy_times: BTreeMap<MonitorId, Option<Timestamp>> = parent_monitors
-        .iter()
-        .map(|monitor| (monitor.monitor_id, monitor.last_healthy_at(now)))
-        .collect();
     let outages = incidents::load_last_outages(tx, organisation_id, ids).await?;
 
-    let facts = ids_by_name.into_iter().filter_map(|(name, id)| {
+    let facts = parent_monitors.iter().filter_map(|monitor| {
+        let id = monitor.monitor_id;
         let state = states.get(&id)?;
         let facts = ParentFacts {
+            checkable_id: accepts_extra_checks(&monitor.spec).then_some(id),
+            labels: monitor.spec.labels.clone(),
             verdict: state.verdict,
             since: state.since,
             confirmation: confirmations.get(&id).map(|(_, last)| *last),
             last_outage: outages.get(&id).copied(),
-            last_healthy_at: last_healthy_times.get(&id).copied().flatten(),
+            last_healthy_at: monitor.last_healthy_at(now),
+            failing_since: monitor.failing_since(now),
         };
-        Some((name, facts))
+        Some((monitor.spec.name.clone(), facts))
     });
     Ok(facts.collect())
 }

@@ -10,7 +10,7 @@
 //!    then locks their monitors.
 //! 3. `alerts` reconciles the alerts for those incidents and enqueues the deliveries.
 //!
-//! In a large outage the plan is split into `DeferredBatches`, each of which repeats steps 2 and 3
+//! In a large outage the plan is split into batches (`BatchedPlan`), each of which repeats steps 2 and 3
 //! in a separate transaction.
 //!
 //! Locks follow the global order: the lease, then agents, then monitors by ID. While a monitor is
@@ -23,6 +23,7 @@ mod candidates;
 mod covered;
 mod fleet;
 pub mod follow_ups;
+mod job_maintenance;
 mod large_groups;
 mod load;
 mod lock;
@@ -262,7 +263,7 @@ pub async fn correlate_organisation(
     report_trust_changes(shared, &trust_changes, &summary);
     report::record_announcements(shared, &outcome);
 
-    for batch in &notification_run.deferred_work.batches {
+    for batch in notification_run.plan.deferred_batches() {
         let mut tx = shared.store.begin().await?;
         // Stop if another replica has held the lease in the meantime, because the plan is then
         // stale.

@@ -5,7 +5,7 @@
 
 use crate::limits::{MAX_CORRELATOR_PAUSE, MAX_CORRELATOR_PAUSE_WHILE_LAGGING};
 use crate::table::CORRELATOR;
-use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
+use hyperverge_control_core::overload::LATE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx, states};

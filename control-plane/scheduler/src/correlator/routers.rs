@@ -1,7 +1,6 @@
 //! Adds the last responding traceroute hop to a notification's per-region details.
 
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
-use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::paging::AlertMessage;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::is_connect_failure;
@@ -26,7 +25,7 @@ impl IncidentTraces {
         let ids: Vec<IncidentId> = messages
             .iter()
             .filter(has_connect_failure)
-            .map(|message| message.notice.incident_id)
+            .map(|message| message.subject_incident_id)
             .collect();
         if ids.is_empty() {
             return Ok(Self::default());
@@ -35,9 +34,9 @@ impl IncidentTraces {
     }
 
     /// Appends a summary of the latest traceroute to the message of each region that can't connect.
-    pub(super) fn annotate(&self, notice: &mut Notice) {
-        let Some(traces) = self.0.get(&notice.incident_id) else { return };
-        for region in &mut notice.regions {
+    pub(super) fn annotate(&self, message: &mut AlertMessage) {
+        let Some(traces) = self.0.get(&message.subject_incident_id) else { return };
+        for region in &mut message.notice.regions {
             let latest_trace = traces.iter().rfind(|trace| trace.region == region.region);
             if let Some(Trace { path, .. }) = latest_trace
                 && let Some(message) = &mut region.message

@@ -12,16 +12,13 @@
 
 use super::begin_with_lease;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::time::TimeDelta;
+use hyperverge_control_core::overload::DELAYED_RESULT_THRESHOLD;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, states};
 use std::collections::BTreeMap;
 
-/// An agent is considered to be lagging if its results are this far behind. Agents send a batch at
-/// least every 10 seconds.
-const LAG_THRESHOLD: TimeDelta = TimeDelta::from_secs(15);
 /// Maximum number of monitors evaluated per transaction.
 const BATCH_SIZE: usize = 250;
 /// Maximum number of monitors evaluated per organisation in each run.
@@ -44,7 +41,7 @@ pub(super) async fn run_once(
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
+    let fresh_range = now - DELAYED_RESULT_THRESHOLD..=now + DELAYED_RESULT_THRESHOLD;
     let scan_end =
         states::nth_id_after(&mut tx, organisation_id, after_id, MAX_SCANNED_PER_RUN).await?;
     let id_range = (after_id, scan_end.unwrap_or(MonitorId::max()));

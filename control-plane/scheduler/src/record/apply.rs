@@ -8,7 +8,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::history::MonitorSpan;
 use hyperverge_control_store::record::{self, ClaimedRecalculation};
-use hyperverge_control_store::{StoreError, Tx, incidents, states};
+use hyperverge_control_store::{StoreError, Tx, incidents, outage_tails, states};
 use std::collections::BTreeSet;
 
 /// Writes one organisation's recalculation steps, which must be sorted by monitor ID.
@@ -110,12 +110,18 @@ async fn rewrite_history(
 ) -> Result<Vec<MonitorSpan>, StoreError> {
     let mut outage_spans = Vec::new();
     let mut rewrites = Vec::new();
+    let mut tails = Vec::new();
     for (claim, step) in steps {
         let (RecalculationStep::Computed(computed) | RecalculationStep::Preview(computed)) = step
         else {
             continue;
         };
-        let outage_start = computed.outages.first().map(|first| first.started_at);
+        let outage_start = computed
+            .earlier_outages
+            .iter()
+            .chain(&computed.outages)
+            .next()
+            .map(|first| first.started_at);
         let failure_end = computed.failures.iter().find_map(|failure_end| failure_end.ended_at);
         outage_spans.extend(
             outage_start.into_iter().chain(failure_end).min().map(|start| claim.span(start..now)),
@@ -123,10 +129,13 @@ async fn rewrite_history(
         if matches!(step, RecalculationStep::Computed(_))
             && claimed_monitor_ids.contains(&claim.monitor_id)
         {
-            rewrites.push((claim.span(computed.rewrite_range.clone()), &computed.rewrite));
+            let span = claim.span(computed.rewrite_range.clone());
+            rewrites.push((span, &computed.rewrite));
+            tails.push((span, computed.outage_tails.as_slice()));
         }
     }
     record::write_history(tx, organisation_id, &rewrites, now).await?;
+    outage_tails::replace(tx, organisation_id, &tails).await?;
     Ok(outage_spans)
 }
 

@@ -6,9 +6,10 @@ use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{
     HistoryRewrite, Outage, RecomputeCause, RegionFailure, VerdictHistory, Window, compute_history,
-    may_have_failure_rate, plan_rewrite,
+    may_have_failure_rate, plan_rewrite, provisional_end, verdict_at,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_core::uptime::outage_tails;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, ClaimedRecalculation};
 use hyperverge_control_store::{StoreError, Tx, states, uptime};
@@ -44,6 +45,10 @@ pub(super) struct ComputedSegment {
     pub(super) rewrite_range: Range<Timestamp>,
     pub(super) rewrite: HistoryRewrite,
     pub(super) outages: Vec<Outage>,
+    /// Outages that lie within `rewrite_range`, but ended before `window`.
+    pub(super) earlier_outages: Vec<Outage>,
+    /// The tails of the outages that end within `rewrite_range`.
+    pub(super) outage_tails: Vec<Range<Timestamp>>,
     pub(super) failures: Vec<RegionFailure>,
     pub(super) latest_revision: Revision,
 }
@@ -116,15 +121,26 @@ fn compute_segment(
     let mut window = original_window.unwrap_or_else(|| rewrite_window.clone());
     window.range.end = rewrite_window.range.end.max(window.range.start + TimeDelta::MILLISECOND);
 
-    let VerdictHistory { changes, mut outages, failures } =
+    let failure_times = history.failure_times();
+    let VerdictHistory { changes, outages, failures } =
         compute_history(history, &stored_verdicts, &rewrite_window);
-    outages.retain(|outage| outage.ended_at.is_none_or(|ended_at| ended_at > window.range.start));
-    let rewrite = plan_rewrite(&stored_verdicts, &changes, &rewrite_window.range);
+    let (outages, mut earlier_outages): (Vec<Outage>, Vec<Outage>) = outages
+        .into_iter()
+        .partition(|outage| outage.ended_at.is_none_or(|ended_at| ended_at > window.range.start));
+    earlier_outages.retain(|outage| outage.started_at > rewrite_window.range.start);
+
+    let mut rewrite = plan_rewrite(&stored_verdicts, &changes, &rewrite_window.range);
+    rewrite.differs_since =
+        rewrite.differs_since.or_else(|| provisional_end(&outages, &latest_revision, &window));
+    let previous_verdict =
+        verdict_at(&stored_verdicts, rewrite_window.range.start - TimeDelta::MILLISECOND);
     let segment = Box::new(ComputedSegment {
+        outage_tails: outage_tails(previous_verdict, &changes, &failure_times),
         window,
         rewrite_range: rewrite_window.range,
         rewrite,
         outages,
+        earlier_outages,
         failures,
         latest_revision,
     });

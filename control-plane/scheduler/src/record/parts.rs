@@ -1,7 +1,7 @@
 //! Selects the next segment of each monitor's verdict history to recalculate.
 
 use super::compute::RecalculationStep;
-use hyperverge_control_core::history::History;
+use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{RecomputeCause, Window};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -64,11 +64,7 @@ pub(super) async fn select_segments(
 
         let complete_through = if is_preview { now } else { complete_through };
         let revisions = revisions.remove(&monitor_id).unwrap_or_default();
-        let probed_revisions =
-            revisions.iter().filter(|revision| revision.spec.kind != Kind::Heartbeat);
-        let Some(interval) =
-            probed_revisions.map(|revision| revision.spec.interval.as_millis()).min()
-        else {
+        let Some(interval) = shortest_interval_ms(&revisions) else {
             steps.push((claim, RecalculationStep::Empty));
             continue;
         };
@@ -79,7 +75,7 @@ pub(super) async fn select_segments(
             retained_from = retained_from.max(record::retention_start(tx, &claim, now).await?);
             mark.from = mark.from.max(retained_from);
         }
-        let Some(window) = mark.next_window(&revisions, retained_from, complete_through, now)
+        let Some(mut window) = mark.next_window(&revisions, retained_from, complete_through, now)
         else {
             let is_early = !is_upgrade && complete_through < mark.until.min(now);
             steps.push((
@@ -92,6 +88,11 @@ pub(super) async fn select_segments(
         estimated_checks +=
             window.read_range.end.as_millis().abs_diff(window.read_range.start.as_millis())
                 / interval.max(1);
+        if !is_upgrade && !window.is_last() {
+            let next_check_at = record::next_check_at(tx, &claim, window.read_range.end).await?;
+            window = window.extend_over_gap(next_check_at, now);
+        }
+
         let history = History { revisions, ..History::default() };
         let stored_verdicts = Vec::new();
         segments.push(PendingSegment {
@@ -108,6 +109,13 @@ pub(super) async fn select_segments(
         }
     }
     Ok((steps, segments))
+}
+
+/// Returns the shortest check interval among the revisions, or `None` for a heartbeat monitor.
+fn shortest_interval_ms(revisions: &[Revision]) -> Option<u64> {
+    let probed_revisions =
+        revisions.iter().filter(|revision| revision.spec.kind != Kind::Heartbeat);
+    probed_revisions.map(|revision| revision.spec.interval.as_millis()).min()
 }
 
 /// Returns each claim's watermark, in the order of `claims`, and the deferred recoveries.

@@ -5,10 +5,11 @@ use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{
     Change, CorrectedSpan, DetectionDelay, Incident, IncidentCloseReason, MissedOutage, Track,
-    backfill_incident, correct_span, open_retroactively, resolve_retroactively,
+    backfill_incident, confirm_late, correct_span, open_retroactively, resolve_retroactively,
 };
 use hyperverge_control_core::record::{
-    ExistingIncident, IncidentRepair, Outage, RecomputeCause, end_time_repairs, plan_repairs,
+    ExistingIncident, IncidentRepair, Outage, RecomputeCause, earlier_span_repairs,
+    end_time_repairs, plan_repairs,
 };
 use hyperverge_control_core::recovery::ResolutionOutcome;
 use hyperverge_control_core::subject::SubjectKind;
@@ -33,10 +34,11 @@ pub(super) struct IncidentRepairer<'a> {
 
 impl<'a> IncidentRepairer<'a> {
     fn plan_repairs(&self, existing_incidents: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
-        let ComputedSegment { window, outages, failures, .. } = self.segment;
+        let ComputedSegment { window, outages, earlier_outages, failures, .. } = self.segment;
         let cause = self.claim.mark.cause;
         let mut repairs: Vec<IncidentRepair<'a>> =
             end_time_repairs(failures, outages, existing_incidents, window, cause);
+        repairs.extend(earlier_span_repairs(earlier_outages, outages, existing_incidents, window));
         repairs.extend(plan_repairs(outages, existing_incidents, window, cause));
         repairs
     }
@@ -57,6 +59,7 @@ impl<'a> IncidentRepairer<'a> {
                 IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } => {
                     self.correct_incident_times(tx, incident_id, started_at, recovered_at).await?;
                 }
+                IncidentRepair::SendDroppedAlert(id) => self.send_dropped_alert(tx, id).await?,
             }
         }
         Ok(())
@@ -114,6 +117,20 @@ impl<'a> IncidentRepairer<'a> {
             span = CorrectedSpan { started_at, recovered_at, summary, event: None, ..span };
         }
         record::correct_incident(tx, organisation_id, id, &span, self.now).await
+    }
+
+    /// Queues a resolved incident's dropped alert again, as a notification that comes late.
+    async fn send_dropped_alert(&mut self, tx: &mut Tx, id: IncidentId) -> Result<(), StoreError> {
+        let organisation_id = self.claim.organisation_id;
+        // Reload the incident, because an earlier repair may have corrected its times.
+        let Some(incident) = incidents::get(tx, organisation_id, id).await? else { return Ok(()) };
+        let span = incident.started_at..incident.ended_at().unwrap_or(self.now);
+        let delay = self.delay_reason(tx, &span).await?.unwrap_or(DetectionDelay::RecoveredFirst);
+
+        let correction = confirm_late(&incident, delay);
+        record::correct_incident(tx, organisation_id, id, &correction, self.now).await?;
+        self.summary.queued_notifications += 1;
+        record::requeue_alert(tx, organisation_id, id, self.now + self.group_wait).await
     }
 
     /// Creates an already resolved incident for an outage that live evaluation missed.

@@ -128,7 +128,7 @@ async fn incident_group_sends_one_alert_and_recovery_per_channel() {
         assert_eq!(channels, ["hook", "shop"]);
         let group = outbox[0].1.group.clone().unwrap();
         assert_eq!(group.summary, "2 monitors on the host edge.example are down");
-        assert_eq!((group.count, group.members.len()), (2, 2));
+        assert_eq!((group.count, group.members.len()), (2, 1));
         let primary_incident = env.incident_for("one").await;
         let member = env.incident_for("two").await;
         assert_eq!((primary_incident.group_id, member.group_id), (Some(group.id), Some(group.id)));

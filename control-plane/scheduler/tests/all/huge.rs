@@ -5,22 +5,22 @@ use crate::large::{ALL_REGIONS, add_monitors_on_host};
 use crate::replay::{ApiFixture, json_timestamp};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
+use hyperverge_control_core::overload::OverloadLimits;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
-use hyperverge_control_scheduler::limits::MAX_INCIDENTS_PER_BATCH;
 use hyperverge_control_scheduler::table::FOLLOW_UPS;
 use hyperverge_control_services::evaluation::evaluate_and_recheck;
-use hyperverge_control_services::limits::HUGE_OUTAGE_THRESHOLD;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{Dialect, Store, intents, leases, states};
 use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
-/// Creates the smallest outage that exceeds `HUGE_OUTAGE_THRESHOLD`.
+/// Creates the smallest outage that counts as huge.
 async fn create_huge_outage(store: Store) -> (MultiRegionFixture, Vec<MonitorId>) {
     let env = MultiRegionFixture::new(store, 3).await;
-    let ids = add_monitors_on_host(&env, "edge", HUGE_OUTAGE_THRESHOLD / 3 + 1).await;
+    let ids =
+        add_monitors_on_host(&env, "edge", OverloadLimits::DEFAULT.huge_outage_pairs / 3 + 1).await;
     env.set_failing_regions(&ids, ALL_REGIONS).await;
     (env, ids)
 }
@@ -83,8 +83,12 @@ async fn only_lease_holder_updates_alerts_during_huge_outage() {
 async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
-        let edge_monitors =
-            add_monitors_on_host(&env, "edge", 2 * MAX_INCIDENTS_PER_BATCH as i64 + 3).await;
+        let edge_monitors = add_monitors_on_host(
+            &env,
+            "edge",
+            2 * OverloadLimits::DEFAULT.incidents_per_batch as i64 + 3,
+        )
+        .await;
         env.set_failing_regions(&edge_monitors[..2], ALL_REGIONS).await;
         env.run_correlator().await;
         let unrelated_monitors = add_monitors_on_host(&env, "other", 1).await;
@@ -140,8 +144,12 @@ async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
 async fn silence_suppresses_outage_processed_in_multiple_batches() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let edge_monitors =
-            add_monitors_on_host(&api.env, "edge", MAX_INCIDENTS_PER_BATCH as i64 + 1).await;
+        let edge_monitors = add_monitors_on_host(
+            &api.env,
+            "edge",
+            OverloadLimits::DEFAULT.incidents_per_batch as i64 + 1,
+        )
+        .await;
         let ends_at = json_timestamp(clock::wall() + TimeDelta::from_mins(30));
         let silence =
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });

@@ -4,15 +4,19 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod ability;
+mod acknowledgements;
 mod causes;
 mod certificates;
 mod channels;
 mod compaction;
 mod confirmations;
 mod correlator;
+mod cross_checks;
+mod destinations;
 mod drawn_alerts;
 mod evidence;
 mod follow_ups;
+mod group_messages;
 mod huge;
 mod large;
 mod latency;
@@ -25,6 +29,7 @@ mod outages;
 mod planner;
 mod quiet;
 mod receivers;
+mod relapses;
 mod replay;
 mod retention;
 mod stopped_members;

@@ -205,7 +205,7 @@ async fn monitor_channels_are_notified_once_failure_reaches_quorum() {
         env.set_failing_regions(&[third_monitor], &[1, 2]).await;
         env.advance_one_minute().await;
         flush_notifications(&mut env).await;
-        let later_notices = [("shop", Opened, "one+three+two")];
+        let later_notices = [("shop", Opened, "three")];
         assert_eq!(sent_notices(&env, 2).await, notices(&later_notices));
         assert!(env.incident_for("three").await.paged);
 

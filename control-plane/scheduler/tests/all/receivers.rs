@@ -74,13 +74,15 @@ async fn headline_shows_currently_failing_count_and_names() {
         }
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
         assert_eq!(api.notifications_after(MINUTE).await, ["hook widened cart"]);
-        let expected = "[DOWN] 5 monitors on the host edge.example: login, shop, blog and 2 more";
+        let expected = "[DOWN] 5 monitors on the host edge.example: login, shop, blog and 2 more \
+            (connection refused)";
         assert_eq!(api.last_message().await.headline, expected);
 
         api.env.set_failing_regions(&[&[cart], &other_monitors[1..]].concat(), &[]).await;
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
         assert_eq!(api.notifications_after(2 * MINUTE).await, ["hook reminder login"]);
-        let expected = "[STILL DOWN] 1 of 5 monitors on the host edge.example: login";
+        let expected =
+            "[STILL DOWN] 1 of 5 monitors on the host edge.example: login (connection refused)";
         assert_eq!(api.last_message().await.headline, expected);
         let summary = &api.get("groups").await["items"][0]["summary"];
         assert_eq!(summary, "1 of 5 monitors on the host edge.example are down");
@@ -99,11 +101,14 @@ async fn headline_lists_only_monitors_routed_to_channel() {
         api.call(&format!("POST incidents/{incident_id}/acknowledge"), 200).await;
 
         let search = api.add_failing_monitor("search", json!({})).await;
+        api.store_passed_check(search, 0, TimeDelta::ZERO).await;
         assert_eq!(api.notifications_after(MINUTE).await.len(), 1);
-        let title = "[DOWN] 3 monitors on the host edge.example";
-        assert_eq!(api.last_message().await.headline, format!("{title}: search, cart, shop"));
+        let headline = |names| {
+            format!("[DOWN] 3 monitors on the host edge.example: {names} (connection refused)")
+        };
+        assert_eq!(api.last_message().await.headline, headline("search, cart, shop"));
         assert_eq!(api.notifications_after(10 * MINUTE).await, ["lead opened search"]);
-        assert_eq!(api.last_message().await.headline, format!("{title}: search and 2 more"));
+        assert_eq!(api.last_message().await.headline, headline("search and 2 more"));
 
         api.env.set_failing_regions(&[search], &[]).await;
         api.notifications_after(TimeDelta::ZERO).await;
@@ -305,7 +310,7 @@ async fn alert_counts_direct_and_indirect_dependent_monitors() {
         api.add_failing_monitor("ui", json!({ "depends_on": ["api"] })).await;
         api.env.set_failing_regions(&[net], ALL_REGIONS).await;
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook opened net"]);
-        let expected = "[DOWN] net and 2 monitors that depend on it";
+        let expected = "[DOWN] net and 2 monitors that depend on it (connection refused)";
         assert_eq!(api.last_message().await.headline, expected);
     })
     .await;

@@ -10,6 +10,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::liveness::{Cursor, run_once};
 use hyperverge_control_store::history::{self, MonitorSpan};
 use hyperverge_control_store::{Store, params};
+use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_fixtures::app::TestApp;
 use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -18,8 +19,8 @@ use serde_json::{Value, json};
 /// A correlator fixture with an authenticated API client.
 pub(crate) struct ApiFixture {
     pub(crate) env: MultiRegionFixture,
-    app: TestApp,
-    token: String,
+    pub(crate) app: TestApp,
+    pub(crate) token: String,
 }
 
 impl ApiFixture {
@@ -344,6 +345,7 @@ async fn large_group_decisions_are_reproducible_from_truncated_inputs() {
         api.env.set_failing_regions_in_tx(&mut tx, &failing_monitors, &[0]).await;
         api.env.set_failing_regions_in_tx(&mut tx, &healthy_monitors, &[]).await;
         tx.commit().await.unwrap();
+        api.env.store_checks(&failing_monitors, &[1, 2], Outcome::Ok).await;
 
         api.flush_notifications().await;
         let outbox = api.env.outbox().await;

@@ -40,7 +40,7 @@ async fn deleted_and_disabled_members_are_not_reported_as_recovered() {
         let delivery_context =
             DeliveryContext { created_at: now, now, replayed: false, incident_state: None };
         let message = compose(&notice, None, &delivery_context);
-        let expected_suffix = ": 2 monitors were deleted or disabled, so the failure may go on";
+        let expected_suffix = ", but 2 monitors were deleted or disabled";
         assert!(message.lead.ends_with(expected_suffix), "{}", message.lead);
         let members: Vec<_> =
             message.members.iter().filter_map(|line| line.split(" at ").next()).collect();

@@ -1,8 +1,9 @@
-//! Tests an upgrade to a version that notifies users about more kinds of problem. The incidents
-//! that already exist must be combined into one notification.
+//! Tests the notifications for incidents that already exist at the time of an upgrade.
 
+use crate::replay::ApiFixture;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
+use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{Dialect, params};
 use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -53,6 +54,41 @@ async fn monitors_degraded_before_upgrade_share_one_notification() {
         let group = notice.group.as_ref().unwrap();
         assert_eq!((group.members.len(), outbox[0].0.as_str()), (3, "hook"));
         assert_eq!(group.summary, "3 monitors are degraded or without data");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn open_acknowledged_and_grouped_alerts_are_not_resent_after_migration() {
+    on_both_databases(async |store| {
+        let mut api = ApiFixture::new(store, 3).await;
+        let config = json!({ "to": ["ann@example.com", "ben@example.com"] });
+        api.post("channels", json!({ "name": "mail", "kind": "email", "config": config })).await;
+        for name in ["cart", "login", "shop"] {
+            api.add_failing_monitor(name, json!({})).await;
+        }
+        for name in ["archive", "billing"] {
+            let id = api.env.create_monitor(name, &format!("{name}.example"), json!({})).await;
+            api.env.set_failing_regions(&[id], &[0, 1, 2]).await;
+        }
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await.len(), 9);
+        for name in ["archive", "login"] {
+            api.acknowledge(api.env.incident_for(name).await.id).await;
+        }
+
+        // Give the deliveries the shape that version 0.4.0 stored, and migrate them.
+        api.env.deliver_all().await;
+        api.execute("ALTER TABLE deliveries DROP COLUMN is_outdated").await;
+        api.execute(include_str!(
+            "../../../../migrations/sqlite/0044_changed_destinations_compatible.sql"
+        ))
+        .await;
+        let mut tx = api.env.begin().await;
+        marks::enqueue_open_incidents(&mut tx, api.env.organisation()).await.unwrap();
+        tx.commit().await.unwrap();
+
+        assert_eq!(api.notifications_after(TimeDelta::from_mins(30)).await, [""; 0]);
+        assert_eq!(api.env.incident_for("shop").await.acknowledged_at, None);
     })
     .await;
 }

@@ -5,17 +5,20 @@ mod subjects;
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::paging::{AlertSnapshot, RESUME_GRACE_PERIOD, RecipientResolver};
+use hyperverge_control_core::paging::{
+    AlertSnapshot, CauseKind, FRESH_CHECK_TIMEOUT, MonitorRouting, RESUME_GRACE_PERIOD,
+    RecipientResolver, has_just_ended,
+};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::alerts::marks::{self, StoredReconcileRequest};
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, channels, groups, incidents, intents, objectives, presence,
-    suppressions,
+    StoreError, Tx, alerts, channels, groups, incidents, intents, monitors, objectives, presence,
+    suppressions, target_observations,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-pub use subjects::{load_affected_monitors, load_monitor_facts};
+pub use subjects::{load_affected_monitors, load_latest_outcomes, load_monitor_facts};
 
 /// The data needed to update alerts: their current state, the queued update requests for them, and
 /// the organisation's channels and routes.
@@ -35,11 +38,12 @@ pub fn load_alerts(
         snapshot.announced_since = marks.iter().filter_map(|(_, mark)| mark.announced_since).min();
         let recipients =
             channels::load_recipient_resolver(tx, organisation_id, times.start).await?;
-        load_context(tx, organisation_id, &mut snapshot, times.start).await?;
 
-        let inclusive_range = times.start..times.end + TimeDelta::MILLISECOND;
+        let inclusive_range = times.start - FRESH_CHECK_TIMEOUT..times.end + TimeDelta::MILLISECOND;
         snapshot.paging.suppressions =
             suppressions::list_in_range(tx, organisation_id, &inclusive_range).await?;
+        load_context(tx, organisation_id, &mut snapshot, times.start).await?;
+        load_group_context(tx, organisation_id, &mut snapshot).await?;
         if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
             load_escalation_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
         }
@@ -127,6 +131,10 @@ async fn load_context(
     snapshot.pending_incidents =
         intents::incidents_with_pending_notifications(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::load_outboxes(tx, organisation_id, ids).await?;
+    let open_rows = snapshot.sent_alerts.iter().filter(|row| !row.is_ended);
+    let open_leads: BTreeSet<IncidentId> = open_rows.map(|row| row.key.lead).collect();
+    snapshot.reached_recipients =
+        alerts::load_reached_recipients(tx, organisation_id, Vec::from_iter(open_leads)).await?;
 
     let legacy_incidents: Vec<&Incident> =
         incidents.values().filter(|incident| incident.has_legacy_announcement()).collect();
@@ -147,12 +155,48 @@ async fn load_context(
         incidents.values().filter(|incident| incident.resolved_at.is_none()).collect();
     paging.affected_monitors = load_affected_monitors(tx, organisation_id, &open_incidents).await?;
     snapshot.resumed_at = presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
-    let ids_to_reevaluate =
-        open_incidents.iter().filter_map(|incident| snapshot.resumed_at.and(incident.monitor_id()));
-    let ids_to_reevaluate: Vec<MonitorId> = ids_to_reevaluate.collect();
+    let needs_latest_results = snapshot.resumed_at.is_some()
+        || paging.suppressions.iter().any(|suppression| has_just_ended(suppression, now));
+    let monitor_ids = open_incidents.iter().filter_map(|incident| incident.monitor_id());
+    let ids_to_reevaluate: Vec<MonitorId> =
+        if needs_latest_results { monitor_ids.collect() } else { Vec::new() };
     paging.monitors =
         load_monitor_facts(tx, organisation_id, incidents, &ids_to_reevaluate, now).await?;
+    load_latest_outcomes(tx, organisation_id, incidents, &mut paging.monitors).await?;
     paging.objectives = objectives::specs_for_incidents(tx, organisation_id, incidents).await?;
+    Ok(())
+}
+
+/// Loads the monitors that caused a group, and the checks that decide whether an acknowledgement
+/// covers a group's later members.
+async fn load_group_context(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    snapshot: &mut AlertSnapshot,
+) -> Result<(), StoreError> {
+    let causes = snapshot.groups.values().map(|group| &group.cause);
+    let parent_causes = causes.filter(|cause| cause.kind == CauseKind::Parent);
+    let parent_names: Vec<String> = parent_causes.map(|cause| cause.value.clone()).collect();
+    if !parent_names.is_empty() {
+        let ids = monitors::ids_by_name(tx, organisation_id, parent_names).await?;
+        let specs =
+            monitors::latest_specs(tx, organisation_id, ids.into_values().collect()).await?;
+        snapshot.parent_monitors = specs
+            .values()
+            .map(|spec| (spec.name.clone(), MonitorRouting::from_spec(spec)))
+            .collect();
+    }
+
+    let monitor_ids: Vec<MonitorId> =
+        snapshot.later_members().into_iter().filter_map(Incident::monitor_id).collect();
+    let earliest_start =
+        snapshot.paging.incidents.values().map(|incident| incident.started_at).min();
+    if let Some(since) = earliest_start.filter(|_| !monitor_ids.is_empty()) {
+        let since = since.to_micros();
+        snapshot.passed_checks =
+            target_observations::latest_passed_checks(tx, organisation_id, monitor_ids, since)
+                .await?;
+    }
     Ok(())
 }
 

@@ -4,10 +4,12 @@ use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::incident::fleet::is_offline_cause;
-use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts};
+use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts, needs_cross_check};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::{StoreError, Tx, assignments, heartbeats, monitors, states};
+use hyperverge_control_store::{
+    StoreError, Tx, assignments, heartbeats, monitors, results, states,
+};
 use hyperverge_protocol::monitor::Kind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,11 +35,13 @@ pub async fn load_monitor_facts(
     let mut intermittent_ids = BTreeSet::new();
     let mut revision_times = BTreeMap::new();
     let mut failure_times = BTreeMap::new();
+    let mut latest_results = BTreeMap::new();
     for monitor in states::load_monitors(tx, organisation_id, to_reevaluate).await? {
         intermittent_ids
             .extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revision_times.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
         failure_times.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
+        latest_results.insert(monitor.monitor_id, monitor.latest_results(now));
         verdicts.insert(monitor.monitor_id, monitor.current_verdict(now));
     }
 
@@ -50,16 +54,40 @@ pub async fn load_monitor_facts(
             spec: Arc::new(spec),
             verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
+            settle_until: states.get(&id).and_then(|state| state.settle_until),
             revised_at: revision_times.remove(&id),
             failed_at: failure_times.remove(&id),
+            latest_results: latest_results.remove(&id).unwrap_or_default(),
             is_intermittent: intermittent_ids.contains(&id),
             addresses: Default::default(),
             certificate: None,
+            latest_outcomes: BTreeMap::new(),
             output: outputs.remove(&id),
         };
         (id, facts)
     });
     Ok(facts.collect())
+}
+
+/// Loads each region's latest result into `facts`, for incidents that affect only some regions.
+pub async fn load_latest_outcomes(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    incidents: &BTreeMap<IncidentId, Incident>,
+    facts: &mut BTreeMap<MonitorId, MonitorFacts>,
+) -> Result<(), StoreError> {
+    let partial_failures = incidents.values().filter(|incident| needs_cross_check(incident));
+    let ids: Vec<MonitorId> = partial_failures.filter_map(Incident::monitor_id).collect();
+    if ids.is_empty() {
+        return Ok(());
+    }
+
+    for ((id, _), result) in results::load_current(tx, organisation_id, ids).await? {
+        if let Some(monitor) = facts.get_mut(&id) {
+            monitor.latest_outcomes.insert(result.region.clone(), result.latest_outcome());
+        }
+    }
+    Ok(())
 }
 
 /// Returns the monitors affected by each pending platform incident, such as an offline agent or

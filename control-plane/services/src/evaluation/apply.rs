@@ -1,6 +1,6 @@
 //! Stores the results of evaluating monitors.
 
-use super::large::OutageSize;
+use super::large::load_outage_size;
 use super::{EvaluationSummary, LoadedMonitor, load};
 use crate::spans::IncidentEvent;
 use hyperverge_control_core::evaluation::{OutdatedHistory, evaluate};
@@ -56,18 +56,18 @@ async fn write_changes(
     let mut summary = EvaluationSummary::default();
     let mut outdated_history = BTreeMap::new();
     let mut recoveries = RecoveryUpdates::default();
-
-    let outage_size = OutageSize::classify(tx, organisation_id, monitors, now).await?;
-    let take_hints = |monitor: &mut LoadedMonitor| EvaluationHints {
-        monitor_id: monitor.snapshot.state.monitor_id,
-        unchanged_until: outage_size.unchanged_until(monitor, now),
-        recent_checks: monitor.changes.recent_checks.take(),
-    };
-    let hints: Vec<EvaluationHints> = monitors.iter_mut().map(take_hints).collect();
-
+    let mut hints = Vec::new();
     let mut deferred_until = BTreeMap::new();
+
+    let outage_size = load_outage_size(tx, organisation_id, monitors, now).await?;
     for monitor in monitors {
-        let deadline = outage_size.wait_for_regions(monitor, now);
+        let deferrals = outage_size.defer_work(&monitor.snapshot, &mut monitor.changes, now);
+        hints.push(EvaluationHints {
+            monitor_id: monitor.snapshot.state.monitor_id,
+            unchanged_until: deferrals.unchanged_until.unwrap_or(Timestamp::UNIX_EPOCH),
+            recent_checks: monitor.changes.recent_checks.take(),
+        });
+
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
             let key = RegionStateKey { monitor_id: state.monitor_id, region_id };
@@ -83,7 +83,7 @@ async fn write_changes(
         }
 
         let monitor_id = state.monitor_id;
-        deferred_until.extend(deadline.map(|until| (monitor_id, until)));
+        deferred_until.extend(deferrals.regions_due_at.map(|until| (monitor_id, until)));
         // The verdict history of heartbeat monitors is never recalculated.
         if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
             outdated_history

@@ -81,14 +81,10 @@ pub fn evaluate_and_recheck(
     Box::pin(async move {
         let locked_states = states::lock_available(tx, organisation_id, monitor_ids).await?;
         let mut monitors = load(tx, organisation_id, locked_states).await?;
-        let outage_size = large::OutageSize::classify(tx, organisation_id, &monitors, now).await?;
+        let outage_size = large::load_outage_size(tx, organisation_id, &monitors, now).await?;
         for monitor in &mut monitors {
-            monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait, now);
-            outage_size.recheck_availability(monitor).plan(
-                &monitor.snapshot,
-                &mut monitor.changes,
-                now,
-            );
+            monitor.changes =
+                outage_size.evaluate_and_recheck(&mut monitor.snapshot, group_wait, now);
         }
         let summary = apply(tx, organisation_id, &mut monitors, group_wait, now).await?;
         Ok((

@@ -18,7 +18,7 @@ const ENCRYPTION_CONTEXT: &[u8] = b"action-link";
 /// The label and URL path of each action.
 const ACTIONS: [(&str, &str); 2] = [("Acknowledge", "acknowledge"), ("Silence", "silence")];
 
-/// The contents of an action link, which authorise its holder to act on one incident.
+/// The contents of an action link, which authorise its holder to act on the incidents of one alert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ActionTicket {
     pub organisation: OrganisationId,
@@ -46,8 +46,8 @@ pub fn action_links(
     let token = ticket.encrypt(keys);
     let base_url = public_url.trim_end_matches('/');
 
-    // Offer a silence link only for ungrouped monitor incidents, because the silence applies to a
-    // single monitor.
+    // Offer a silence link only for a single monitor. The page for either link decides which
+    // incidents it covers, because both links have the same token.
     let is_applicable = |label: &str| {
         label != "Silence" || (notice.subject.kind == "monitor" && notice.group.is_none())
     };

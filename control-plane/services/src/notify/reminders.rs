@@ -14,6 +14,8 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
+/// Delay before the next refresh after a database error, because alerts may be about to expire.
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 /// Incidents resolved within this period are also resent, in case the first resolution message was
 /// lost.
 const RESOLVED_RESEND_WINDOW: TimeDelta = TimeDelta::from_mins(5);
@@ -21,11 +23,18 @@ const RESOLVED_RESEND_WINDOW: TimeDelta = TimeDelta::from_mins(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Refreshes alerts until `stop` is cancelled. Multiple processes may send the same refresh.
+///
+/// The first refresh is sent at startup, because alerts keep ageing while no process is running.
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    while stop.run_until_cancelled(tokio::time::sleep(REFRESH_INTERVAL)).await.is_some() {
-        if let Err(error) = refresh_expiring_alerts(&shared).await {
-            warn!(%error, "cannot refresh alerts in channels where they expire");
-        }
+    let mut delay = Duration::ZERO;
+    while stop.run_until_cancelled(tokio::time::sleep(delay)).await.is_some() {
+        delay = match refresh_expiring_alerts(&shared).await {
+            Ok(()) => REFRESH_INTERVAL,
+            Err(error) => {
+                warn!(%error, "cannot refresh alerts in channels where they expire");
+                RETRY_DELAY
+            }
+        };
     }
 }
 

@@ -7,7 +7,7 @@ use hyperverge_control_core::notification::resolve_channel_secrets;
 use hyperverge_control_core::secrets::named::substitute_monitor_secrets;
 use hyperverge_control_store::channel_secrets::{decrypt_config, encrypt_resolved_config};
 use hyperverge_control_store::named_secrets::uses::{self, Owner};
-use hyperverge_control_store::{StoreError, Tx, channels, monitors};
+use hyperverge_control_store::{StoreError, Tx, alerts, channels, monitors};
 use hyperverge_protocol::problem::FieldProblem;
 
 /// An error that prevents a secret update from being committed.
@@ -103,6 +103,7 @@ async fn propagate_to_owner(
     let Ok(config) = decrypt_config(keys, &channel) else { return Ok(()) };
     match resolve_channel_secrets(&config, &secrets) {
         Ok(resolved) if should_write => {
+            let old_channel = channel.clone();
             (channel.config, channel.sealed_config) = encrypt_resolved_config(
                 keys,
                 organisation,
@@ -112,7 +113,7 @@ async fn propagate_to_owner(
             )?;
             channel.revision += 1;
             channels::update(tx, &channel, channel.revision - 1).await?;
-            Ok(())
+            Ok(alerts::record_channel_edit(tx, keys, &old_channel, &channel).await?)
         }
         result => reject_if_invalid(result.err().unwrap_or_default()),
     }

@@ -20,20 +20,31 @@ pub(super) fn json(status: &PageSnapshot, times: &ResponseTimes) -> String {
     let groups = status.groups.iter();
     let posts =
         [&status.active_posts, &status.scheduled_posts, &status.past_posts].into_iter().flatten();
-    let page = json!({
+    let mut page = json!({
         "title": status.title,
-        "state": status.state,
         "headline": status.headline,
         "at": format_rfc3339(status.generated_at),
         "groups": groups.map(|(name, components)| json!({ "name": name, "parts": parts(components) })).collect::<Value>(),
         "posts": posts.map(|entry| post_json(entry, status.generated_at)).collect::<Value>(),
     });
+    set_state(&mut page, status.state);
     page.to_string()
 }
 
+/// Adds `state` to a page or component. Clients rely on the released values of `state`, so a pause
+/// is reported as `unknown` with an additional field.
+fn set_state(value: &mut Value, state: ComponentState) {
+    if state == ComponentState::Paused {
+        value["state"] = json!(ComponentState::Unknown);
+        value["paused"] = true.into();
+    } else {
+        value["state"] = json!(state);
+    }
+}
+
 fn component_json(component: &ComponentStatus, times: Option<&Vec<RegionResponseTimes>>) -> Value {
-    let mut value =
-        json!({ "name": component.name, "state": component.state, "uptime": component.uptime });
+    let mut value = json!({ "name": component.name, "uptime": component.uptime });
+    set_state(&mut value, component.state);
     if !component.corrections.is_empty() {
         value["measured_uptime"] = json!(component.measured_uptime);
         value["corrections"] = component
@@ -137,6 +148,7 @@ fn label_and_colour(state: ComponentState) -> (&'static str, &'static str) {
         ComponentState::Disrupted => ("disrupted", "#c2331b"),
         ComponentState::Maintenance => ("planned work", "#2456c8"),
         ComponentState::Unknown => ("no data", "#68727e"),
+        ComponentState::Paused => ("paused", "#68727e"),
     }
 }
 

@@ -98,6 +98,7 @@ fn state_icon(state: ComponentState) -> Markup {
         ComponentState::Disrupted => "M8 8l8 8M16 8l-8 8",
         ComponentState::Maintenance => "M7 12h10",
         ComponentState::Unknown => "M12 7v6M12 16v1",
+        ComponentState::Paused => "M9.5 8v8M14.5 8v8",
     };
     html! { svg class={ "mark " (state) } viewBox="0 0 24 24" aria-hidden="true" { circle cx="12" cy="12" r="11" {} path d=(shape) {} } }
 }

@@ -315,6 +315,7 @@ pub(crate) fn notice(incident: IncidentId, event_number: i64, kind: NoticeKind) 
         follow_up: None,
         is_partial: false,
         severity_increased: false,
+        realert: Default::default(),
         is_low_priority: false,
         output: None,
     }

@@ -3,9 +3,11 @@
 //! The `alert_members` table lists the incidents in each alert, and `deliveries` records whether
 //! the alert was delivered.
 
+mod destinations;
 pub mod marks;
 mod reception;
 
+pub use destinations::{load_reached_recipients, record_channel_edit};
 pub use reception::{find_undelivered, load_delivery_statuses};
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, to_json_column};

@@ -20,7 +20,9 @@ mod responses;
 
 use super::{StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
-use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN};
+use hyperverge_control_core::correlation::confirmation::LastConfirmation;
+use hyperverge_control_core::correlation::{RecentRound, Trigger};
+use hyperverge_control_core::evaluation::max_checks;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -60,44 +62,54 @@ impl RoundOutcome {
     }
 }
 
-/// Counts the failure confirmations requested after `since`, for rate limiting.
-///
-/// Returns `(agent ID, target host, count)` tuples, where the agent is the one that observed the
-/// failure.
-pub async fn count_recent(
+/// Returns the rounds requested after `since`, for rate limiting.
+pub async fn load_recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
-) -> Result<Vec<(String, String, u32)>, StoreError> {
-    const SQL: &str = "SELECT agent_id, host, COUNT(*) AS n FROM bursts
-        WHERE organisation_id = $1 AND asked_at > $2 GROUP BY agent_id, host";
+) -> Result<Vec<RecentRound>, StoreError> {
+    const SQL: &str = "SELECT monitor_id, agent_id, host, max_checks, asked_at FROM bursts
+        WHERE organisation_id = $1 AND asked_at > $2";
     let rows = tx.fetch_all(SQL, params![organisation_id, since]).await?;
-    let saturating_u32 = |n: i64| u32::try_from(n).unwrap_or(u32::MAX);
     rows.iter()
-        .map(|row| Ok((row.get("agent_id")?, row.get("host")?, saturating_u32(row.get("n")?))))
+        .map(|row| {
+            Ok(RecentRound {
+                monitor_id: row.get("monitor_id")?,
+                origin: row.get("agent_id")?,
+                host: row.get("host")?,
+                max_checks: u32::try_from(row.get::<i64>("max_checks")?).unwrap_or(u32::MAX),
+                requested_at: row.get("asked_at")?,
+            })
+        })
         .collect()
 }
 
-/// Returns each monitor's latest request for confirmation checks as of `now`, with the monitor
-/// revision that was checked. Only requests triggered by a failure are considered.
+/// Returns each monitor's latest confirmation or early check as of `now`, with the monitor revision
+/// that was checked. Rounds of single checks are ignored, because they can't confirm a failure.
 pub async fn load_latest(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, (i64, LastConfirmation)>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT b.monitor_id, b.revision, b.asked_at, b.expires_at, b.settled_at
+    let sql = crate::in_list_sql!(tx, "SELECT b.monitor_id, b.revision, b.agent_id, b.asked_at,
+            b.expires_at, b.settled_at
         FROM bursts b WHERE b.organisation_id = $1
-            AND b.agent_id NOT IN ('', $3) AND b.asked_at = (SELECT MAX(n.asked_at) FROM bursts n
+            AND b.agent_id NOT IN ('', $3, $4) AND b.asked_at = (SELECT MAX(n.asked_at) FROM bursts n
                 WHERE n.organisation_id = b.organisation_id AND n.monitor_id = b.monitor_id
-                    AND n.agent_id NOT IN ('', $3))
+                    AND n.agent_id NOT IN ('', $3, $4))
             AND b.monitor_id ", uuids "$2", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, RECHECK_ORIGIN]).await?;
+    let recheck = Trigger::Recheck.as_str();
+    let fresh_check = Trigger::SuppressionEnded.as_str();
+    let rows =
+        tx.fetch_all(sql, params![organisation_id, monitor_ids, recheck, fresh_check]).await?;
     rows.iter()
         .map(|row| {
             let is_open = row.get::<Option<Timestamp>>("settled_at")?.is_none();
             let active = is_open && row.get::<Timestamp>("expires_at")? > now;
-            let last_round = LastConfirmation { requested_at: row.get("asked_at")?, active };
+            let is_early = Trigger::from_origin(&row.get::<String>("agent_id")?).is_some();
+            let last_round =
+                LastConfirmation { requested_at: row.get("asked_at")?, active, is_early };
             Ok((row.get("monitor_id")?, (row.get("revision")?, last_round)))
         })
         .collect()
@@ -140,8 +152,8 @@ pub async fn start_round(
 ) -> Result<(), StoreError> {
     const INSERT_ROUND: &str =
         "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
-            agent_id, host, failures, asked_at, expires_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+            agent_id, host, failures, asked_at, expires_at, max_checks)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)";
     const INSERT_ORDER: &str =
         "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
             expires_at, failures, successes)
@@ -158,7 +170,8 @@ pub async fn start_round(
         &round.host,
         round.max_failures,
         round.requested_at,
-        round.expires_at
+        round.expires_at,
+        max_checks(round.max_failures, regions.len())
     ];
     tx.execute(INSERT_ROUND, values).await?;
 

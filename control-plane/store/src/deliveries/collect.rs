@@ -95,13 +95,24 @@ pub(super) async fn build_summaries(
         let notices: Vec<Notice> =
             deliveries.iter().map(|delivery| delivery.notice.clone()).collect();
         let Some(mut summary) = deliveries.pop() else { continue };
-        summary.notice = pace::build_digest(&notices).unwrap_or(summary.notice);
+        let open_count = count_open_incidents(tx, claim).await?;
+        summary.notice = pace::build_digest(&notices, open_count).unwrap_or(summary.notice);
         for delivery in &deliveries {
             mark_summarised(tx, claim, delivery, &summary).await?;
         }
         summaries.push(summary);
     }
     Ok(summaries)
+}
+
+/// Counts the open incidents in all of the channel's alerts.
+async fn count_open_incidents(tx: &mut Tx, claim: &ClaimRequest) -> Result<usize, StoreError> {
+    const SQL: &str = "SELECT COUNT(*) AS open_count FROM alert_members m CROSS JOIN incidents i
+        WHERE m.organisation_id = $1 AND m.channel_id = $2 AND NOT m.is_ended
+            AND i.organisation_id = $1 AND i.id = m.incident_id AND i.resolved_at IS NULL";
+    let row = tx.fetch_optional(SQL, params![claim.organisation_id, claim.channel_id]).await?;
+    let count: i64 = row.map_or(Ok(0), |row| row.get("open_count"))?;
+    Ok(usize::try_from(count).unwrap_or(0))
 }
 
 /// Marks a delivery as superseded by `summary`. Its outcome is unknown until the summary is sent.

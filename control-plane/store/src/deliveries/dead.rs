@@ -78,7 +78,7 @@ pub async fn replay_all(
 pub async fn auto_replay(tx: &mut Tx) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = created_at,
             settled_at = NULL, replayed_at = NULL, revivals = revivals - 1
-        WHERE state = 'dead' AND revivals > 0 AND kind <> 'reminder'
+        WHERE state = 'dead' AND revivals > 0 AND kind <> 'reminder' AND NOT is_outdated
             AND EXISTS (SELECT 1 FROM channels c WHERE c.organisation_id = deliveries.organisation_id
                 AND c.id = deliveries.channel_id AND c.state = 'active' AND c.failing_since IS NULL)
             AND (SELECT COUNT(CASE WHEN o.event_number > deliveries.event_number

@@ -1,15 +1,15 @@
 //! Acknowledges and unacknowledges incidents.
 //!
-//! A group notification identifies only the group's primary incident, so acknowledging that
-//! incident acknowledges the whole group.
+//! An editor who acknowledges a group's primary incident acknowledges the whole group. A link in a
+//! notification acknowledges only the members that belong to its channel.
 
 use super::{Incident, incident_from_row, insert_user_event};
 use crate::alerts::marks;
 use crate::params;
-use crate::{StoreError, Tx};
+use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
 use hyperverge_control_core::incident::EventKind;
-use hyperverge_control_core::paging::ReconcileRequest;
+use hyperverge_control_core::paging::{InheritedAcknowledgement, ReconcileRequest};
 use hyperverge_control_core::time::Timestamp;
 
 /// SQL condition that matches a group's open incidents that users have been notified about. `$2` is
@@ -33,6 +33,14 @@ pub struct Acknowledger<'a> {
     pub name: Option<&'a str>,
 }
 
+/// Some or all of the incidents in an alert.
+#[derive(Debug, Clone)]
+pub struct AlertMembers {
+    /// The incident that identifies the alert. It is only a member if it is also in `ids`.
+    pub primary_incident_id: IncidentId,
+    pub ids: Vec<IncidentId>,
+}
+
 /// Returns the display name of a user or API token, for use in a timeline.
 pub async fn describe_actor(
     tx: &mut Tx,
@@ -47,7 +55,8 @@ pub async fn describe_actor(
     row.map_or_else(|| Ok(String::new()), |row| row.get("name"))
 }
 
-/// Acknowledges an incident on behalf of a user.
+/// Acknowledges an incident on behalf of a user. For a group's primary incident, this applies to the
+/// whole group.
 ///
 /// Returns `false` if the incident is resolved, is already acknowledged or does not exist.
 pub async fn acknowledge(
@@ -57,33 +66,44 @@ pub async fn acknowledge(
     user_id: UserId,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
+    const SQL: &str = concat!(
+        "SELECT id FROM incidents WHERE organisation_id = $1 AND resolved_at IS NULL AND (id = $2 OR (",
+        notified_members_condition!(),
+        "))"
+    );
+
+    let ids = tx.fetch_as(SQL, params![organisation_id, id], |row: &Row| row.get("id")).await?;
     let description = describe_actor(tx, organisation_id, user_id).await?;
     let acknowledger = Acknowledger { id: user_id, description: &description, name: None };
-    acknowledge_as(tx, organisation_id, id, acknowledger, now).await
+    let members = AlertMembers { primary_incident_id: id, ids };
+    acknowledge_as(tx, organisation_id, members, acknowledger, now).await
 }
 
-/// Like [`acknowledge`], but for any kind of actor. Pending reminders are cancelled.
+/// Acknowledges exactly the given incidents, and returns `false` if none of them was open.
+///
+/// Pending reminders are cancelled on the channels whose alert has no unacknowledged member left.
 pub async fn acknowledge_as(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    id: IncidentId,
+    members: AlertMembers,
     acknowledger: Acknowledger<'_>,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
-    const ACKNOWLEDGE: &str = concat!(
-        "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3, acknowledged_by = $4,
-            acknowledged_as = $5, last_event = last_event + 1
-        WHERE organisation_id = $1 AND resolved_at IS NULL AND state = 'open' AND (id = $2 OR (",
-        notified_members_condition!(),
-        ")) RETURNING id"
-    );
     const CANCEL_REMINDERS: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3
         WHERE organisation_id = $1 AND incident_id = $2 AND kind = 'reminder' AND state = 'pending'
-            AND lease_until IS NULL";
+            AND lease_until IS NULL
+            AND NOT EXISTS (SELECT 1 FROM alert_members m CROSS JOIN incidents i
+                WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended
+                    AND m.channel_id = deliveries.channel_id
+                    AND i.organisation_id = $1 AND i.id = m.incident_id AND i.state = 'open')";
+    let sql = crate::in_list_sql!(tx, "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3,
+            acknowledged_by = $4, acknowledged_as = $5, last_event = last_event + 1
+        WHERE organisation_id = $1 AND resolved_at IS NULL AND state = 'open' AND id ", uuids "$2",
+        " RETURNING id");
 
-    let values =
-        params![organisation_id, id, now, acknowledger.id, acknowledger.name.map(str::to_owned)];
-    let rows = tx.fetch_all(ACKNOWLEDGE, values).await?;
+    let name = acknowledger.name.map(str::to_owned);
+    let values = params![organisation_id, members.ids, now, acknowledger.id, name];
+    let rows = tx.fetch_all(sql, values).await?;
 
     let summary = format!("{} takes care of it", acknowledger.description);
     for row in &rows {
@@ -99,8 +119,31 @@ pub async fn acknowledge_as(
         .await?;
     }
 
-    tx.execute(CANCEL_REMINDERS, params![organisation_id, id, now]).await?;
+    tx.execute(CANCEL_REMINDERS, params![organisation_id, members.primary_incident_id, now])
+        .await?;
     Ok(!rows.is_empty())
+}
+
+/// Stores the acknowledgements that later members of an alert took over. The caller writes their
+/// timeline events.
+pub async fn inherit_acknowledgements(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    acknowledgements: &[InheritedAcknowledgement],
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3,
+            acknowledged_by = $4, acknowledged_as = $5
+        WHERE organisation_id = $1 AND id = $2 AND state = 'open'";
+
+    for InheritedAcknowledgement { incident_id, acknowledged_by, acknowledged_as, .. } in
+        acknowledgements
+    {
+        let name = acknowledged_as.clone();
+        tx.execute(SQL, params![organisation_id, *incident_id, now, *acknowledged_by, name])
+            .await?;
+    }
+    Ok(())
 }
 
 /// Removes an incident's acknowledgement. For a group's primary incident, this applies to the whole

@@ -55,9 +55,9 @@ pub async fn update_severities(
     const REOPEN: &str =
         "UPDATE incidents SET state = 'open', announced_at = $3, acknowledged_at = NULL,
             acknowledged_by = NULL, acknowledged_as = NULL
-        WHERE organisation_id = $1 AND id = $2 AND state = 'acknowledged'";
+        WHERE organisation_id = $1 AND id = $2 AND resolved_at IS NULL";
 
-    for SeverityChange { incident_id, severity, needs_acknowledgement } in changes {
+    for SeverityChange { incident_id, severity, needs_acknowledgement, .. } in changes {
         tx.execute(SET_SEVERITY, params![organisation_id, *incident_id, severity.as_str()]).await?;
         if *needs_acknowledgement {
             tx.execute(REOPEN, params![organisation_id, *incident_id, now]).await?;

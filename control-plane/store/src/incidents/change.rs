@@ -196,14 +196,14 @@ async fn insert_incidents(
     let sql = crate::with_rows_sql!(tx, "$3",
         [id uuid, subject_kind text, subject_id text, subject_name text, verdict text, scope text,
          severity text, cause text, summary text, regions text, started_at bigint,
-            recovered_at bigint, track text, details text],
+            recovered_at bigint, track text, details text, flaps boolean],
         "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name, state,
             verdict, scope, severity, cause, summary, regions, started_at, opened_at, last_event,
-            paged, track, details, recovered_at, resolved_at)
+            paged, track, details, flaps, recovered_at, resolved_at)
         SELECT $1, l.id, l.subject_kind, l.subject_id, l.subject_name,
             CASE WHEN l.recovered_at IS NULL THEN 'open' ELSE 'resolved' END, l.verdict, l.scope,
             l.severity, l.cause, l.summary, l.regions, l.started_at, $2, 1, FALSE, l.track,
-            l.details, l.recovered_at, CASE WHEN l.recovered_at IS NOT NULL THEN $2 END
+            l.details, l.flaps, l.recovered_at, CASE WHEN l.recovered_at IS NOT NULL THEN $2 END
         FROM listed l");
 
     let mut rows = Vec::new();
@@ -212,6 +212,7 @@ async fn insert_incidents(
         let subject = &entry.inner.subject;
         row["subject_kind"] = subject.kind.as_str().into();
         row["track"] = entry.inner.track.as_str().into();
+        row["flaps"] = entry.inner.change.is_flapping_after(false).into();
         row["subject_id"] = subject.id.as_str().into();
         row["subject_name"] = subject.name.as_str().into();
         row["started_at"] = entry.inner.change.started_at.as_millis().into();

@@ -23,7 +23,8 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use acknowledge::{
-    Acknowledger, acknowledge, acknowledge_as, describe_actor, find_open_member, unacknowledge,
+    Acknowledger, AlertMembers, acknowledge, acknowledge_as, describe_actor, find_open_member,
+    inherit_acknowledgements, unacknowledge,
 };
 pub use announce::{
     IncidentVersion, load_versions, lock, pin_as_warnings, record_announcements, update_severities,

@@ -83,6 +83,7 @@ fn initial_open_state(incident: &Incident) -> Result<OpenIncident, StoreError> {
         regions: incident.regions.iter().map(to_region_view).collect::<Result<_, _>>()?,
         phase: OutagePhase::new(incident.paged, None),
         is_flapping: incident.flaps,
+        acknowledged_at: incident.acknowledged_at,
         details: incident.details.clone(),
         stays_warning: incident.stays_warning || incident.acknowledged_at.is_some(),
         has_open_warning: incident.track == Track::Outage,

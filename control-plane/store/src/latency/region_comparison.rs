@@ -108,6 +108,7 @@ pub async fn load_monitors(
                     message: status.message,
                     failure: status.failure,
                     checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
+                    latest_outcome: check.as_ref().map(results::CurrentResult::latest_outcome),
                     address: check.and_then(|check| check.address),
                     slowdown: slowdown.and_then(|mut ongoing| ongoing.pop()),
                     is_above_baseline: duration

@@ -5,13 +5,10 @@ use crate::{StoreError, Tx, params, presence, states};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_core::overload::DELAYED_RESULT_THRESHOLD;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::HistoryCoverage;
 use std::collections::BTreeMap;
-
-/// History that lags by less than this is treated as complete, because agents can take up to ten
-/// seconds between batches.
-const LAG_TOLERANCE: TimeDelta = TimeDelta::from_secs(15);
 
 /// Returns completeness information for each of the given monitors whose history is incomplete.
 pub async fn load_completeness(
@@ -36,13 +33,16 @@ pub async fn load_completeness(
     let mut coverage_by_monitor = BTreeMap::new();
     let mut late_results_start = BTreeMap::new();
     for row in tx
-        .fetch_all(sql, params![organisation_id, now - LAG_TOLERANCE, monitor_ids.to_vec()])
+        .fetch_all(
+            sql,
+            params![organisation_id, now - DELAYED_RESULT_THRESHOLD, monitor_ids.to_vec()],
+        )
         .await?
     {
         let id: MonitorId = row.get("monitor_id")?;
         let overdue_at = row.get("overdue_at")?;
         let watermark: Option<Timestamp> = row.get("reported_through")?;
-        let reported_through = watermark.filter(|at| *at < now - LAG_TOLERANCE);
+        let reported_through = watermark.filter(|at| *at < now - DELAYED_RESULT_THRESHOLD);
         // Skip monitors without agents, such as heartbeat monitors, whose status history is never
         // recalculated.
         late_results_start.extend(

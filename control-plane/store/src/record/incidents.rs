@@ -7,6 +7,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::correlation::FAILURE_RATE;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::CorrectedSpan;
+use hyperverge_control_core::paging::DroppedAlert;
 use hyperverge_control_core::record::ExistingIncident;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
@@ -34,17 +35,27 @@ pub async fn load_incidents(
                     AND (i.resolved_at IS NULL OR e.at < i.resolved_at)) AS notified_at,
             NOT EXISTS (SELECT 1 FROM incident_events e
                 WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
-                    AND e.verdict <> 'up') AS is_local
+                    AND e.verdict <> 'up') AS is_local,
+            p.outcome AS alert_outcome, p.hold_reason AS alert_delay
         FROM listed l CROSS JOIN incidents i
+        LEFT JOIN page_intents p ON p.organisation_id = i.organisation_id AND p.incident_id = i.id
+            AND i.resolved_at IS NOT NULL AND NOT i.paged
+            AND p.event_number = (SELECT MAX(o.event_number) FROM page_intents o
+                WHERE o.organisation_id = i.organisation_id AND o.incident_id = i.id
+                    AND o.kind = 'opened' AND NOT o.quiet)
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
             AND i.track <> 'certificate'
             AND COALESCE(i.resolved_at, l.from_at) >= l.from_at AND +i.started_at <= l.until_at) k
         WHERE place <= $3 ORDER BY place");
     let values = params![organisation_id, spans_to_json(spans), MAX_INCIDENTS];
     let parse_row = |row: &Row| {
+        let alert_outcome: Option<String> = row.get("alert_outcome")?;
+        let alert_delay: Option<String> = row.get("alert_delay")?;
         Ok(from_row!(row => ExistingIncident {
             get: id, started_at, ended_at, last_down_at, notified_at, flaps, is_local;
             .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
+                dropped_alert: alert_outcome
+                    .and_then(|outcome| DroppedAlert::from_request(&outcome, alert_delay.as_deref())),
         }))
     };
     group_by_monitor(&tx.fetch_all(sql, values).await?, parse_row)
@@ -77,6 +88,23 @@ pub async fn correct_incident(
     tx.execute(UPDATE_INCIDENT, values).await?;
     let Some(event) = event else { return Ok(()) };
     tx.execute(INSERT_EVENT, params![organisation_id, id, now, event]).await.map(drop)
+}
+
+/// Makes a resolved incident's last outage alert and its recovery notification pending again, so
+/// that they are sent as one message at `due_at`. The caller must have locked the monitor.
+pub async fn requeue_alert(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    id: IncidentId,
+    due_at: Timestamp,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE page_intents
+        SET settled_at = NULL, outcome = NULL, hold_reason = NULL, quiet = FALSE, due_at = $3
+        WHERE organisation_id = $1 AND incident_id = $2
+            AND (kind = 'resolved' OR event_number = (SELECT MAX(o.event_number) FROM page_intents o
+                WHERE o.organisation_id = $1 AND o.incident_id = $2
+                    AND o.kind = 'opened' AND NOT o.quiet))";
+    tx.execute(SQL, params![organisation_id, id, due_at]).await.map(drop)
 }
 
 /// Records the recovery time for a monitor's open incident, unless the monitor is down again.

@@ -8,7 +8,7 @@ use crate::{from_row, params};
 use hyperverge_control_core::history::{CountedSuccesses, History};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::Window;
-use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_protocol::wire::MissedReason;
 use std::collections::BTreeMap;
 
@@ -64,6 +64,23 @@ pub async fn retention_start(
     let row = tx.fetch_optional(SQL, values).await?;
     let day: Option<i64> = row.map_or(Ok(None), |row| row.get("day"))?;
     Ok(Timestamp::UNIX_EPOCH + day.unwrap_or(now.div_euclid(DAY)) * DAY)
+}
+
+/// Returns when the monitor's first stored check at or after `from` was due, in any region.
+pub async fn next_check_at(
+    tx: &mut Tx,
+    claim: &ClaimedRecalculation,
+    from: Timestamp,
+) -> Result<Option<Timestamp>, StoreError> {
+    let mut due_times = Vec::new();
+    for series in
+        series::list_for_monitors(tx, claim.organisation_id, vec![claim.monitor_id]).await?
+    {
+        let range = from.to_micros()..=TimestampMicros::MAX;
+        let checks = results::load_range(tx, &series, range, Direction::OldestFirst, 1).await?;
+        due_times.extend(checks.first().map(|check| check.row.due.to_millis()));
+    }
+    Ok(due_times.into_iter().min())
 }
 
 /// Loads all recalculation inputs except revisions for each monitor's window.

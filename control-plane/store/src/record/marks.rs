@@ -9,7 +9,8 @@ use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
 use crate::{from_row, params};
 use hyperverge_control_core::evaluation::OutdatedHistory;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::record::{LATE_RESULT_THRESHOLD, RecomputeCause, RecomputeRequest};
+use hyperverge_control_core::overload::LATE_RESULT_THRESHOLD;
+use hyperverge_control_core::record::{RecomputeCause, RecomputeRequest};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -132,6 +133,19 @@ pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bo
         HISTORY_BACKLOG_THRESHOLD
     ];
     Ok(tx.fetch_optional(due_records_sql!(""), values).await?.is_some())
+}
+
+/// Returns `true` if any of the organisation's monitors is due for recalculation because of late
+/// results.
+pub async fn has_late_results_due(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    now: Timestamp,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT 1 AS found FROM outdated_records
+        WHERE organisation_id = $1 AND is_upgrade = FALSE AND cause = 'late' AND due_at <= $2
+        LIMIT 1";
+    Ok(tx.fetch_optional(SQL, params![organisation_id, now]).await?.is_some())
 }
 
 /// Claims up to `limit` history recalculations that are due. Those that may be delaying a

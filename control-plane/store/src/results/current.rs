@@ -4,6 +4,7 @@ use crate::history::decode_outcome;
 use crate::states::phases_from_row;
 use crate::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::correlation::LatestOutcome;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::outcome::{Outcome, Phases};
@@ -28,6 +29,14 @@ pub struct CurrentResult {
 }
 
 impl CurrentResult {
+    pub fn latest_outcome(&self) -> LatestOutcome {
+        LatestOutcome::from_result(
+            self.started_us.to_millis(),
+            self.outcome,
+            self.reason.as_deref(),
+        )
+    }
+
     /// Returns the total duration of the check's phases, or `None` if the check did not succeed.
     pub fn duration(&self) -> Option<Micros> {
         let duration = Micros::from_micros(self.phases.total().as_micros() as i64);

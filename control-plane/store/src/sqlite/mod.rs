@@ -21,6 +21,7 @@ use super::tx::{Tx, TxKind};
 use super::tx_connection::TxConnection;
 use super::value::RowKind;
 use super::{Row, StoreError, Value, migrator};
+use crate::job_spool::JobSpool;
 use crate::limits::SQLITE_WRITE_LOCK_TIMEOUT;
 use futures_util::TryStreamExt;
 use sqlx::error::ErrorKind;
@@ -48,6 +49,7 @@ pub(super) struct Database {
     write_lock: Arc<Mutex<()>>,
     readers: SqlitePool,
     checkpointer: Arc<Checkpointer>,
+    pub(super) job_spool: JobSpool,
 }
 
 /// An open SQLite transaction. Write transactions hold the write lock.
@@ -103,11 +105,8 @@ impl Database {
 
         let write_lock = Arc::default();
         let checkpointer = Checkpointer::new(writer.clone(), Arc::clone(&write_lock));
-        Ok(Self { writer, write_lock, readers, checkpointer })
-    }
-
-    pub(super) fn path(&self) -> std::path::PathBuf {
-        self.writer.connect_options().get_filename().to_owned()
+        let job_spool = JobSpool::for_database(writer.connect_options().get_filename());
+        Ok(Self { writer, write_lock, readers, checkpointer, job_spool })
     }
 
     async fn acquire_write_lock(&self) -> Result<OwnedMutexGuard<()>, StoreError> {
@@ -120,15 +119,16 @@ impl Database {
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
         let guard = self.acquire_write_lock().await?;
         let conn = TxConnection::begin(self.writer.acquire().await?, "BEGIN IMMEDIATE").await?;
-        Ok(Tx::new(TxKind::Sqlite(Transaction {
-            conn,
-            write_guard: Some((guard, self.checkpointer.clone())),
-        })))
+        Ok(self.wrap(Transaction { conn, write_guard: Some((guard, self.checkpointer.clone())) }))
     }
 
     pub(super) async fn begin_read_only(&self) -> Result<Tx, StoreError> {
         let conn = TxConnection::begin(self.readers.acquire().await?, "BEGIN").await?;
-        Ok(Tx::new(TxKind::Sqlite(Transaction { conn, write_guard: None })))
+        Ok(self.wrap(Transaction { conn, write_guard: None }))
+    }
+
+    fn wrap(&self, transaction: Transaction) -> Tx {
+        Tx::new(TxKind::Sqlite(transaction)).with_job_spool(self.job_spool.clone())
     }
 
     pub(super) async fn close(&self) {

@@ -2,10 +2,9 @@
 
 use crate::params;
 use crate::{StoreError, Tx, presence};
-use hyperverge_control_core::evaluation::BACKLOG_IDLE_TIMEOUT;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::liveness::listening_since;
-use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
+use hyperverge_control_core::overload::{BATCH_INTERVAL, LATE_RESULT_THRESHOLD};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::collections::BTreeMap;
@@ -21,7 +20,7 @@ pub async fn is_catching_up(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreEr
             WHERE b.organisation_id = g.organisation_id AND b.agent_id = g.id AND b.lane = $2
             ORDER BY b.number DESC LIMIT 1) LIMIT 1";
     let lane = i64::from(i32::from(Lane::Backlog));
-    Ok(tx.fetch_optional(SQL, params![now - BACKLOG_IDLE_TIMEOUT, lane]).await?.is_some())
+    Ok(tx.fetch_optional(SQL, params![now - BATCH_INTERVAL, lane]).await?.is_some())
 }
 
 /// Returns, for each monitor, the time until which absent results count as delayed rather than

@@ -4,7 +4,7 @@ use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::evaluation::MAX_EVALUATION_INTERVAL;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
-use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
+use hyperverge_control_core::overload::{LATE_RESULT_THRESHOLD, OverloadLimits};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::wire::Lane;
 use std::ops::RangeInclusive;
@@ -122,13 +122,13 @@ pub async fn nth_id_after(
     row.map(|row| row.get("id")).transpose()
 }
 
-/// Returns `true` if more than `count` region states are currently failing or recovering.
-pub async fn unhealthy_region_count_exceeds(
+/// Returns `true` if so many region states are failing or recovering that the outage is huge.
+pub async fn is_huge_outage(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    count: i64,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n FROM region_states
         WHERE organisation_id = $1 AND streak_began IS NOT NULL LIMIT 1 OFFSET $2";
+    let count = OverloadLimits::DEFAULT.huge_outage_pairs;
     Ok(tx.fetch_optional(SQL, params![organisation_id, count]).await?.is_some())
 }

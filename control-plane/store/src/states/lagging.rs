@@ -4,12 +4,14 @@
 //! A background task normally changes these monitors to `unknown`, but it also falls behind under
 //! overload. Code that displays a monitor's status must therefore check for lag here.
 
+use super::unconfirmed::find_unconfirmed_failures;
 use super::{MonitorState, load_verdicts};
-use crate::limits::{LAG_THRESHOLD, MAX_LAG};
+use crate::limits::MAX_LAG;
 use crate::monitors::Monitor;
 use crate::{Row, StoreError, Tx, params};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::overload::STALE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
 
@@ -33,7 +35,7 @@ pub async fn max_result_lag(
 }
 
 /// Monitors whose results are stale: every assigned agent is behind by at least three check
-/// intervals or [`LAG_THRESHOLD`], whichever is longer.
+/// intervals or [`STALE_RESULT_THRESHOLD`], whichever is longer.
 #[derive(Debug, Default)]
 pub struct LaggingMonitors {
     /// When each monitor started lagging, keyed by monitor ID.
@@ -63,11 +65,11 @@ impl LaggingMonitors {
         monitor_ids: Option<&[MonitorId]>,
     ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
-        if max_result_lag(tx, Some(organisation_id), now).await? <= LAG_THRESHOLD {
+        if max_result_lag(tx, Some(organisation_id), now).await? <= STALE_RESULT_THRESHOLD {
             return Ok(Self::default());
         }
 
-        let mut values = params![organisation_id, now, LAG_THRESHOLD];
+        let mut values = params![organisation_id, now, STALE_RESULT_THRESHOLD];
         values.extend(monitor_ids.map(|ids| ids.to_vec().into()));
         let sql = match (monitor_ids, tx.dialect()) {
             (None, _) => lagging_monitors_sql!(""),
@@ -119,7 +121,8 @@ pub async fn load_display_verdicts(
     Ok(states)
 }
 
-/// Prepares monitors for display by changing `up` to `unknown` where results are lagging.
+/// Prepares monitors for display by changing `up` to `unknown` where results are lagging, and by
+/// marking unconfirmed failures.
 pub async fn apply_display_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -127,12 +130,13 @@ pub async fn apply_display_verdicts(
 ) -> Result<(), StoreError> {
     let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.id).collect();
     let lagging_monitors = LaggingMonitors::load(tx, organisation_id, Some(&ids)).await?;
+    let failing_ids = find_unconfirmed_failures(tx, organisation_id, Some(&ids)).await?;
     for monitor in monitors.iter_mut().filter(|monitor| monitor.verdict == Verdict::Up.as_str()) {
-        lagging_monitors
-            .display_verdict(monitor.id, Verdict::Up, Timestamp::UNIX_EPOCH)
-            .0
-            .as_str()
-            .clone_into(&mut monitor.verdict);
+        let (verdict, _) =
+            lagging_monitors.display_verdict(monitor.id, Verdict::Up, Timestamp::UNIX_EPOCH);
+        verdict.as_str().clone_into(&mut monitor.verdict);
+        monitor.is_failing_unconfirmed =
+            verdict == Verdict::Up && failing_ids.contains(&monitor.id);
     }
     Ok(())
 }

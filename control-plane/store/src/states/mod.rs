@@ -5,6 +5,7 @@
 
 mod delays;
 mod due;
+mod edits;
 mod failure;
 mod lagging;
 mod new_verdicts;
@@ -14,6 +15,7 @@ mod recent;
 mod regions;
 mod rows;
 mod stamps;
+mod unconfirmed;
 mod verdicts;
 mod worst;
 
@@ -21,8 +23,7 @@ use hyperverge_control_core::ids::{MonitorId, RegionId};
 
 pub use delays::{delayed_until, is_catching_up};
 pub use due::{
-    due_for_evaluation, find_monitors_affected_by_success, nth_id_after,
-    unhealthy_region_count_exceeds,
+    due_for_evaluation, find_monitors_affected_by_success, is_huge_outage, nth_id_after,
 };
 pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
 pub use lagging::{LaggingMonitors, apply_display_verdicts, load_display_verdicts, max_result_lag};

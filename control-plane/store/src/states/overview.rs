@@ -4,7 +4,8 @@ use super::{MonitorWithRegions, load_display_verdicts, load_monitors};
 use crate::params;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
-    RegionState, RegionView, Scope, Thresholds, Verdict, VoteExclusion, view,
+    CrossCheck, MonitorRegion, RegionState, RegionView, Scope, Thresholds, Verdict, VoteExclusion,
+    unverified_regions, view,
 };
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
@@ -29,11 +30,22 @@ pub struct MonitorOverview {
     pub items: Vec<RegionItem>,
 }
 
+impl MonitorOverview {
+    /// Returns `true` if the monitor is up although a region's latest check failed.
+    pub fn is_failing_unconfirmed(&self) -> bool {
+        self.spec.enabled
+            && self.verdict == Verdict::Up
+            && self.items.iter().any(|item| item.cross_check == Some(CrossCheck::Failed))
+    }
+}
+
 /// A region's current state and latest result.
 #[derive(Debug, Clone)]
 pub struct RegionItem {
     pub region: String,
     pub state: RegionState,
+    /// Set if the region is up, but hasn't passed a check since the current failure started.
+    pub cross_check: Option<CrossCheck>,
     /// When the region entered this state, or `None` if that predates the stored results.
     pub since: Option<Timestamp>,
     /// When the latest check started.
@@ -94,21 +106,25 @@ fn build_region_items(
 ) -> Vec<RegionItem> {
     let has_assignment = monitor.regions.iter().any(|entry| entry.assignment.is_some());
     let stale_after = Thresholds::from_spec(&monitor.spec).stale_after;
+    let result_key = |entry: &MonitorRegion| {
+        Some((monitor.monitor_id, entry.region_id?, entry.assignment.as_ref()?.revision))
+    };
+
+    let views = Vec::from_iter(monitor.regions.iter().map(|entry| view(entry, stale_after, now)));
+    let checked_at = |entry: &MonitorRegion| {
+        Some(latest_results.get(&result_key(entry)?)?.started_at.to_millis())
+    };
+    let unverified = unverified_regions(&monitor.regions, &views, &monitor.spec, checked_at, now);
 
     monitor
         .regions
         .iter()
-        .map(|entry| {
-            let RegionView { region, region_id, state, since, reason, message, failure } =
-                view(entry, stale_after, now);
-            let latest_result = region_id.and_then(|id| {
-                latest_results.remove(&(
-                    monitor.monitor_id,
-                    id,
-                    entry.assignment.as_ref()?.revision,
-                ))
-            });
+        .zip(views)
+        .map(|(entry, view)| {
+            let RegionView { region, state, since, reason, message, failure, .. } = view;
+            let latest_result = result_key(entry).and_then(|key| latest_results.remove(&key));
             RegionItem {
+                cross_check: unverified.get(&region).copied(),
                 region,
                 state,
                 since,

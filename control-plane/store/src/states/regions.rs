@@ -1,5 +1,6 @@
 //! Loads monitors and their regions for evaluation, using a constant number of queries.
 
+use super::edits::find_cosmetic_edits;
 use super::load_region_states;
 use crate::params;
 use crate::{
@@ -38,6 +39,7 @@ pub async fn load_monitors(
 
     let (specs, mut revision_times) =
         load_specs_with_edit_times(tx, organisation_id, monitor_ids).await?;
+    let cosmetic_edits = find_cosmetic_edits(tx, organisation_id, &specs, &revision_times).await?;
     let heartbeat_regions = load_heartbeat_regions(tx, organisation_id, &specs).await?;
     let specs_with_comparisons = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
     let comparison_monitor_ids = specs_with_comparisons.map(|(id, ..)| *id).collect();
@@ -55,6 +57,7 @@ pub async fn load_monitors(
                 monitor_id,
                 revision,
                 revised_at,
+                has_cosmetic_edit: false,
                 spec: Arc::new(spec),
                 regions: monitor_regions,
                 recent_checks: Default::default(),
@@ -91,6 +94,7 @@ pub async fn load_monitors(
             monitor_id,
             revision,
             revised_at,
+            has_cosmetic_edit: cosmetic_edits.contains(&monitor_id),
             spec: Arc::new(spec),
             regions: monitor_regions,
             recent_checks: recent_checks.remove(&monitor_id).unwrap_or_default(),

@@ -1,6 +1,6 @@
 //! Cheaply detects which monitors have changed.
 
-use super::LaggingMonitors;
+use super::{LaggingMonitors, unconfirmed};
 use crate::params;
 use crate::{StoreError, Tx, fetch_json_rows, json_agg_sql};
 use hyperverge_control_core::correlation::{Scope, Verdict};
@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// A value that changes whenever a monitor is edited or its verdict changes.
+/// A value that changes whenever a monitor is edited, its verdict changes or it starts to fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MonitorFingerprint {
     revision: i64,
@@ -16,6 +16,7 @@ pub struct MonitorFingerprint {
     verdict: Verdict,
     scope: Option<Scope>,
     since: Timestamp,
+    has_unconfirmed_failure: bool,
 }
 
 /// Returns the fingerprint of every monitor, keyed by monitor ID.
@@ -35,11 +36,16 @@ pub async fn load_fingerprints(
         revision_rows.into_iter().map(|(revision, id)| (id, revision)).collect();
 
     let lagging_monitors = LaggingMonitors::load(tx, organisation_id, None).await?;
+    let failing_ids = unconfirmed::find_candidates(tx, organisation_id, None).await?;
     let to_fingerprint =
         |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
             let revision = *revisions.get(&id)?;
             let (verdict, since) = lagging_monitors.display_verdict(id, verdict, since);
-            Some((id, MonitorFingerprint { revision, verdict, scope, since }))
+            let has_unconfirmed_failure = failing_ids.contains(&id);
+            Some((
+                id,
+                MonitorFingerprint { revision, verdict, scope, since, has_unconfirmed_failure },
+            ))
         };
     let verdicts = fetch_json_rows(tx, select_verdicts, params![organisation_id]).await?;
     Ok(verdicts.into_iter().filter_map(to_fingerprint).collect())

@@ -1,6 +1,7 @@
 //! Counts and sorts monitors for the dashboard in SQL, so that only one page needs to be fetched.
 
 use super::LaggingMonitors;
+use super::unconfirmed::find_unconfirmed_failures;
 use crate::{Dialect, Row, StoreError, Tx, Value, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 
@@ -11,7 +12,7 @@ pub enum Rank {
     Down = 0,
     Degraded = 1,
     Unknown = 2,
-    /// The monitor is up, but at least one region is failing.
+    /// The monitor is up, but at least one region is failing, even if that is not yet confirmed.
     BelowQuorum = 3,
     Up = 4,
     Paused = 5,
@@ -29,6 +30,8 @@ pub struct Ranking {
     organisation_id: OrganisationId,
     paused_ids: Vec<MonitorId>,
     lagging_ids: Vec<MonitorId>,
+    /// The monitors that are shown as up, but have an unconfirmed failure.
+    unconfirmed_ids: Vec<MonitorId>,
 }
 
 /// Builds a query over ranked monitors. It avoids joins so that the plan doesn't depend on table
@@ -36,22 +39,27 @@ pub struct Ranking {
 macro_rules! ranked_monitors_sql {
     ($tx:expr, $select:literal) => {
         match $tx.dialect() {
-            Dialect::Postgres => ranked_monitors_sql!("= ANY($2)", "= ANY($3)", $select),
+            Dialect::Postgres => {
+                ranked_monitors_sql!("= ANY($2)", "= ANY($3)", "= ANY($4)", $select)
+            }
             Dialect::Sqlite => ranked_monitors_sql!(
                 "IN (SELECT unhex(value) FROM json_each($2))",
                 "IN (SELECT unhex(value) FROM json_each($3))",
+                "IN (SELECT unhex(value) FROM json_each($4))",
                 $select
             ),
         }
     };
-    ($paused:literal, $lagging:literal, $select:literal) => {
+    ($paused:literal, $lagging:literal, $unconfirmed:literal, $select:literal) => {
         concat!(
             "WITH ranked AS (SELECT monitor_id, since, CASE WHEN monitor_id ",
             $paused,
             " THEN 5 WHEN verdict = 'down' THEN 0 WHEN verdict = 'degraded' THEN 1
                 WHEN verdict <> 'up' OR monitor_id ",
             $lagging,
-            " THEN 2 WHEN scope IS NOT NULL THEN 3 ELSE 4 END AS place
+            " THEN 2 WHEN scope IS NOT NULL OR monitor_id ",
+            $unconfirmed,
+            " THEN 3 ELSE 4 END AS place
             FROM monitor_states WHERE organisation_id = $1) ",
             $select
         )
@@ -65,7 +73,17 @@ impl Ranking {
         let paused_ids =
             tx.fetch_as(SELECT_PAUSED, params![organisation_id], |row| row.get("id")).await?;
         let lagging_ids = LaggingMonitors::load(tx, organisation_id, None).await?.monitor_ids();
-        Ok(Self { organisation_id, paused_ids, lagging_ids })
+        let mut unconfirmed_ids = find_unconfirmed_failures(tx, organisation_id, None).await?;
+        for id in lagging_ids.iter().chain(&paused_ids) {
+            unconfirmed_ids.remove(id);
+        }
+        let unconfirmed_ids = Vec::from_iter(unconfirmed_ids);
+        Ok(Self { organisation_id, paused_ids, lagging_ids, unconfirmed_ids })
+    }
+
+    /// Returns the number of monitors that are up, but have an unconfirmed failure.
+    pub fn unconfirmed_count(&self) -> usize {
+        self.unconfirmed_ids.len()
     }
 
     /// Returns the number of monitors with each rank, omitting ranks with no monitors.
@@ -93,7 +111,7 @@ impl Ranking {
             tx,
             "SELECT * FROM (SELECT CAST(place AS BIGINT) AS rank, CASE WHEN place < 2 THEN -since ELSE 0 END AS age,
                 monitor_id FROM ranked) AS placed
-            WHERE $4 < 0 OR (rank, age, monitor_id) > ($4, $5, $6) ORDER BY rank, age, monitor_id LIMIT $7"
+            WHERE $5 < 0 OR (rank, age, monitor_id) > ($5, $6, $7) ORDER BY rank, age, monitor_id LIMIT $8"
         );
         let (rank, age, id) = cursor.unwrap_or((-1, 0, MonitorId::nil()));
         let mut values = self.base_params();
@@ -103,6 +121,11 @@ impl Ranking {
     }
 
     fn base_params(&self) -> Vec<Value> {
-        params![self.organisation_id, self.paused_ids.clone(), self.lagging_ids.clone()]
+        params![
+            self.organisation_id,
+            self.paused_ids.clone(),
+            self.lagging_ids.clone(),
+            self.unconfirmed_ids.clone()
+        ]
     }
 }

@@ -55,6 +55,7 @@ async fn pending_notification_can_be_postponed_and_completes_once() {
         assert_eq!(notifications, [opening_notification.clone(), escalation_notification.clone()]);
 
         let make_postponement = |event_number, due_at| PostponedNotification {
+            phase: Default::default(),
             incident_id: opening_notification.incident_id,
             event_number,
             due_at,

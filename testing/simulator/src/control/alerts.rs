@@ -4,13 +4,14 @@
 use super::apply::{append_to_timeline, update_incident};
 use super::database::{Database, IncidentId};
 use super::incidents::{number_to_uuid, uuid_to_number};
-use super::note::{ControlEvent, SentNotice};
-use super::paging;
+use super::note::{ChannelMessage, ControlEvent, SentNotice};
+use super::{acknowledgements, paging};
 use crate::world::topology::Topology;
 use hyperverge_control_core::ids;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
-    AlertKey, AlertMessage, AlertSnapshot, Outbox, RecipientResolver, reconcile_alerts,
+    AlertKey, AlertMessage, AlertSnapshot, MonitorRouting, Outbox, RecipientResolver,
+    reconcile_alerts,
 };
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +32,8 @@ pub(super) fn reconcile(
     }
 
     let incidents = with_related_incidents(db, incidents);
-    let snapshot = load_snapshot(db, topology, &incidents, now);
+    let mut snapshot = load_snapshot(db, topology, &incidents, now);
+    snapshot.passed_checks = acknowledgements::load_passed_checks(db, topology, &snapshot);
     let changes = reconcile_alerts(snapshot, recipients, "https://hyperverge.example.com", now);
 
     for row in changes.sent_alerts {
@@ -42,6 +44,21 @@ pub(super) fn reconcile(
     }
     for id in changes.new_warnings {
         update_incident(db, uuid_to_number(id), |row| row.alerted_as_warning = true);
+    }
+    for change in changes.severity_changes {
+        update_incident(db, uuid_to_number(change.incident_id), |row| {
+            row.severity = change.severity;
+            if change.needs_acknowledgement {
+                row.acknowledged_at = None;
+                row.announcement.iter_mut().for_each(|announcement| announcement.at = now);
+            }
+        });
+    }
+    for inherited in changes.acknowledgements {
+        update_incident(db, uuid_to_number(inherited.incident_id), |row| {
+            row.acknowledged_at = Some(now);
+            row.acknowledged_by = Some(inherited.acknowledged_by);
+        });
     }
     changes.notes.iter().for_each(|note| append_to_timeline(db, note, now));
     changes.groups.into_iter().for_each(|group| db.groups.put(uuid_to_number(group.id), group));
@@ -61,6 +78,7 @@ pub(super) fn reconcile(
             db.outbox.get(&key).map_or(notice.event_number, |entry| entry.first_event);
         let end_event = (notice.kind == NoticeKind::Resolved).then_some(notice.event_number);
         db.outbox.put(key, Outbox { first_event, at: now, end_event, is_pending: false });
+        events.push(ControlEvent::MessageSent(to_channel_message(db, &message)));
         messages_by_event.entry((key.lead, notice.event_number)).or_default().push(message);
     }
     events.extend(
@@ -71,8 +89,23 @@ pub(super) fn reconcile(
     );
 }
 
+fn to_channel_message(db: &Database, message: &AlertMessage) -> ChannelMessage {
+    let key = AlertKey { lead: message.notice.incident_id, channel_id: message.channel_id };
+    let members = db.sent_alerts.iter().filter(|(_, row)| row.key == key);
+    ChannelMessage {
+        channel: uuid_to_number(message.channel_id) as usize,
+        incident: uuid_to_number(key.lead),
+        members: members.map(|((id, _), _)| *id).collect(),
+        newly_announced: message.new_incidents.iter().map(|id| uuid_to_number(*id)).collect(),
+        notice: Box::new(message.notice.clone()),
+    }
+}
+
 /// Extends `ids` with all incidents that are linked to them by a group or an alert.
-fn with_related_incidents(db: &Database, mut ids: BTreeSet<IncidentId>) -> BTreeSet<IncidentId> {
+pub(super) fn with_related_incidents(
+    db: &Database,
+    mut ids: BTreeSet<IncidentId>,
+) -> BTreeSet<IncidentId> {
     let group_links = db
         .incidents
         .iter()
@@ -100,7 +133,7 @@ fn with_related_incidents(db: &Database, mut ids: BTreeSet<IncidentId>) -> BTree
     }
 }
 
-fn load_snapshot(
+pub(super) fn load_snapshot(
     db: &Database,
     topology: &Topology,
     ids: &BTreeSet<IncidentId>,
@@ -127,6 +160,13 @@ fn load_snapshot(
     let is_loaded = |id| ids.contains(&uuid_to_number(id));
     let groups = db.groups.iter().filter(|(_, group)| is_loaded(group.lead_incident_id));
     snapshot.groups = groups.map(|(_, group)| (group.id, group.clone())).collect();
+    for group in snapshot.groups.values() {
+        let specs = topology.monitors.iter().map(|monitor| &*monitor.spec);
+        let parents = specs.filter(|spec| spec.name == group.cause.value);
+        snapshot
+            .parent_monitors
+            .extend(parents.map(|spec| (spec.name.clone(), MonitorRouting::from_spec(spec))));
+    }
     snapshot.outbox = db
         .outbox
         .iter()
@@ -135,6 +175,15 @@ fn load_snapshot(
         .collect();
     snapshot.paging.affected_monitors = paging::affected_monitors(db, topology, ids);
     snapshot.paging.suppressions.clone_from(&topology.suppressions);
+    for (id, monitor) in &snapshot.paging.monitors {
+        let spec = &monitor.spec;
+        let suppressions = topology.suppressions.iter().filter(|suppression| {
+            suppression.starts_at <= now
+                && suppression.matchers.matches_monitor(&spec.name, &spec.labels)
+        });
+        let periods = suppressions.map(|suppression| suppression.starts_at..suppression.ends_at);
+        snapshot.suppressed_periods.insert(id.as_uuid(), periods.collect());
+    }
     snapshot
 }
 

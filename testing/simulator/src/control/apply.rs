@@ -62,7 +62,10 @@ pub(super) fn apply(
         let Some(intent) = db.intents.get(&key).cloned() else { continue };
         let due_at = postponed.due_at;
         let suppression_reason = Some(postponed.reason);
-        db.intents.put(key, IntentRow { due_at, suppression_reason, ..intent });
+        db.intents.put(
+            key,
+            IntentRow { due_at, suppression_reason, suppression_phase: postponed.phase, ..intent },
+        );
     }
 
     for id in changes.plan.closed_groups.iter().map(|id| uuid_to_number(*id)) {

@@ -1,9 +1,9 @@
 //! Edits, pauses and deletes monitors. Mirrors `control-plane/api/src/v1/monitors/`.
 
-use super::confirmations;
 use super::database::Database;
 use super::incidents::{lock_open_incident, store_change};
 use super::note::{ControlEvent, MonitorAction};
+use super::{confirmations, overload};
 use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
@@ -35,6 +35,7 @@ pub(super) fn update_monitor(
     let spec = new_spec.unwrap_or(old_spec).clone();
     let revision = Revision { number, spec, created_at: now, deleted: new_spec.is_none() };
     db.revisions.put((monitor, number), revision);
+    overload::request_evaluation(db, monitor);
 
     let close_reason = match new_spec {
         None => Some(IncidentCloseReason::Deleted),

@@ -2,15 +2,16 @@
 //! Mirrors `control-plane/store/src/confirmations/`.
 
 use super::database::{ConfirmationRow, Database, OrderRow};
+use super::evaluation::load_monitor;
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::{ControlEvent, StoredResult};
 use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_agent_core::schedule::ConfirmationRound;
-use hyperverge_control_core::correlation::confirmation::{
-    LastConfirmation, RATE_LIMIT_WINDOW, RECHECK_ORIGIN,
-};
+use hyperverge_control_core::correlation::confirmation::{HOST_LOAD_WINDOW, LastConfirmation};
+use hyperverge_control_core::correlation::{ExtraCheck, RecentRound, Trigger};
 use hyperverge_control_core::evaluation::{
-    ConfirmationBudget, ConfirmationTarget, MonitorChanges, MonitorWithRegions, confirm as decide,
+    ConfirmationBudget, ConfirmationTarget, HostMonitor, MonitorChanges, MonitorWithRegions,
+    PlannedRound, confirm, early_checks, max_checks,
 };
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::ConfirmationOrder;
@@ -18,7 +19,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultBatch;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// Requests confirmation checks from all regions of newly failing monitors. Mirrors
@@ -38,42 +39,97 @@ pub(super) fn request_confirmations(
         return;
     }
 
-    let budget = load_budget(db, topology, &monitors, now);
-    let mut last_id = db.next_confirmation;
-    let mut new_id = || {
-        last_id += 1;
-        number_to_uuid(last_id)
-    };
-    let pairs = candidates().map(|(monitor, changes)| (monitor, changes));
-    let decision = decide(pairs, budget, &mut new_id, now);
-    db.next_confirmation = last_id;
+    let mut budget = load_budget(db, topology, &monitors, now);
+    let pairs = || candidates().map(|(monitor, changes)| (monitor, changes));
+    let decision = confirm(pairs(), &mut budget, &mut id_source(db));
+    let suspected_hosts = budget.suspected_hosts(pairs(), &decision);
+    store_rounds(db, topology, decision.requested, events);
+    for skipped in decision.skipped {
+        let agent = agent_index(topology, &skipped.agent_id);
+        let Some((monitor, agent)) = monitor_index(&skipped.monitor_id).zip(agent) else {
+            continue;
+        };
+        events.push(ControlEvent::ConfirmationSkipped { monitor, agent, reason: skipped.reason });
+    }
 
-    let agent_index = |name: &String| topology.agents.iter().position(|agent| agent.name == *name);
-    for (confirmation, regions) in decision.requested {
-        let Some(monitor) = monitor_index(&confirmation.monitor_id) else { continue };
-        let origin_agent = agent_index(&confirmation.agent_id);
-        finish_latest_confirmation(db, monitor, now);
-        let id = uuid_to_number(confirmation.id);
+    let host_checks = |host: &String| early_checks(&load_host(db, topology, host, now), now);
+    let checks = suspected_hosts.iter().flat_map(host_checks).collect();
+    request_extra_checks(db, topology, checks, events, now);
+}
+
+/// Requests the `checks` that are still needed and that the limits allow.
+pub(super) fn request_extra_checks(
+    db: &mut Database,
+    topology: &Topology,
+    mut checks: Vec<ExtraCheck>,
+    events: &mut Vec<ControlEvent>,
+    now: Timestamp,
+) {
+    if checks.is_empty() {
+        return;
+    }
+    load_budget(db, topology, &[], now).retain_needed(&mut checks);
+
+    let mut indices: Vec<MonitorIndex> = checks
+        .iter()
+        .filter_map(|check| topology.monitor_by_id.get(&check.monitor_id).copied())
+        .collect();
+    indices.sort_unstable();
+    indices.dedup();
+    indices.retain(|monitor| db.monitor_states.lock(monitor).is_some());
+    let monitors: Vec<MonitorWithRegions> =
+        indices.iter().map(|monitor| load_monitor(db, topology, *monitor)).collect();
+    let mut budget = load_budget(db, topology, &indices, now);
+    let rounds = budget.plan_extra_checks(&checks, &monitors, &mut id_source(db));
+    store_rounds(db, topology, rounds, events);
+}
+
+fn id_source(db: &mut Database) -> impl FnMut() -> ConfirmationId {
+    || {
+        db.next_confirmation += 1;
+        number_to_uuid(db.next_confirmation)
+    }
+}
+
+fn agent_index(topology: &Topology, name: &str) -> Option<AgentIndex> {
+    topology.agents.iter().position(|agent| agent.name == name)
+}
+
+fn store_rounds(
+    db: &mut Database,
+    topology: &Topology,
+    rounds: Vec<PlannedRound>,
+    events: &mut Vec<ControlEvent>,
+) {
+    for (round, regions) in rounds {
+        let Some(&monitor) = topology.monitor_by_id.get(&round.monitor_id) else { continue };
+        let origin_agent = agent_index(topology, &round.agent_id);
+        let trigger = Trigger::from_origin(&round.agent_id);
+        finish_latest_confirmation(db, monitor, round.requested_at);
+
+        let id = uuid_to_number(round.id);
         let row = ConfirmationRow {
             monitor,
-            revision: confirmation.revision,
+            revision: round.revision,
             origin_agent,
-            max_failures: confirmation.max_failures,
-            requested_at: confirmation.requested_at,
-            expires_at: confirmation.expires_at,
+            trigger,
+            max_failures: round.max_failures,
+            max_checks: max_checks(round.max_failures, regions.len()),
+            requested_at: round.requested_at,
+            expires_at: round.expires_at,
             is_finished: false,
         };
         db.confirmations.put(id, row);
-        if origin_agent.is_some() {
+        if trigger.is_none_or(Trigger::is_early_check) {
             db.latest_confirmation.put(monitor, id);
         }
 
         for (region, agent) in &regions {
-            let indices = topology.region_by_id.get(region).copied().zip(agent_index(agent));
+            let indices =
+                topology.region_by_id.get(region).copied().zip(agent_index(topology, agent));
             let Some((region, agent)) = indices else { continue };
-            let signed = false;
-            let completed = false;
-            let order = OrderRow { agent, signed, failures: 0, successes: 0, completed };
+            let order =
+                OrderRow { agent, signed: false, failures: 0, successes: 0, completed: false };
             db.orders.put((id, region), order);
         }
         events.push(ControlEvent::ConfirmationRequested {
@@ -83,41 +139,81 @@ pub(super) fn request_confirmations(
             region_count: regions.len(),
         });
     }
-
-    for skipped in decision.skipped {
-        let indices = monitor_index(&skipped.monitor_id).zip(agent_index(&skipped.agent_id));
-        let Some((monitor, agent)) = indices else { continue };
-        events.push(ControlEvent::ConfirmationSkipped { monitor, agent, reason: skipped.reason });
-    }
 }
 
-fn load_budget(
+/// Returns the enabled monitors that connect to `host`.
+fn monitors_on_host(topology: &Topology, host: &str) -> impl Iterator<Item = MonitorIndex> {
+    (0..topology.monitors.len()).filter(move |monitor| {
+        let spec = &topology.monitors[*monitor].spec;
+        spec.enabled && spec.target.contains(host) && spec.connection_host() == host
+    })
+}
+
+fn load_host(db: &Database, topology: &Topology, host: &str, now: Timestamp) -> Vec<HostMonitor> {
+    let load = |monitor: MonitorIndex| {
+        let config = &topology.monitors[monitor];
+        let state = db.monitor_states.get(&monitor)?;
+        let rows =
+            config.regions.iter().filter_map(|region| db.region_states.get(&(monitor, *region)));
+        let failing_rows = rows.filter(|row| row.revision == config.revision && row.failures > 0);
+        let last_round =
+            db.latest_confirmation.get(&monitor).and_then(|id| db.confirmations.get(id));
+        Some(HostMonitor {
+            monitor_id: config.id,
+            verdict: state.verdict,
+            since: state.since,
+            failing_since: failing_rows.filter_map(|row| row.streak_started_at).max(),
+            last_round: last_round.map(|row| summarise_confirmation(row, now)),
+        })
+    };
+    monitors_on_host(topology, host).filter_map(load).collect()
+}
+
+fn checks_per_minute(db: &Database, topology: &Topology, host: &str) -> u32 {
+    const HOUR: TimeDelta = TimeDelta::from_hours(1);
+    let assignments = monitors_on_host(topology, host).flat_map(|monitor| {
+        let regions = topology.monitors[monitor].regions.iter();
+        regions.filter_map(move |region| db.assignments.get(&(monitor, *region)))
+    });
+    let per_hour: i64 = assignments.map(|assignment| HOUR / assignment.slots.interval_ms).sum();
+    u32::try_from(per_hour / 60).unwrap_or(u32::MAX)
+}
+
+pub(super) fn load_budget(
     db: &Database,
     topology: &Topology,
     monitors: &[MonitorIndex],
     now: Timestamp,
 ) -> ConfirmationBudget {
+    let host_of = |monitor: MonitorIndex| topology.monitors[monitor].spec.connection_host();
     let recent_rows = db
         .confirmations
         .iter()
         .rev()
-        .take_while(|(_, row)| row.requested_at > now - RATE_LIMIT_WINDOW);
-    let recent_requests = recent_rows.map(|(_, row)| {
-        let host = topology.monitors[row.monitor].spec.connection_host();
-        (
-            row.origin_agent
-                .map_or(RECHECK_ORIGIN, |agent| &topology.agents[agent].name)
-                .to_owned(),
-            host,
-            1,
-        )
+        .take_while(|(_, row)| row.requested_at > now - HOST_LOAD_WINDOW);
+    let recent_rounds = recent_rows.map(|(_, row)| {
+        let agent_name = row.origin_agent.map(|agent| topology.agents[agent].name.as_str());
+        RecentRound {
+            monitor_id: topology.monitors[row.monitor].id,
+            origin: row.trigger.map(Trigger::as_str).or(agent_name).unwrap_or_default().to_owned(),
+            host: host_of(row.monitor),
+            max_checks: row.max_checks,
+            requested_at: row.requested_at,
+        }
+    });
+    let hosts: BTreeSet<String> = monitors.iter().copied().map(host_of).collect();
+    let usual_checks = hosts.into_iter().map(|host| {
+        let rate = checks_per_minute(db, topology, &host);
+        (host, rate)
     });
     let latest_requests = monitors.iter().filter_map(|monitor| {
         let row = db.confirmations.get(db.latest_confirmation.get(monitor)?)?;
         Some((topology.monitors[*monitor].id, (row.revision, summarise_confirmation(row, now))))
     });
     ConfirmationBudget {
-        recent_requests: recent_requests.collect(),
+        now,
+        recent_rounds: recent_rounds.collect(),
+        usual_checks: usual_checks.collect(),
         latest_by_monitor: latest_requests.collect(),
         targets: monitors.iter().flat_map(|monitor| load_targets(db, topology, *monitor)).collect(),
     }
@@ -129,6 +225,7 @@ pub(super) fn summarise_confirmation(row: &ConfirmationRow, now: Timestamp) -> L
     LastConfirmation {
         requested_at: row.requested_at,
         active: !row.is_finished && row.expires_at > now,
+        is_early: row.trigger.is_some(),
     }
 }
 

@@ -6,15 +6,18 @@ use crate::agent::AgentAssignments;
 use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::correlation::Trigger;
 use hyperverge_control_core::correlation::{
     LatestCheck, RegionView, Scope, SlotReport, StateRow, Verdict,
 };
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_core::incident::Announcement;
 use hyperverge_control_core::incident::Details;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::paging::SuppressionPhase;
 use hyperverge_control_core::paging::{AlertKey, AlertMembership, Outbox, StoredGroup};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -91,6 +94,9 @@ pub struct IncidentRow {
     pub paged: bool,
     /// Whether the incident has been sent as a warning alert.
     pub alerted_as_warning: bool,
+    pub acknowledged_at: Option<Timestamp>,
+    /// The editor who acknowledged the incident, or the channel whose link was used.
+    pub acknowledged_by: Option<UserId>,
     pub group: Option<u64>,
 }
 
@@ -105,6 +111,7 @@ pub struct IntentRow {
     pub is_low_priority: bool,
     /// The reason for the most recent suppression.
     pub suppression_reason: Option<String>,
+    pub suppression_phase: SuppressionPhase,
     /// The outcome of the request, or `None` while it is pending.
     pub outcome: Option<String>,
 }
@@ -114,9 +121,10 @@ pub struct IntentRow {
 pub struct ConfirmationRow {
     pub monitor: MonitorIndex,
     pub revision: i64,
-    /// The agent whose failed check triggered the confirmation, or `None` for a recheck without a
-    /// new failure.
+    /// The agent whose failed check triggered the confirmation, or `None` if `trigger` is set.
     pub origin_agent: Option<AgentIndex>,
+    pub trigger: Option<Trigger>,
+    pub max_checks: u32,
     pub max_failures: u32,
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
@@ -200,6 +208,8 @@ tables! {
     complete_through: AgentIndex => Timestamp,
     /// The next expected batch number for each agent's live and backlog queues.
     lanes: (AgentIndex, Lane) => u64,
+    /// When each agent last uploaded a batch from its backlog queue.
+    backlog_received_at: AgentIndex => Timestamp,
     batches: (AgentIndex, Lane, u64) => BatchRow,
     assignments: (MonitorIndex, RegionIndex) => AssignmentRow,
     /// The most recently ended assignment for each monitor and region.
@@ -219,6 +229,8 @@ tables! {
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
     recent_checks: MonitorIndex => RecentChecks,
+    /// The time until which each monitor in a large outage needs no periodic evaluation.
+    unchanged_until: MonitorIndex => Timestamp,
     incidents: IncidentId => IncidentRow,
     /// The open incident about the health of each monitor, agent or region.
     open_incidents: Subject => IncidentId,

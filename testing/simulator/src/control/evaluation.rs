@@ -3,67 +3,94 @@
 
 use super::database::{Database, IncidentId};
 use super::incidents::{lock_open_incident, store_change};
-use super::note::ControlEvent;
+use super::note::{ControlEvent, OverloadDecision};
+use super::overload;
 use crate::world::topology::{MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::correlation::{
     MonitorRegion, RegionAssignment, VoteEligibility, VoteExclusion, vote_exclusions,
 };
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, MonitorWithRegions, RegionReports, evaluate as decide,
-    plan_recheck,
+    MonitorChanges, MonitorSnapshot, MonitorWithRegions, OutageSize, RecheckAvailability,
+    RegionReports, evaluate as decide, is_cosmetic_edit,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::sync::Arc;
 
-/// Evaluates a monitor against new reports. If `reports` is empty, only time-based transitions
-/// apply.
+/// Evaluates monitors against the new reports that `take_reports` returns. For a monitor without
+/// reports, only time-based transitions apply.
 pub(super) fn evaluate(
     db: &mut Database,
     topology: &Topology,
-    monitor: MonitorIndex,
-    reports: &[RegionReports],
+    monitors: &[MonitorIndex],
+    take_reports: &mut dyn FnMut(MonitorIndex) -> Vec<RegionReports>,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
-) -> Option<(MonitorWithRegions, MonitorChanges)> {
-    let decide = |snapshot: &mut _| {
-        decide(snapshot, reports, TimeDelta::from_millis(topology.group_wait_ms), now)
+) -> Vec<(MonitorWithRegions, MonitorChanges)> {
+    let group_wait = TimeDelta::from_millis(topology.group_wait_ms);
+    let outage_size = overload::load_outage_size(db, topology, monitors, now);
+    let decide = |monitor, snapshot: &mut MonitorSnapshot| {
+        decide(snapshot, &take_reports(monitor), group_wait, now)
     };
-    evaluate_with(db, topology, monitor, decide, events, now)
+    evaluate_with(db, topology, monitors, &outage_size, decide, events, now)
 }
 
-/// Evaluates a monitor without new reports, and schedules its next recheck.
+/// Evaluates monitors without new reports, and schedules their next rechecks.
 pub(super) fn evaluate_and_recheck(
     db: &mut Database,
     topology: &Topology,
-    monitor: MonitorIndex,
+    monitors: &[MonitorIndex],
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
-) -> Option<(MonitorWithRegions, MonitorChanges)> {
-    let decide = |snapshot: &mut MonitorSnapshot| {
-        let mut changes =
-            decide(snapshot, &[], TimeDelta::from_millis(topology.group_wait_ms), now);
-        plan_recheck(snapshot, &mut changes, now);
-        changes
+) -> Vec<(MonitorWithRegions, MonitorChanges)> {
+    let group_wait = TimeDelta::from_millis(topology.group_wait_ms);
+    let outage_size = overload::load_outage_size(db, topology, monitors, now);
+    let decide = |_, snapshot: &mut MonitorSnapshot| {
+        outage_size.evaluate_and_recheck(snapshot, group_wait, now)
     };
-    evaluate_with(db, topology, monitor, decide, events, now)
+    evaluate_with(db, topology, monitors, &outage_size, decide, events, now)
 }
 
 fn evaluate_with(
     db: &mut Database,
     topology: &Topology,
-    monitor: MonitorIndex,
-    decide: impl FnOnce(&mut MonitorSnapshot) -> MonitorChanges,
+    monitors: &[MonitorIndex],
+    outage_size: &OutageSize,
+    mut decide: impl FnMut(MonitorIndex, &mut MonitorSnapshot) -> MonitorChanges,
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
-) -> Option<(MonitorWithRegions, MonitorChanges)> {
-    let (mut snapshot, incident) = load_snapshot(db, topology, monitor)?;
-    let mut changes = decide(&mut snapshot);
-    apply_changes(db, topology, (monitor, incident), &snapshot, &mut changes, events, now);
-    if changes.has_remaining_warning {
-        evaluate(db, topology, monitor, &[], events, now);
+) -> Vec<(MonitorWithRegions, MonitorChanges)> {
+    let mut evaluations = Vec::new();
+    let mut monitors_with_warning = Vec::new();
+    for &monitor in monitors {
+        let Some((mut snapshot, incident)) = load_snapshot(db, topology, monitor) else { continue };
+        let mut changes = decide(monitor, &mut snapshot);
+
+        let deferrals = outage_size.defer_work(&snapshot, &mut changes, now);
+        match deferrals.unchanged_until {
+            Some(until) => db.unchanged_until.put(monitor, until),
+            None => db.unchanged_until.remove(&monitor),
+        }
+        let is_rate_limited =
+            outage_size.recheck_availability() == RecheckAvailability::RateLimited;
+        let decisions = [
+            deferrals.unchanged_until.map(|_| OverloadDecision::EvaluationPostponed),
+            deferrals.regions_due_at.map(|_| OverloadDecision::RegionsAwaited),
+            is_rate_limited.then_some(OverloadDecision::RecheckWithheld),
+        ];
+        events.extend(decisions.into_iter().flatten().map(ControlEvent::Overloaded));
+
+        apply_changes(db, topology, (monitor, incident), &snapshot, &mut changes, events, now);
+        if changes.has_remaining_warning {
+            monitors_with_warning.push(monitor);
+        }
+        evaluations.push((snapshot.monitor, changes));
     }
-    Some((snapshot.monitor, changes))
+
+    if !monitors_with_warning.is_empty() {
+        evaluate(db, topology, &monitors_with_warning, &mut |_| Vec::new(), events, now);
+    }
+    evaluations
 }
 
 fn load_snapshot(
@@ -73,8 +100,9 @@ fn load_snapshot(
 ) -> Option<(MonitorSnapshot, Option<IncidentId>)> {
     let state = db.monitor_states.lock(&monitor)?.clone();
     let (id, incident) = lock_open_incident(db, (SubjectKind::Monitor, monitor)).unzip();
+    let results_delayed_until = overload::results_delayed_until(db, monitor, state.verdict);
     let monitor = load_monitor(db, topology, monitor);
-    Some((MonitorSnapshot { monitor, state, incident, results_delayed_until: None }, id))
+    Some((MonitorSnapshot { monitor, state, incident, results_delayed_until }, id))
 }
 
 /// Loads a monitor together with the state of its regions.
@@ -106,6 +134,8 @@ pub(super) fn load_monitor(
         spec: Arc::clone(&config.spec),
         regions,
         recent_checks,
+        has_cosmetic_edit: (db.revisions.get(&(monitor, config.revision - 1)))
+            .is_some_and(|previous| is_cosmetic_edit(&previous.spec, &config.spec)),
         revised_at: last_edit.map(|revision| revision.created_at),
     }
 }

@@ -3,9 +3,9 @@
 //! `control-plane/scheduler/src/planner/`.
 
 use super::database::{AssignmentRow, Database};
-use super::evaluation;
 use super::incidents::apply_condition;
 use super::note::ControlEvent;
+use super::{evaluation, overload};
 use crate::agent::{AgentAssignments, AssignmentEntry};
 use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::assignment::{
@@ -15,6 +15,7 @@ use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope};
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::incident::{OpenIncident, fleet};
 use hyperverge_control_core::liveness::{self, Settings};
+use hyperverge_control_core::overload::DELAYED_RESULT_THRESHOLD;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
@@ -22,9 +23,6 @@ use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Reporting delay beyond which an agent is considered to be lagging. Agents produce a batch at
-/// least every 10 seconds.
-const LAG_THRESHOLD: TimeDelta = TimeDelta::from_secs(15);
 /// Maximum number of monitors evaluated per call to [`evaluate_stale_monitors`].
 const PAGE_SIZE: usize = 1_000;
 /// Age at which an agent's assignments are signed again, even if they haven't changed.
@@ -167,7 +165,7 @@ pub(super) fn evaluate_stale_monitors(
         db.recent_checks.iter().filter(|(_, checks)| checks.is_tracking()).map(|(id, _)| *id),
     );
 
-    let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
+    let fresh_range = now - DELAYED_RESULT_THRESHOLD..=now + DELAYED_RESULT_THRESHOLD;
     let is_lagging = |agent: &AgentIndex| {
         db.complete_through.get(agent).is_none_or(|watermark| !fresh_range.contains(watermark))
     };
@@ -175,13 +173,11 @@ pub(super) fn evaluate_stale_monitors(
         let lagging_assignments = db.assignments.iter().filter(|(_, row)| is_lagging(&row.agent));
         candidates.extend(lagging_assignments.map(|((monitor, _), _)| *monitor));
     }
+    candidates.retain(|monitor| !overload::is_evaluation_postponed(db, *monitor, now));
 
     let start = cursor.map_or(0, |monitor| monitor + 1);
     let page: Vec<MonitorIndex> = candidates.range(start..).take(PAGE_SIZE).copied().collect();
-    let evaluate = |monitor: &MonitorIndex| {
-        evaluation::evaluate_and_recheck(db, topology, *monitor, events, now)
-    };
-    let evaluations: Vec<_> = page.iter().filter_map(evaluate).collect();
+    let evaluations = evaluation::evaluate_and_recheck(db, topology, &page, events, now);
     super::confirmations::request_confirmations(db, topology, &evaluations, events, now);
     if page.len() == PAGE_SIZE { page.last().copied() } else { None }
 }
@@ -283,6 +279,7 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
         db.assignment_history.put((ended_assignment.agent, key.0), history);
         db.ended_assignments.put(key, ended_assignment);
         db.assignments.remove(&key);
+        overload::request_evaluation(db, key.0);
     }
 
     for new_assignment in &plan.to_start {
@@ -298,6 +295,7 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
         history.push(row.clone());
         db.assignment_history.put((row.agent, key.0), history);
         db.assignments.put(key, row);
+        overload::request_evaluation(db, key.0);
     }
 }
 

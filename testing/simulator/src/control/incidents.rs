@@ -91,8 +91,9 @@ pub(super) fn lock_open_incident(
         phase,
         is_flapping: row.is_flapping,
         max_down_scope: row.max_outage_scope,
-        stays_warning: row.alerted_as_warning,
+        stays_warning: row.alerted_as_warning || row.acknowledged_at.is_some(),
         has_open_warning: db.suspended_warnings.contains(&subject),
+        acknowledged_at: row.acknowledged_at,
         details: row.details,
     };
     Some((id, open_incident))
@@ -171,6 +172,7 @@ pub(super) fn store_change(
             delay_ms: (request.due_at - now).as_millis(),
             is_low_priority: request.is_low_priority,
             suppression_reason: None,
+            suppression_phase: Default::default(),
             outcome: None,
         };
         db.intents.put((id, row.last_event), intent);
@@ -211,6 +213,8 @@ impl IncidentRow {
             is_flapping: false,
             paged: false,
             alerted_as_warning: false,
+            acknowledged_at: None,
+            acknowledged_by: None,
             group: None,
             details: change.details().clone(),
         }
@@ -225,6 +229,7 @@ impl IncidentRow {
             subject_name: crate::report::subject_name(topology, self.subject),
             track: Track::Verdict,
             state: match self.resolved_at {
+                None if self.acknowledged_at.is_some() => IncidentState::Acknowledged,
                 None => IncidentState::Open,
                 Some(_) => IncidentState::Resolved,
             },
@@ -238,8 +243,8 @@ impl IncidentRow {
             started_at: self.started_at,
             opened_at: self.opened_at,
             resolved_at: self.resolved_at,
-            acknowledged_at: None,
-            acknowledged_by: None,
+            acknowledged_at: self.acknowledged_at,
+            acknowledged_by: self.acknowledged_by,
             acknowledged_as: None,
             last_event: self.last_event,
             paged: self.paged,

@@ -100,6 +100,9 @@ fn store_batch(
 
     db.batches.put((agent, lane, batch.number), row);
     db.lanes.put((agent, lane), expected_number + 1);
+    if lane == Lane::Backlog {
+        db.backlog_received_at.put(agent, now);
+    }
     let BatchRow { rejected, outdated, .. } = row;
     events.push(ControlEvent::BatchCommitted {
         agent,

@@ -12,6 +12,7 @@ pub mod ingest;
 pub mod note;
 pub mod table;
 
+mod acknowledgements;
 mod alerts;
 mod apply;
 mod changes;
@@ -20,6 +21,7 @@ mod correlator;
 mod evaluation;
 mod fleet;
 mod incidents;
+mod overload;
 mod paging;
 mod replica;
 mod reports;
@@ -28,6 +30,7 @@ mod transaction;
 mod trust;
 
 use crate::random::{Random, Stream};
+use crate::scenario::Acknowledgement;
 use crate::world::topology::{MonitorIndex, Topology};
 use database::Database;
 use hyperverge_control_core::correlation::Verdict;
@@ -131,6 +134,27 @@ impl ControlPlane {
             spec,
             &mut events,
             Timestamp::from_millis(clock),
+        );
+        let transaction = self.db.roll_back();
+        self.db.commit(transaction);
+        events
+    }
+
+    /// Acknowledges a channel's alerts as the API would. The change commits immediately.
+    pub fn acknowledge(
+        &mut self,
+        topology: &Topology,
+        acknowledgement: &Acknowledgement,
+        now: i64,
+    ) -> Vec<ControlEvent> {
+        let mut events = Vec::new();
+        let clock = Timestamp::from_millis(self.clock(now));
+        acknowledgements::acknowledge_alerts(
+            &mut self.db,
+            topology,
+            acknowledgement,
+            &mut events,
+            clock,
         );
         let transaction = self.db.roll_back();
         self.db.commit(transaction);

@@ -56,6 +56,14 @@ pub struct SentNotice {
     pub notice: Option<Box<Notice>>,
 }
 
+impl SentNotice {
+    /// Returns `true` for an escalation step, a reminder, or a new alert after a lasting relapse.
+    pub fn is_repeat(&self) -> bool {
+        let notice = self.notice.as_ref();
+        notice.is_some_and(|notice| notice.follow_up.is_some() || notice.realert.is_new)
+    }
+}
+
 /// The role of an incident in the group that it joined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GroupRole {
@@ -89,6 +97,34 @@ impl MonitorAction {
             Self::Deleted => "deleted",
         }
     }
+}
+
+/// A decision that the control plane only makes in a large outage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OverloadDecision {
+    /// A monitor is exempt from periodic evaluation, because its state can't change yet.
+    EvaluationPostponed,
+    /// Work waits until a monitor's other regions have seen the same failure or recovery.
+    RegionsAwaited,
+    /// No recheck is scheduled, because the rate limits would reject it.
+    RecheckWithheld,
+    /// A result was counted without evaluating its monitor.
+    RepeatedFailureCounted,
+    /// Part of a notification plan was written in a later transaction.
+    BatchDeferred,
+}
+
+/// A message as one channel receives it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChannelMessage {
+    pub channel: usize,
+    /// The primary incident of the channel's alert.
+    pub incident: IncidentId,
+    /// The incidents in the channel's alert.
+    pub members: Vec<IncidentId>,
+    /// The incidents that the channel first learns about from this message.
+    pub newly_announced: Vec<IncidentId>,
+    pub notice: Box<Notice>,
 }
 
 /// An event emitted by a committed control plane transaction.
@@ -132,6 +168,17 @@ pub enum ControlEvent {
         outcome: Option<String>,
     },
     Notified(SentNotice),
+    /// One channel's copy of a notification. Copies can differ in the monitors that they list.
+    MessageSent(ChannelMessage),
+    /// A recipient acknowledged an alert.
+    Acknowledged {
+        /// The alert's primary incident.
+        incident: IncidentId,
+        channel: usize,
+        /// Whether an editor acknowledged the whole group, rather than using the channel's link.
+        whole_group: bool,
+    },
+    Overloaded(OverloadDecision),
     Suppressed {
         incident: IncidentId,
         kind: NoticeKind,

@@ -4,7 +4,9 @@ use super::database::{Database, IncidentId, IncidentRow};
 use super::incidents::{number_to_uuid, platform_incidents, uuid_to_number};
 use super::{confirmations, evaluation, trust};
 use crate::world::topology::{MonitorIndex, Topology};
-use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope, Verdict};
+use hyperverge_control_core::correlation::{
+    AGENT_OFFLINE, LatestOutcome, MonitorRegion, Scope, Thresholds, Verdict, accepts_extra_checks,
+};
 use hyperverge_control_core::ids;
 use hyperverge_control_core::ids::{GroupId, MonitorId};
 use hyperverge_control_core::incident::Incident;
@@ -106,6 +108,8 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         affected_monitors: affected_monitors(db, topology, &pending_ids),
         objectives: BTreeMap::new(),
         upgraded_at: None,
+        has_history_backlog: false,
+        job_maintenance: Default::default(),
         fully_suppressed: BTreeSet::new(),
         suppressions: topology.suppressions.clone(),
         pending_notifications: load_pending_notifications(db),
@@ -125,6 +129,7 @@ fn load_pending_notifications(db: &Database) -> Vec<QueuedNotification> {
             incident_id: number_to_uuid(*incident),
             pending: PendingNotification { event_number: *event, kind, due_at, is_low_priority },
             suppression_reason: intent.suppression_reason.clone(),
+            suppression_phase: intent.suppression_phase,
         })
     });
     intents.collect()
@@ -155,16 +160,17 @@ pub(super) fn load_monitor_facts(
 ) -> MonitorFacts {
     let stored_verdict = || db.monitor_states.get(&monitor).map(|state| state.verdict);
     let revision = db.revisions.get(&(monitor, topology.monitors[monitor].revision));
+    // Recompute the verdict if a notification is pending, because the stored verdict may be stale.
+    let current = has_pending_notification.then(|| evaluation::load_monitor(db, topology, monitor));
+    let current = current.as_ref();
     MonitorFacts {
         spec: Arc::clone(&topology.monitors[monitor].spec),
-        // Recompute the verdict if a notification is pending, because the stored verdict may be
-        // stale.
-        verdict: if has_pending_notification {
-            evaluation::load_monitor(db, topology, monitor).current_verdict(now)
-        } else {
-            stored_verdict().unwrap_or(Verdict::Unknown)
-        },
+        verdict: current
+            .map(|current| current.current_verdict(now))
+            .or_else(stored_verdict)
+            .unwrap_or(Verdict::Unknown),
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
+        settle_until: db.monitor_states.get(&monitor).and_then(|state| state.settle_until),
         revised_at: revision
             .filter(|revision| revision.number > 1)
             .map(|revision| revision.created_at),
@@ -172,13 +178,31 @@ pub(super) fn load_monitor_facts(
             .recent_checks
             .get(&monitor)
             .is_some_and(|recent| recent.is_rate_suspected()),
-        failed_at: has_pending_notification
-            .then(|| evaluation::load_monitor(db, topology, monitor).quorum_failed_at(now))
-            .flatten(),
+        failed_at: current.and_then(|current| current.quorum_failed_at(now)),
+        latest_results: current.map(|current| current.latest_results(now)).unwrap_or_default(),
         addresses: [topology.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
+        latest_outcomes: load_latest_outcomes(db, topology, monitor, now),
         output: None,
     }
+}
+
+fn load_latest_outcomes(
+    db: &Database,
+    topology: &Topology,
+    monitor: MonitorIndex,
+    now: Timestamp,
+) -> BTreeMap<String, LatestOutcome> {
+    let loaded_monitor = evaluation::load_monitor(db, topology, monitor);
+    let stale_after = Thresholds::from_spec(&loaded_monitor.spec).stale_after;
+    let latest_outcome = |region: &MonitorRegion| {
+        let index = topology.regions.iter().position(|other| Some(other.id) == region.region_id)?;
+        let latest_check = db.latest_checks.get(&(monitor, index));
+        let checked_at = latest_check.map(|(_, check)| check.started_at);
+        let outcome = LatestOutcome::from_region(region, checked_at, stale_after, now)?;
+        Some((region.region.clone(), outcome))
+    };
+    loaded_monitor.regions.iter().filter_map(latest_outcome).collect()
 }
 
 fn load_parent_facts(
@@ -189,13 +213,17 @@ fn load_parent_facts(
 ) -> Option<ParentFacts> {
     let state = db.monitor_states.get(&monitor)?;
     let confirmation = db.latest_confirmation.get(&monitor).and_then(|id| db.confirmations.get(id));
+    let current = evaluation::load_monitor(db, topology, monitor);
     Some(ParentFacts {
+        checkable_id: accepts_extra_checks(&current.spec).then_some(current.monitor_id),
+        labels: current.spec.labels.clone(),
         verdict: state.verdict,
         since: state.since,
         confirmation: confirmation
             .map(|confirmation| confirmations::summarise_confirmation(confirmation, now)),
         last_outage: last_outage(db, monitor),
-        last_healthy_at: evaluation::load_monitor(db, topology, monitor).last_healthy_at(now),
+        last_healthy_at: current.last_healthy_at(now),
+        failing_since: current.failing_since(now),
     })
 }
 

@@ -2,8 +2,8 @@
 //! `control-plane/gateway/src/ingest/reports.rs`.
 
 use super::database::Database;
-use super::note::ControlEvent;
-use super::{confirmations, evaluation};
+use super::note::{ControlEvent, OverloadDecision};
+use super::{confirmations, evaluation, overload};
 use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::correlation::{LatestCheck, SlotReport};
 use hyperverge_control_core::evaluation::RegionReports;
@@ -80,11 +80,20 @@ impl PendingReports {
             .map(|(_, monitor, _)| *monitor)
             .collect();
 
-        let mut evaluations = Vec::new();
+        let mut reports_by_monitor = BTreeMap::new();
         for monitor in candidates {
             let reports = self.take_reports(topology, monitor);
-            evaluations.extend(evaluation::evaluate(db, topology, monitor, &reports, events, now));
+            if overload::record_repeated_failures(db, topology, monitor, &reports, now) {
+                events.push(ControlEvent::Overloaded(OverloadDecision::RepeatedFailureCounted));
+            } else {
+                reports_by_monitor.insert(monitor, reports);
+            }
         }
+
+        let monitors: Vec<MonitorIndex> = reports_by_monitor.keys().copied().collect();
+        let mut take_reports = |monitor| reports_by_monitor.remove(&monitor).unwrap_or_default();
+        let evaluations =
+            evaluation::evaluate(db, topology, &monitors, &mut take_reports, events, now);
         confirmations::request_confirmations(db, topology, &evaluations, events, now);
     }
 

@@ -1,5 +1,6 @@
 //! Simulated transactions, which compute their changes up front and commit or fail later.
 
+use super::correlator::DeferredBatch;
 use super::database::{Database, HeartbeatRow, Transaction};
 use super::ingest::{self, BatchResponse, PendingBatch};
 use super::note::ControlEvent;
@@ -35,6 +36,11 @@ pub enum Work {
     Correlate {
         fence: i64,
     },
+    /// Writes a deferred part of a large notification plan.
+    WriteDeferredBatch {
+        fence: i64,
+        batch: DeferredBatch,
+    },
     /// Signs pending requests for confirmation checks.
     SignConfirmations,
     /// Acquires or renews a task's lease.
@@ -57,6 +63,7 @@ pub struct PendingTransaction {
     events: Vec<ControlEvent>,
     fencing_token: Option<i64>,
     cursor: Option<MonitorIndex>,
+    next_batch: Option<DeferredBatch>,
 }
 
 /// The effects of a successful or failed commit.
@@ -95,6 +102,7 @@ impl ControlPlane {
             events: Vec::new(),
             fencing_token: None,
             cursor: None,
+            next_batch: None,
         };
 
         self.execute(topology, &mut pending, Timestamp::from_millis(clock));
@@ -150,7 +158,12 @@ impl ControlPlane {
             Work::SignConfirmations => confirmations::sign_pending_requests(db, events, clock),
             Work::Correlate { fence } => {
                 if db.verify_lease("correlator", holder, *fence, clock) {
-                    correlator::run_once(db, topology, events, clock);
+                    pending.next_batch = correlator::run_once(db, topology, events, clock);
+                }
+            }
+            Work::WriteDeferredBatch { fence, batch } => {
+                if db.verify_lease("correlator", holder, *fence, clock) {
+                    pending.next_batch = batch.write(db, topology, events);
                 }
             }
         }
@@ -220,7 +233,14 @@ impl ControlPlane {
                     self.mark_idle(replica, Task::Liveness);
                 }
             }
-            Work::Correlate { .. } => self.mark_idle(replica, Task::Correlator),
+            Work::Correlate { fence } | Work::WriteDeferredBatch { fence, .. } => {
+                match pending.next_batch {
+                    Some(batch) => {
+                        outcome.next_work.push(Work::WriteDeferredBatch { fence, batch })
+                    }
+                    None => self.mark_idle(replica, Task::Correlator),
+                }
+            }
             Work::Heartbeats(_) | Work::SignConfirmations => {}
         }
         outcome
@@ -268,7 +288,7 @@ impl ControlPlane {
             // Retry promptly, because production doesn't wait in either case. A blocked lease query
             // rereads the row once it is unlocked, and the correlator reruns immediately after a
             // conflict.
-            Work::AcquireLease(_) | Work::Correlate { .. }
+            Work::AcquireLease(_) | Work::Correlate { .. } | Work::WriteDeferredBatch { .. }
                 if reachable && attempt < MAX_ATTEMPTS =>
             {
                 outcome.retry = Some((work, attempt + 1, 20));
@@ -296,7 +316,9 @@ impl ControlPlane {
                 self.mark_idle(replica, Task::Liveness)
             }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
-            Work::Correlate { .. } => self.mark_idle(replica, Task::Correlator),
+            Work::Correlate { .. } | Work::WriteDeferredBatch { .. } => {
+                self.mark_idle(replica, Task::Correlator)
+            }
             // Retry indefinitely, because the production scheduler keeps polling for unsigned
             // confirmation requests.
             Work::SignConfirmations => outcome.retry = Some((work, attempt, SIGN_RETRY_DELAY_MS)),

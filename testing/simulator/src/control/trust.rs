@@ -12,7 +12,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{
     AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, MIN_UNRELATED_TARGETS, evaluate_trust,
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Returns `true` if any agent is marked as faulty, or fails enough checks that it might be.
@@ -98,11 +98,9 @@ pub(super) fn update_agent_trust(
 
     // Re-evaluate the affected monitors, because including or excluding an agent's results can
     // change their verdicts.
-    let affected_monitors: BTreeSet<MonitorIndex> =
+    let monitors: Vec<MonitorIndex> =
         changes.affected_monitors.iter().filter_map(monitor_index).collect();
-    for monitor in affected_monitors {
-        evaluation::evaluate(db, topology, monitor, &[], events, now);
-    }
+    evaluation::evaluate(db, topology, &monitors, &mut |_| Vec::new(), events, now);
 }
 
 /// Loads all agents and their assignments.

@@ -7,9 +7,12 @@
 //!   outage.
 //! - Most targets have their own site and network, so that a faulty agent can be identified.
 //!
-//! Some scenarios have enough monitors to reach the limits on confirmation checks.
+//! Some scenarios have enough monitors to reach the limits on confirmation checks. One seed in
+//! four is instead an everyday situation at default settings (see `on_call.rs`).
 
 mod changes;
+mod on_call;
+mod operators;
 mod pick;
 mod shrink;
 
@@ -31,6 +34,24 @@ const MAX_PARTIAL_FAULT_SECS: i64 = 1_500;
 
 /// Generates the scenario for `seed`.
 pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
+    let mut random = Random::new(seed, Stream::Operations);
+    let mut file = if seed.is_multiple_of(4) {
+        on_call::situation(seed / 4, &mut random)
+    } else {
+        let mut file = random_fleet(seed);
+        operators::add_actions(&mut file, &mut random);
+        file
+    };
+    operators::lower_overload_limits(&mut file, &mut random);
+    file["name"] = format!("seed-{seed}").into();
+    file["seed"] = seed.into();
+
+    let text = toml::to_string(&file).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
+    read(&text, "generated")
+}
+
+/// Generates a scenario file with random policies, faults and monitor changes.
+fn random_fleet(seed: u64) -> Value {
     let mut random = Random::new(seed, Stream::Scenarios);
     let regions: Vec<Value> =
         (0..random.between(2, 5)).map(|index| random_region(index, &mut random)).collect();
@@ -58,9 +79,7 @@ pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     let faults: Vec<Value> =
         faults.iter().filter_map(|fault| serde_json::to_value(fault).ok()).collect();
 
-    let file = json!({
-        "name": format!("seed-{seed}"),
-        "seed": seed,
+    json!({
         "settle": "8m",
         "regions": regions,
         "monitors": monitors,
@@ -74,9 +93,7 @@ pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
         "maintenance_windows": random_maintenance_windows(&monitor_names, &mut random),
         "faults": faults,
         "changes": changes::random_changes(&monitors, &region_names, &mut random),
-    });
-    let text = toml::to_string(&file).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
-    read(&text, "generated")
+    })
 }
 
 /// Generates an intermittent fault for one seed in ten. The fault fails a fraction of a monitor's
@@ -119,6 +136,11 @@ fn random_maintenance_windows(monitors: &[String], random: &mut Random) -> Value
         "for": format!("{duration}s"),
         "matchers": { "monitors": [name] },
     }])
+}
+
+/// Formats a number of seconds as a duration in a scenario file.
+fn seconds(count: i64) -> String {
+    format!("{count}s")
 }
 
 fn name_field(value: &Value) -> Option<String> {

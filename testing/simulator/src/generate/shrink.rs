@@ -34,8 +34,8 @@ fn violation_signature(scenario: &Scenario, seed: u64) -> Option<String> {
     Some(words.filter(has_no_digits).collect::<Vec<_>>().join(" "))
 }
 
-/// Returns every variant of `file` with one fault, change or monitor removed, or with a single
-/// replica.
+/// Returns every variant of `file` with one fault, change, acknowledgement or monitor removed, or
+/// with a single replica.
 fn candidates(file: &ScenarioFile) -> Vec<ScenarioFile> {
     let mut variants = Vec::new();
     for index in 0..file.faults.len() {
@@ -46,6 +46,11 @@ fn candidates(file: &ScenarioFile) -> Vec<ScenarioFile> {
     for index in 0..file.changes.len() {
         let mut file = file.clone();
         file.changes.remove(index);
+        variants.push(file);
+    }
+    for index in 0..file.acknowledgements.len() {
+        let mut file = file.clone();
+        file.acknowledgements.remove(index);
         variants.push(file);
     }
     for index in 0..file.monitors.len() {

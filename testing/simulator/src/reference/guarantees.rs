@@ -2,6 +2,7 @@
 //! children's alerts, and each outage alerts only once.
 
 use super::observed::{MaxVoteAge, Observations};
+use super::on_call::is_less_severe;
 use super::timeliness::may_be_suppressed;
 use super::verdicts::poll_timer;
 use super::{CheckContext, was_recently_changed};
@@ -66,7 +67,7 @@ impl GuaranteeChecker {
         notice: &SentNotice,
     ) -> Vec<String> {
         let mut violations = Vec::new();
-        if notice.is_low_priority || notice.kind == NoticeKind::Resolved {
+        if notice.is_low_priority || notice.is_repeat() || notice.kind == NoticeKind::Resolved {
             return violations;
         }
 
@@ -120,7 +121,7 @@ impl GuaranteeChecker {
     /// `DECISION_LAG_MS`.
     ///
     /// Dependencies that themselves depend on other monitors are ignored, because they may be part
-    /// of a cycle.
+    /// of a cycle. So are dependencies that are less severe than `child`.
     fn find_down_parent<'a>(&self, ctx: &CheckContext<'a>, child: MonitorIndex) -> Option<&'a str> {
         let parents = &ctx.topology.monitors[child].spec.depends_on;
         let mut monitors = ctx.topology.monitors.iter().enumerate();
@@ -128,6 +129,7 @@ impl GuaranteeChecker {
             let since = self.timers[*index].down_since;
             parents.iter().any(|name| name == parent.name())
                 && parent.spec.depends_on.is_empty()
+                && !is_less_severe(parent, &ctx.topology.monitors[child])
                 && since.is_some_and(|since| ctx.now - since > DECISION_LAG_MS)
         });
         down_parent.map(|(_, parent)| parent.name())

@@ -12,6 +12,7 @@
 //! | `timeliness` | Isolated faults are detected, notified and resolved in time |
 //! | `notices` | Every recipient of an alert is notified of its resolution |
 //! | `guarantees` | Required alerts are sent, and not too often |
+//! | `on_call` | The right people are paged, and only for services that still fail |
 //! | `rates` | Partial failures, and nothing else, are detected as failure rates |
 //! | `trust` | Faulty agents are identified, and healthy agents are never blamed |
 //! | `silence` | Missing data is neither up nor down, and never a target's outage |
@@ -25,6 +26,7 @@
 mod guarantees;
 mod notices;
 mod observed;
+mod on_call;
 mod rates;
 mod related;
 mod results;
@@ -43,19 +45,21 @@ use crate::control::note::ControlEvent;
 use crate::limits::MAX_REPORTED_VIOLATIONS;
 use crate::scenario::{FaultKind, Scenario, to_millis};
 use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
-use crate::world::truth::GroundTruth;
+use crate::world::truth::{CheckResponse, GroundTruth};
 use guarantees::GuaranteeChecker;
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::wire::ResultBatch;
 use notices::NoticeChecker;
 use observed::{MaxVoteAge, Observations};
+use on_call::OnCallLog;
 use results::ResultChecker;
 use silence::MissingDataChecker;
 use timeliness::{TimelinessChecker, slow_detection_limit};
 use trust::TrustChecker;
 use verdicts::VerdictChecker;
 
+pub use on_call::OnCallCoverage;
 pub use timeliness::CheckCoverage;
 
 /// How long region states may still be unreliable after a control plane outage or clock jump, in
@@ -77,6 +81,7 @@ pub struct ReferenceModel {
     verdicts: VerdictChecker,
     timeliness: TimelinessChecker,
     guarantees: GuaranteeChecker,
+    on_call: OnCallLog,
     /// Whether the scenario steps the database clock, which makes the ages of results unreliable.
     has_clock_step: bool,
     /// Periods after a backward clock step, in which new checks can have earlier timestamps than
@@ -144,12 +149,14 @@ impl ReferenceModel {
             verdicts: VerdictChecker::new(topology),
             timeliness: TimelinessChecker::new(scenario),
             guarantees: GuaranteeChecker::new(topology),
+            on_call: OnCallLog::new(topology),
             has_clock_step: faults.any(|fault| fault.kind == FaultKind::ControlClock),
         }
     }
 
     /// Checks the invariants affected by a committed event.
     pub(crate) fn handle_event(&mut self, ctx: &CheckContext<'_>, event: &ControlEvent) {
+        self.on_call.record_event(ctx, event);
         let mut violations = Vec::new();
         match event {
             ControlEvent::ResultStored(result) => {
@@ -206,6 +213,11 @@ impl ReferenceModel {
             _ => {}
         }
         self.record_violations(ctx.now, violations);
+    }
+
+    /// Records that an agent sent a request to a monitor's target at time `at`.
+    pub(crate) fn on_request(&mut self, monitor: MonitorIndex, at: i64, response: &CheckResponse) {
+        self.on_call.record_request(monitor, at, response);
     }
 
     /// Records a verdict change and returns any invariant violations that it causes.
@@ -362,6 +374,16 @@ impl ReferenceModel {
             let (outages, violations) = uptime::compare_all(ctx);
             self.coverage.outages = outages;
             self.record_violations(ctx.now, violations);
+        }
+    }
+
+    /// Checks what recipients experienced against what really happened to the targets. Skipped if
+    /// the scenario makes the database clock jump.
+    pub(crate) fn check_on_call_rules(&mut self, ctx: &CheckContext<'_>) {
+        if !self.has_clock_step {
+            let findings = on_call::check(ctx, &self.on_call, &self.timeliness);
+            self.coverage.on_call = findings.coverage;
+            self.record_violations(ctx.now, findings.violations);
         }
     }
 

@@ -172,7 +172,8 @@ impl NoticeChecker {
             }
         }
 
-        if notice.is_low_priority {
+        // Escalations and re-alerts repeat an earlier announcement. `on_call` checks those.
+        if notice.is_low_priority || notice.is_repeat() {
             return (Vec::new(), Vec::new());
         }
         if notice.kind != NoticeKind::Resolved {

@@ -134,6 +134,8 @@ impl Fixture {
             details: Default::default(),
             paged: false,
             alerted_as_warning: false,
+            acknowledged_at: None,
+            acknowledged_by: None,
             group: None,
         };
         if kind == EventKind::Opened {

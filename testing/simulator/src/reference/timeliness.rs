@@ -5,9 +5,9 @@
 //! the policy or a limit prevents them, the slow deadline for scheduled checks applies. All other
 //! faults are skipped.
 
-use super::CheckContext;
 use super::notices::NoticeChecker;
 use super::related::{MIN_UNRELATED_TARGETS, count_unrelated};
+use super::{CheckContext, OnCallCoverage};
 use crate::scenario::{Component, FaultKind, Scenario};
 use crate::world::topology::{MonitorConfig, MonitorIndex};
 use crate::world::truth::{FailureLevel, FaultEffect};
@@ -56,6 +56,7 @@ pub struct CheckCoverage {
     pub verdicts: u64,
     /// Number of outages that had to appear in the verdict history.
     pub outages: u64,
+    pub on_call: OnCallCoverage,
 }
 
 impl CheckCoverage {
@@ -70,6 +71,7 @@ impl CheckCoverage {
         self.regions += other.regions;
         self.verdicts += other.verdicts;
         self.outages += other.outages;
+        self.on_call.add(&other.on_call);
     }
 }
 

@@ -1,8 +1,8 @@
 //! Builds the report for a finished simulation.
 
 use super::{
-    ChangeRecord, EventRecord, FaultRecord, GroupRecord, IncidentRecord, NotificationRecord,
-    Report, SuppressionRecord, TrustRecord, VerdictRecord, detection, expected,
+    AcknowledgementRecord, ChangeRecord, EventRecord, FaultRecord, GroupRecord, IncidentRecord,
+    NotificationRecord, Report, SuppressionRecord, TrustRecord, VerdictRecord, detection, expected,
 };
 use crate::control::EPOCH_MS;
 use crate::control::database::{IncidentId, IncidentRow, Subject};
@@ -23,6 +23,7 @@ pub fn build_report(world: &World) -> Report {
         ok: true,
         faults: fault_records(world),
         changes: change_records(world),
+        acknowledgements: acknowledgement_records(world),
         verdicts: verdict_records(world),
         incidents,
         groups: group_records(world),
@@ -118,6 +119,21 @@ fn change_records(world: &World) -> Vec<ChangeRecord> {
             monitor: world.topology.monitors[*monitor].name().to_owned(),
             action: action.as_str(),
         }),
+        _ => None,
+    });
+    records.collect()
+}
+
+fn acknowledgement_records(world: &World) -> Vec<AcknowledgementRecord> {
+    let records = world.event_log.iter().filter_map(|entry| match entry.event {
+        ControlEvent::Acknowledged { incident, channel, whole_group } => {
+            Some(AcknowledgementRecord {
+                at_ms: entry.at,
+                incident,
+                channel: world.topology.channels[channel].clone(),
+                whole_group,
+            })
+        }
         _ => None,
     });
     records.collect()

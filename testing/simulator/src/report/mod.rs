@@ -26,6 +26,7 @@ pub struct Report {
     #[serde(rename = "truth")]
     pub faults: Vec<FaultRecord>,
     pub changes: Vec<ChangeRecord>,
+    pub acknowledgements: Vec<AcknowledgementRecord>,
     pub verdicts: Vec<VerdictRecord>,
     pub incidents: Vec<IncidentRecord>,
     pub groups: Vec<GroupRecord>,
@@ -75,6 +76,16 @@ pub struct ChangeRecord {
     /// One of `edited`, `paused`, `resumed` or `deleted`.
     #[serde(rename = "what")]
     pub action: &'static str,
+}
+
+/// A recipient's acknowledgement of an alert.
+#[derive(Debug, Clone, Serialize)]
+pub struct AcknowledgementRecord {
+    pub at_ms: i64,
+    pub incident: u64,
+    pub channel: String,
+    /// Whether an editor acknowledged the whole group, rather than using the channel's link.
+    pub whole_group: bool,
 }
 
 /// A change in a monitor's verdict.

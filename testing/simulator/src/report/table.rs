@@ -88,6 +88,14 @@ fn timeline(report: &Report) -> Vec<(i64, &'static str, String)> {
     for change in &report.changes {
         lines.push((change.at_ms, "change", format!("{} {}", change.monitor, change.action)));
     }
+    for record in &report.acknowledgements {
+        let actor = if record.whole_group { "an editor" } else { &record.channel };
+        lines.push((
+            record.at_ms,
+            "change",
+            format!("#{} acknowledged by {actor}", record.incident),
+        ));
+    }
     for verdict in &report.verdicts {
         let scope = verdict.scope.as_ref().map(|scope| format!(" ({scope})")).unwrap_or_default();
         let line = format!(

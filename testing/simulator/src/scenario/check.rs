@@ -25,6 +25,7 @@ pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     check_regions(scenario, &mut errors);
     check_monitors(scenario, &mut errors);
     check_changes(scenario, &mut errors);
+    check_acknowledgements(scenario, &mut errors);
     check_routes(scenario, &mut errors);
     check_suppressions(scenario, &mut errors);
     check_expect(scenario, &mut errors);
@@ -66,6 +67,15 @@ fn check_control(scenario: &Scenario, errors: &mut ValidationErrors) {
     errors.ensure(valid_transaction, "control.transaction", "must be from 1ms to 10s");
     let valid_wait = to_millis(scenario.control.group_wait) <= 3_600_000;
     errors.ensure(valid_wait, "control.group_wait", "must be at most 1h");
+
+    let control = &scenario.control;
+    for (key, is_positive) in [
+        ("large_outage_monitors", control.large_outage_monitors > 0),
+        ("huge_outage_pairs", control.huge_outage_pairs > 0),
+        ("incidents_per_batch", control.incidents_per_batch > 0),
+    ] {
+        errors.ensure(is_positive, format!("control.{key}"), "must be at least 1");
+    }
 }
 
 fn check_regions(scenario: &Scenario, errors: &mut ValidationErrors) {
@@ -114,6 +124,20 @@ fn check_changes(scenario: &Scenario, errors: &mut ValidationErrors) {
         if let Some(spec) = &change.spec {
             names.check(spec, &format!("{path}.set"), errors);
         }
+    }
+}
+
+fn check_acknowledgements(scenario: &Scenario, errors: &mut ValidationErrors) {
+    let within_limit = scenario.acknowledgements.len() <= MAX_FAULTS;
+    errors.ensure(within_limit, "acknowledgements", format!("must be at most {MAX_FAULTS}"));
+
+    let channels: BTreeSet<&str> = scenario.channels.iter().map(String::as_str).collect();
+    for (index, acknowledgement) in scenario.acknowledgements.iter().enumerate() {
+        let path = format!("acknowledgements[{index}]");
+        let in_range = to_millis(acknowledgement.at) < scenario.duration;
+        errors.ensure(in_range, format!("{path}.at"), "must be before the run ends");
+        let channel = std::iter::once(&acknowledgement.channel);
+        errors.ensure_known(channel, &channels, &format!("{path}.channel"));
     }
 }
 

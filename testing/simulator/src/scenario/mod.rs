@@ -21,6 +21,7 @@ mod unused_settings;
 
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::Matchers;
+use hyperverge_control_core::overload::OverloadLimits;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::{Deserialize, Serialize};
@@ -72,6 +73,8 @@ pub struct ScenarioFile {
     /// Changes made to monitors during the run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ChangeEntry>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub acknowledgements: Vec<Acknowledgement>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expectations>,
 }
@@ -87,6 +90,17 @@ pub struct SuppressionEntry {
     pub at: Span,
     #[serde(rename = "for")]
     pub duration: Span,
+}
+
+/// A recipient acknowledges every alert that their channel holds.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Acknowledgement {
+    pub at: Span,
+    pub channel: String,
+    /// Whether an editor acknowledges each alert's whole group, rather than using its link.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub whole_group: bool,
 }
 
 /// A region, given as a name or as a table of settings.
@@ -128,6 +142,12 @@ pub struct ControlConfig {
     /// Maximum duration of a transaction. Each takes a random time between 1 ms and this value.
     #[serde(rename = "transaction")]
     pub max_transaction_time: Span,
+    /// Number of monitors evaluated together that makes an outage large.
+    pub large_outage_monitors: usize,
+    /// Number of failing monitor-region pairs above which a large outage is huge.
+    pub huge_outage_pairs: i64,
+    /// Maximum number of incidents per deferred transaction when a notification plan is split.
+    pub incidents_per_batch: usize,
 }
 
 impl Default for ControlConfig {
@@ -136,6 +156,9 @@ impl Default for ControlConfig {
             replicas: 1,
             group_wait: Span::from_secs(5),
             max_transaction_time: Span::from_millis(10),
+            large_outage_monitors: OverloadLimits::DEFAULT.large_outage_monitors,
+            huge_outage_pairs: OverloadLimits::DEFAULT.huge_outage_pairs,
+            incidents_per_batch: OverloadLimits::DEFAULT.incidents_per_batch,
         }
     }
 }
@@ -196,6 +219,7 @@ pub struct Scenario {
     pub faults: Vec<Fault>,
     /// Monitor changes in chronological order.
     pub changes: Vec<Change>,
+    pub acknowledgements: Vec<Acknowledgement>,
     pub expect: Option<Expectations>,
     /// The file that the scenario was parsed from.
     pub file: ScenarioFile,

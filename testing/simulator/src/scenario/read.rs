@@ -67,6 +67,7 @@ fn resolve(file: ScenarioFile, name: &str) -> Result<Scenario, ScenarioError> {
         silences: file.silences.clone(),
         maintenance_windows: file.maintenance_windows.clone(),
         faults: file.faults.clone(),
+        acknowledgements: file.acknowledgements.clone(),
         expect: file.expect.clone(),
         file,
     };

@@ -107,6 +107,7 @@ impl World {
                 Action::Send(message) => self.send_to_control_plane(agent, message),
                 Action::Probe { ticket, check } => {
                     let response = self.run_check(check.monitor, agent);
+                    self.reference.on_request(check.monitor, self.now, &response);
                     self.counts.confirmation_checks += u64::from(check.confirmation.is_some());
                     let epoch = self.agents[agent].epoch;
                     let completes_at = self.now + response.duration_ms.max(1);

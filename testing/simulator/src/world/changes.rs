@@ -1,4 +1,4 @@
-//! Applies a scenario's monitor edits, pauses and deletions.
+//! Applies a scenario's monitor edits, pauses, deletions and acknowledgements.
 
 use super::{Event, World};
 use crate::control::Task;
@@ -9,10 +9,7 @@ const RETRY_DELAY_MS: i64 = 1_000;
 impl World {
     /// Applies the scenario's change at `index`, or retries later if the API is unavailable.
     pub(super) fn apply_change(&mut self, index: usize) {
-        let replica = self
-            .control
-            .pick_replica(self.now)
-            .filter(|_| self.control.is_database_reachable(self.now));
+        let replica = self.pick_api_replica();
 
         // Apply a monitor's changes in order. Each change creates one revision, so the revision
         // count shows whether all earlier changes have been applied.
@@ -32,5 +29,22 @@ impl World {
         self.trigger_follow_up_work(replica, &events);
         self.record_events(events);
         self.wake_task(replica, Task::Planner);
+    }
+
+    /// Applies the scenario's acknowledgement at `index`, or retries later if the API is
+    /// unavailable.
+    pub(super) fn acknowledge(&mut self, index: usize) {
+        if self.pick_api_replica().is_none() {
+            self.queue.push(self.now + RETRY_DELAY_MS, Event::Acknowledge(index));
+            return;
+        }
+        let acknowledgement = &self.scenario.acknowledgements[index];
+        let events = self.control.acknowledge(&self.topology, acknowledgement, self.now);
+        self.record_events(events);
+    }
+
+    /// Returns a replica that can serve an API request, if there is one.
+    fn pick_api_replica(&mut self) -> Option<usize> {
+        self.control.pick_replica(self.now).filter(|_| self.control.is_database_reachable(self.now))
     }
 }

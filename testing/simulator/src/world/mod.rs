@@ -16,13 +16,13 @@ mod retries;
 
 use crate::agent::{Agent, Check, DownlinkMessage, UplinkMessage};
 use crate::control::ingest::PendingBatch;
-use crate::control::note::{ControlEvent, StoredResult};
+use crate::control::note::{ControlEvent, OverloadDecision, StoredResult};
 use crate::control::{ControlPlane, PendingTransaction, Task, Work};
 use crate::queue::EventQueue;
 use crate::random::{Random, Stream};
 use crate::reference::{CheckContext, ReferenceModel};
 use crate::rule::{Fleet, Rule, RuleAlert};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, to_millis};
 use hyperverge_agent_core::schedule::Ticket;
 use link::Links;
 use topology::{AgentIndex, Topology};
@@ -85,6 +85,8 @@ pub(crate) enum Event {
     FaultEnded(usize),
     /// Applies the scenario's monitor change with this index.
     Change(usize),
+    /// Applies the scenario's acknowledgement with this index.
+    Acknowledge(usize),
     Tick,
 }
 
@@ -129,6 +131,38 @@ pub struct RunStats {
     pub conflicts: u64,
     #[serde(rename = "connects")]
     pub connection_attempts: u64,
+    pub overload: OverloadStats,
+}
+
+/// How often each [`OverloadDecision`] was made.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
+pub struct OverloadStats {
+    pub evaluations_postponed: u64,
+    pub regions_awaited: u64,
+    pub rechecks_withheld: u64,
+    pub repeated_failures: u64,
+    pub batches_deferred: u64,
+}
+
+impl OverloadStats {
+    fn record(&mut self, decision: OverloadDecision) {
+        match decision {
+            OverloadDecision::EvaluationPostponed => self.evaluations_postponed += 1,
+            OverloadDecision::RegionsAwaited => self.regions_awaited += 1,
+            OverloadDecision::RecheckWithheld => self.rechecks_withheld += 1,
+            OverloadDecision::RepeatedFailureCounted => self.repeated_failures += 1,
+            OverloadDecision::BatchDeferred => self.batches_deferred += 1,
+        }
+    }
+
+    /// Adds the counts from another run.
+    pub fn add(&mut self, other: &Self) {
+        self.evaluations_postponed += other.evaluations_postponed;
+        self.regions_awaited += other.regions_awaited;
+        self.rechecks_withheld += other.rechecks_withheld;
+        self.repeated_failures += other.repeated_failures;
+        self.batches_deferred += other.batches_deferred;
+    }
 }
 
 /// The complete state of a simulation.
@@ -200,6 +234,9 @@ impl World {
         for (index, change) in self.scenario.changes.iter().enumerate() {
             self.queue.push(change.at, Event::Change(index));
         }
+        for (index, acknowledgement) in self.scenario.acknowledgements.iter().enumerate() {
+            self.queue.push(to_millis(acknowledgement.at), Event::Acknowledge(index));
+        }
 
         for replica in 0..self.control.replicas.len() {
             self.start_tasks(replica);
@@ -232,6 +269,7 @@ impl World {
         self.reference.finish(&ctx, &unacked_batches);
         if control.is_alerting_enabled() {
             self.reference.compare_history(&ctx);
+            self.reference.check_on_call_rules(&ctx);
         }
     }
 
@@ -250,6 +288,7 @@ impl World {
             Event::FaultStarted(index) => self.start_fault(index),
             Event::FaultEnded(index) => self.end_fault(index),
             Event::Change(index) => self.apply_change(index),
+            Event::Acknowledge(index) => self.acknowledge(index),
             Event::Tick => self.tick(),
         }
     }
@@ -290,6 +329,8 @@ impl World {
             match event {
                 ControlEvent::ResultStored(result) => self.feed_rules(&result),
                 ControlEvent::BatchCommitted { .. } => self.counts.batches += 1,
+                ControlEvent::Overloaded(decision) => self.counts.overload.record(decision),
+                ControlEvent::MessageSent(_) => {}
                 event => self.event_log.push(LogEntry { at: self.now, event }),
             }
         }

@@ -9,6 +9,7 @@ use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, RegionId, SuppressionId};
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::{Suppression, SuppressionKind};
+use hyperverge_control_core::overload::OverloadLimits;
 use hyperverge_control_core::paging::network_prefix;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -40,6 +41,7 @@ pub struct Topology {
     pub group_wait_ms: i64,
     /// Maximum duration of a database transaction.
     pub max_transaction_ms: i64,
+    pub overload_limits: OverloadLimits,
 }
 
 /// A simulated region.
@@ -144,6 +146,11 @@ impl Topology {
             replicas: scenario.control.replicas as usize,
             group_wait_ms: to_millis(scenario.control.group_wait),
             max_transaction_ms: to_millis(scenario.control.max_transaction_time),
+            overload_limits: OverloadLimits {
+                large_outage_monitors: scenario.control.large_outage_monitors,
+                huge_outage_pairs: scenario.control.huge_outage_pairs,
+                incidents_per_batch: scenario.control.incidents_per_batch,
+            },
         }
     }
 

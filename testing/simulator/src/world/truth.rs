@@ -9,9 +9,13 @@ use crate::scenario::{Component, Fault, FaultKind, Scenario, to_millis};
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 /// The HTTP status that a target returns during a `status` fault.
 const ERROR_STATUS: u16 = 500;
+
+/// Maximum number of a flapping fault's phases that are listed individually.
+const MAX_PHASES: usize = 10_000;
 
 /// How badly a target fails, in increasing order of severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -128,6 +132,30 @@ impl GroundTruth {
         })
     }
 
+    /// Returns the periods in which any request to `monitor` may fail or be slow, in order.
+    pub fn failure_periods(&self, monitor: MonitorIndex) -> Vec<Range<i64>> {
+        let effects = self.by_monitor[monitor].iter().map(|index| &self.effects[*index]);
+        merge_periods(effects.flat_map(|effect| {
+            let whole_fault = effect.start_ms..effect.end_ms;
+            effect.active_periods().unwrap_or_else(|| vec![whole_fault])
+        }))
+    }
+
+    /// Returns the periods in which every request to `monitor` fails in all of `regions`, in order.
+    pub fn outage_periods(
+        &self,
+        monitor: MonitorIndex,
+        regions: &[RegionIndex],
+    ) -> Vec<Range<i64>> {
+        let effects = self.by_monitor[monitor].iter().map(|index| &self.effects[*index]);
+        let outages = effects.filter(|effect| {
+            effect.failure == FailureLevel::Down
+                && effect.failure_rate >= 1.0
+                && regions.iter().all(|region| effect.regions.contains(region))
+        });
+        merge_periods(outages.filter_map(FaultEffect::active_periods).flatten())
+    }
+
     /// Returns the faults that affect `monitor` in any region at time `at`.
     pub fn active_monitor_faults(
         &self,
@@ -229,6 +257,31 @@ impl FaultEffect {
         };
         (at - self.start_ms) % (to_millis(down) + to_millis(up)).max(1) < to_millis(down)
     }
+
+    /// Returns the periods in which the fault is active, or `None` if it flaps too often to list
+    /// them.
+    fn active_periods(&self) -> Option<Vec<Range<i64>>> {
+        let down = self.definition.down.map_or(self.end_ms - self.start_ms, to_millis);
+        let cycle = down.saturating_add(self.definition.up.map_or(0, to_millis)).max(1);
+        let starts = (self.start_ms..self.end_ms).step_by(usize::try_from(cycle).ok()?);
+        let periods = starts.map(|start| start..start.saturating_add(down).min(self.end_ms));
+        let periods: Vec<_> = periods.take(MAX_PHASES + 1).collect();
+        (periods.len() <= MAX_PHASES).then_some(periods)
+    }
+}
+
+/// Sorts periods, and joins those that overlap or touch.
+fn merge_periods(periods: impl Iterator<Item = Range<i64>>) -> Vec<Range<i64>> {
+    let mut periods: Vec<_> = periods.collect();
+    periods.sort_by_key(|period| period.start);
+    periods.dedup_by(|next, previous| {
+        let overlaps = next.start <= previous.end;
+        if overlaps {
+            previous.end = previous.end.max(next.end);
+        }
+        overlaps
+    });
+    periods
 }
 
 fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultEffect> {

@@ -175,6 +175,7 @@ fn report_contains_all_documented_keys() {
     assert_schema(
         &report,
         "scenario text, seed integer, duration_ms integer, ok bool, truth list, changes list, verdicts list, \
+         acknowledgements list, \
          incidents list, groups list, pages list, held list, detections list, counts object, \
          bursts_asked integer, bursts_kept object, votes_lost list, judged object, \
          violations list, expectations list",

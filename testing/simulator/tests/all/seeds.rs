@@ -4,8 +4,8 @@ use hyperverge_sim::{campaign, command};
 use std::ops::Range;
 
 /// Asserts that all invariants hold for `seeds`. The range must be large enough to produce every
-/// kind of event.
-fn assert_invariants_hold(seeds: Range<u64>) {
+/// common kind of event.
+fn assert_invariants_hold(seeds: Range<u64>) -> campaign::Summary {
     let count = seeds.end - seeds.start;
     let summary = campaign::run(seeds.start, count);
     assert!(summary.failed_seeds.is_empty(), "{summary}");
@@ -24,16 +24,24 @@ fn assert_invariants_hold(seeds: Range<u64>) {
         ("faults seen to be over", summary.coverage.recovered),
         ("outages in history", summary.coverage.outages),
         ("changes of monitors", summary.monitor_changes),
+        ("acknowledgements", summary.acknowledgements),
+        ("postponed evaluations", summary.overload.evaluations_postponed),
+        ("waits for other regions", summary.overload.regions_awaited),
+        ("repeated failures", summary.overload.repeated_failures),
     ] {
         assert!(count > 0, "no {label}: {summary}");
     }
     assert!(summary.coverage.fast_detections >= 10, "{summary}");
     assert!(summary.coverage.notified >= 5, "{summary}");
+    summary
 }
 
 #[test]
 fn invariants_hold_for_seeds_1_to_60() {
-    assert_invariants_hold(1..61);
+    let summary = assert_invariants_hold(1..61);
+    // These decisions are too rare to occur in every range of seeds.
+    assert!(summary.overload.rechecks_withheld > 0, "{summary}");
+    assert!(summary.overload.batches_deferred > 0, "{summary}");
 }
 
 #[test]

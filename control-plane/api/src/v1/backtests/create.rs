@@ -66,10 +66,16 @@ pub(super) async fn create(
     let params =
         BacktestParams { proposed: proposed_spec, current: current_spec, from, until, group_wait };
 
-    let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
+    let Ok(permit) = api.shared.backtest_permits.clone().try_acquire_owned() else {
         return Err(Problem::unavailable("too many backtests are running; try again"));
     };
-    let result = backtest(tx, organisation, monitor_id, params.clone()).await;
+    // The replay can't be interrupted, so it must keep its permit even if the client disconnects.
+    let replay = backtest(tx, organisation, monitor_id, params.clone());
+    let task = tokio::spawn(async move {
+        let _permit = permit;
+        replay.await
+    });
+    let result = task.await.map_err(Problem::internal)?;
     let report = result.map_err(|error| match error {
         BacktestError::TooManyResults => {
             let max_results = limits::MAX_BACKTEST_RESULTS;

@@ -68,7 +68,9 @@ impl CachedDashboard {
             let mut regions = item.seats.iter().flatten();
             let should_resend = self.items.len() > DASHBOARD_PAGE_SIZE
                 && item.enabled
-                && regions.any(|region| region.state.known() != Some(RegionState::Up));
+                && regions.any(|region| {
+                    region.failing_unconfirmed || region.state.known() != Some(RegionState::Up)
+                });
             if should_resend
                 || self
                     .items
@@ -88,6 +90,7 @@ impl CachedDashboard {
         self.counts = types::BoardCounts::default();
         for (changed_at, item) in self.items.values_mut() {
             self.counts.add(item.enabled, item.verdict.known());
+            self.counts.failing_unconfirmed += u32::from(item.failing_unconfirmed);
             let suppressed_until = ctx.suppressed_until(item);
             if item.held_until != suppressed_until {
                 (*changed_at, Arc::make_mut(item).held_until) = (now, suppressed_until);

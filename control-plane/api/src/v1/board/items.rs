@@ -2,10 +2,11 @@
 
 use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::CrossCheck;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::suppression::Suppression;
+use hyperverge_control_core::overload::STALE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::limits::LAG_THRESHOLD;
 use hyperverge_control_store::states::{self, MonitorOverview, RegionItem};
 use hyperverge_control_store::{StoreError, Tx, groups, regions, suppressions};
 use std::collections::BTreeMap;
@@ -40,7 +41,7 @@ impl DashboardContext {
             organisation,
             now,
             regions: regions::list_names(tx, organisation).await?,
-            lag_seconds: (lag > LAG_THRESHOLD).then_some(lag.as_secs()),
+            lag_seconds: (lag > STALE_RESULT_THRESHOLD).then_some(lag.as_secs()),
             suppressions,
             group_silence_ends,
         })
@@ -72,6 +73,7 @@ impl DashboardContext {
 }
 
 fn build_item(overview: MonitorOverview, regions: &[String]) -> types::BoardItem {
+    let failing_unconfirmed = overview.is_failing_unconfirmed();
     let mut region_states: Vec<Option<types::BoardRegion>> = regions.iter().map(|_| None).collect();
     for region in overview.items {
         if let Ok(index) = regions.binary_search(&region.region) {
@@ -90,6 +92,7 @@ fn build_item(overview: MonitorOverview, regions: &[String]) -> types::BoardItem
         enabled: spec.enabled,
         verdict: overview.verdict.into(),
         scope: overview.scope.map(Into::into),
+        failing_unconfirmed,
         since: ApiTimestamp::from(overview.since),
         held_until: None,
         seats: region_states,
@@ -99,6 +102,8 @@ fn build_item(overview: MonitorOverview, regions: &[String]) -> types::BoardItem
 fn build_region(region: RegionItem) -> types::BoardRegion {
     types::BoardRegion {
         state: region.state.into(),
+        failing_unconfirmed: region.cross_check == Some(CrossCheck::Failed),
+        awaiting_check: region.cross_check == Some(CrossCheck::Pending),
         // Rounded to a tenth of a millisecond.
         duration: region.phases.map(|phases| (phases.total().as_secs_f64() * 1e4).round() / 10.0),
         reason: region.reason,

@@ -48,7 +48,10 @@ pub(super) async fn page(
     let mut tx = api.shared.store.read().await?;
     let ctx = DashboardContext::load(&mut tx, caller.organisation).await?;
     let ranking = Ranking::load(&mut tx, caller.organisation).await?;
-    let counts = sum_counts(ranking.counts(&mut tx).await?);
+    let counts = types::BoardCounts {
+        failing_unconfirmed: u32::try_from(ranking.unconfirmed_count()).unwrap_or(u32::MAX),
+        ..sum_counts(ranking.counts(&mut tx).await?)
+    };
 
     let positions = ranking.page(&mut tx, after_position, limit).await?;
     let page = Paged::new(positions, &query, |(state, time, id)| format!("{state} {time} {id}"))?;

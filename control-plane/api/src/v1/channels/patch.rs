@@ -18,10 +18,10 @@ use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel_secrets};
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_store::Tx;
 use hyperverge_control_store::audit::{self, AuditEvent, Changes};
 use hyperverge_control_store::channel_secrets::decrypt_config;
 use hyperverge_control_store::channels::{self, Channel, MANUALLY_DISABLED_REASON};
+use hyperverge_control_store::{Tx, alerts};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::names::slugs;
@@ -111,6 +111,7 @@ pub(super) async fn update_locked_channel(
 
     channel.revision += 1;
     channels::update(tx, &channel, existing_channel.revision).await.map_err(map_name_conflict)?;
+    alerts::record_channel_edit(tx, &api.shared.keys, &existing_channel, &channel).await?;
     if channel.name != existing_channel.name {
         let now = tx.now().await?;
         let mut ctx = Context { tx, caller: *caller, now };

@@ -75,6 +75,7 @@ pub(super) async fn load(
 
 fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
     let RegionData { state, totals, baseline: band, slowdowns, latest_result } = data;
+    let latest_state = latest_result.map(|check| check.latest_outcome().state);
     let checks = u64::from(totals.checks);
     let failed = u64::from(totals.failed);
     let median_ratio = totals
@@ -91,6 +92,8 @@ fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
     types::RegionStats {
         region,
         state: state.unwrap_or(RegionState::Unknown).into(),
+        failing_unconfirmed: (state, latest_state)
+            == (Some(RegionState::Up), Some(RegionState::Down)),
         checks,
         failed,
         // Round down, so that availability is never shown as 100% when a check has failed.

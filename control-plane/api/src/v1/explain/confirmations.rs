@@ -4,17 +4,20 @@
 use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
-use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, describe_skip_reason};
+use hyperverge_control_core::correlation::Trigger;
+use hyperverge_control_core::correlation::confirmation::describe_skip_reason;
 use hyperverge_control_store::confirmations::{
     ConfirmationRound, RegionConfirmation, SkippedRound,
 };
 
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     fn from_stored(round: ConfirmationRound) -> Self {
+        let trigger = Trigger::from_origin(&round.agent_id);
         Self {
             id: round.id.as_uuid(),
             region: round.region,
-            is_recheck: round.agent_id == RECHECK_ORIGIN,
+            is_recheck: trigger.is_some(),
+            trigger: trigger.map(|trigger| trigger.as_str().to_owned()),
             asked_at: ApiTimestamp::from(round.asked_at),
             expires_at: ApiTimestamp::from(round.expires_at),
             settled_at: round.settled_at.map(ApiTimestamp::from),

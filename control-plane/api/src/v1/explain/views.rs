@@ -22,7 +22,7 @@ pub(super) fn vote_count(evaluation: &Evaluation) -> types::VoteCount {
         up: evaluation.up,
         silent: evaluation.no_data,
         arithmetic: evaluation.describe_votes(),
-        votes: explain_votes(&evaluation.regions).into_iter().map(vote_response).collect(),
+        votes: explain_votes(evaluation).into_iter().map(vote_response).collect(),
     }
 }
 

@@ -8,12 +8,14 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::IncidentId;
+use hyperverge_control_core::notification::limits::MAX_NOTICE_MEMBERS;
 use hyperverge_control_core::notification::suppression::ActiveSuppression;
 use hyperverge_control_core::paging::{FORECAST_HORIZON, FollowUp, RecipientResolver, forecast};
 use hyperverge_control_services::alerts::load_alerts;
 
 /// Returns an incident's next escalation, next reminder and any active suppression. For a group's
-/// primary incident, the response covers the whole group.
+/// primary incident, the response covers the whole group, and lists what an acknowledgement or
+/// silence of that incident would cover.
 #[utoipa::path(get, path = "/incidents/{id}/follow-ups", tag = "incidents", operation_id = "get_incident_follow_ups",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::IncidentFollowUps)))]
@@ -34,7 +36,14 @@ pub(super) async fn follow_ups(
     // Compute the forecast on a blocking thread, because a group can have thousands of members.
     let task = tokio::task::spawn_blocking(move || {
         let next_follow_ups = forecast(snapshot, &recipients, id, now);
+        let channels = next_follow_ups.alerted_channels.iter();
+        let mut alerted_channels: Vec<String> =
+            channels.filter_map(|id| Some(recipients.channels.get(id)?.name.clone())).collect();
+        alerted_channels.sort();
+
         types::IncidentFollowUps {
+            subjects: next_follow_ups.subjects.into_iter().take(MAX_NOTICE_MEMBERS).collect(),
+            alerted_channels,
             unacknowledged: next_follow_ups.unacknowledged_count,
             acknowledged: next_follow_ups.acknowledged_count,
             suppression: next_follow_ups.suppression.map(FromStored::from_stored),

@@ -92,6 +92,7 @@ impl FromStored<Monitor> for types::Monitor {
             state: types::MonitorState {
                 verdict: OpenEnum::parse(monitor.verdict),
                 scope: monitor.scope.map(OpenEnum::parse),
+                failing_unconfirmed: monitor.is_failing_unconfirmed,
             },
             warnings: Vec::new(),
             source: monitor.source,
@@ -102,11 +103,12 @@ impl FromStored<Monitor> for types::Monitor {
 /// Returns the monitor's ETag, built from its revision and any known verdict. The verdict is
 /// included because it changes without a new revision.
 fn monitor_etag(monitor: &types::Monitor) -> HeaderValue {
-    let types::MonitorState { verdict, scope } = &monitor.state;
+    let types::MonitorState { verdict, scope, failing_unconfirmed } = &monitor.state;
+    let suffix = if *failing_unconfirmed { "-failing" } else { "" };
     let tag = match scope {
         None if verdict.is(Verdict::Unknown) => etag(monitor.revision),
-        None => etag_with_state(monitor.revision, &verdict.to_string()),
-        Some(scope) => etag_with_state(monitor.revision, &format!("{verdict}-{scope}")),
+        None => etag_with_state(monitor.revision, &format!("{verdict}{suffix}")),
+        Some(scope) => etag_with_state(monitor.revision, &format!("{verdict}-{scope}{suffix}")),
     };
     etag_with_source(tag, monitor.source.as_ref())
 }

@@ -4,6 +4,7 @@ use super::egress::blocked_destination;
 use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::CrossCheck;
 use hyperverge_control_store::states::{MonitorOverview, RegionItem};
 use hyperverge_protocol::outcome::{Details, Phases};
 use hyperverge_protocol::wire;
@@ -15,6 +16,7 @@ impl FromStored<MonitorOverview> for types::MonitorRegions {
         Self {
             verdict: regions.verdict.into(),
             scope: regions.scope.map(Into::into),
+            failing_unconfirmed: regions.is_failing_unconfirmed(),
             since: ApiTimestamp::from(regions.since),
             items: regions.items.into_iter().map(types::RegionState::from_stored).collect(),
         }
@@ -26,6 +28,8 @@ impl FromStored<RegionItem> for types::RegionState {
         Self {
             region: item.region,
             state: item.state.into(),
+            failing_unconfirmed: item.cross_check == Some(CrossCheck::Failed),
+            awaiting_check: item.cross_check == Some(CrossCheck::Pending),
             since: item.since.map(ApiTimestamp::from),
             last_result_at: item.last_result_at.map(ApiTimestamp::from),
             blocked_destination: blocked_destination(

@@ -17,6 +17,7 @@ use hyperverge_control_core::notification::route::{
     IncidentAttributes, Recipients, Route, select_recipients,
 };
 use hyperverge_control_core::notification::suppression::matching_suppression;
+use hyperverge_control_core::paging::outage_suppresses;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{Tx, channels, monitors, routes, suppressions};
@@ -98,6 +99,7 @@ pub(super) async fn test(
         channels,
         why: reason,
         hold: matching_suppression(&suppressions, &incident, now).map(FromStored::from_stored),
+        dependencies: evaluate_dependencies(&mut tx, organisation, &incident).await?,
         routes: routes.into_iter().map(|route| evaluate_route(route, &incident, now)).collect(),
     }))
 }
@@ -142,6 +144,26 @@ async fn build_test_incident(
     let severity = request.severity.unwrap_or_else(|| severity(verdict, scope, &labels));
     let name = request.monitor.unwrap_or_default();
     Ok((IncidentAttributes { subject, name, labels, severity, verdict, scope }, monitor_channels))
+}
+
+async fn evaluate_dependencies(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    incident: &IncidentAttributes,
+) -> Result<Vec<types::RouteDependency>, Problem> {
+    let monitor = monitors::find_by_name(tx, organisation, &incident.name).await?;
+    let Some(monitor) = monitor.filter(|_| incident.subject == SubjectKind::Monitor) else {
+        return Ok(Vec::new());
+    };
+
+    let ids = monitors::ids_by_name(tx, organisation, monitor.spec.depends_on).await?;
+    let parents = monitors::get_many(tx, organisation, ids.into_values().collect()).await?;
+    let dependencies = parents.into_iter().map(|parent| types::RouteDependency {
+        suppresses: outage_suppresses(&parent.spec.labels, incident.severity),
+        is_down: parent.verdict == Verdict::Down.as_str(),
+        name: parent.spec.name,
+    });
+    Ok(dependencies.collect())
 }
 
 fn evaluate_route(

@@ -18,8 +18,11 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-/// How long Alertmanager keeps an alert after it was last sent. Alerts are resent every minute.
-const ALERT_TTL: TimeDelta = TimeDelta::from_mins(4);
+/// How long Alertmanager keeps an alert after it was last sent. Alerts are resent every minute, so
+/// they survive almost four minutes of control plane downtime.
+const ALERT_TTL: TimeDelta = TimeDelta::from_mins(5);
+/// The label that numbers re-alerts, so that Alertmanager treats each as a new alert.
+const REALERT_LABEL: &str = "realert";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -110,7 +113,7 @@ impl Channel for AlertmanagerConfig {
         };
 
         let mut alerts = vec![with_expiry(alert.clone(), now)];
-        // Changing the severity label creates a new alert, so resolve the old alert.
+        // Changing a label creates a new alert, so resolve the old alert.
         if let Some(previous_alert) = outgoing
             .reference
             .as_ref()
@@ -154,10 +157,12 @@ fn build_alert(outgoing: &OutgoingMessage) -> Value {
     let ended_at = alert_resolved_at(outgoing);
     // Reuse the existing labels on resolution even if the severity differs, so that the existing
     // alert is resolved.
-    let existing_alert = previous_alert
-        .filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
-    alert["labels"] =
-        existing_alert.map_or_else(|| alert_labels(notice), |old| old["labels"].clone());
+    let labels = alert_labels(notice);
+    let is_same_alert = |old: &Value| {
+        ["severity", REALERT_LABEL].iter().all(|name| old["labels"][name] == labels[name])
+    };
+    let existing_alert = previous_alert.filter(|old| ended_at.is_some() || is_same_alert(old));
+    alert["labels"] = existing_alert.map_or(labels, |old| old["labels"].clone());
     alert["startsAt"] = json!(format_timestamp(notice.started_at));
     if let Some(runbook) = &notice.runbook {
         alert["annotations"]["runbook_url"] = json!(runbook);
@@ -184,6 +189,9 @@ fn alert_labels(notice: &Notice) -> Value {
     labels.insert("incident".to_owned(), json!(notice.incident_id));
     labels.insert("severity".to_owned(), json!(notice.severity));
     labels.insert(sanitise(&notice.subject.kind), json!(notice.subject.name));
+    if notice.realert.count > 0 {
+        labels.insert(REALERT_LABEL.to_owned(), json!(notice.realert.count.to_string()));
+    }
     Value::Object(labels)
 }
 

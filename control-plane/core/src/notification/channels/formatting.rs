@@ -1,6 +1,6 @@
 //! Text formatting shared by all human-facing channels.
 
-use super::super::{Content, Message, NoticeKind, OutgoingMessage};
+use super::super::{Content, Message, Notice, NoticeKind, OutgoingMessage};
 use crate::time::Timestamp;
 use hyperverge_protocol::egress::parse_url;
 
@@ -47,6 +47,26 @@ pub(super) fn alert_resolved_at(outgoing: &OutgoingMessage) -> Option<Timestamp>
         NoticeKind::Resolved => notice.resolved_at.or(Some(context.created_at)),
         _ => context.incident_state.as_ref()?.resolved_at,
     }
+}
+
+/// Returns the key of the service's current alert, given the key of its first alert.
+///
+/// Re-alerts alternate between two keys, so closing both leaves no alert open even if some messages
+/// were never delivered.
+pub(super) fn current_alert_key(base_key: &str, notice: &Notice) -> String {
+    alert_key(base_key, notice.realert.count)
+}
+
+/// Returns the key of an alert that was replaced by a re-alert, if `outgoing` should close it.
+pub(super) fn replaced_alert_key(base_key: &str, outgoing: &OutgoingMessage) -> Option<String> {
+    let Content::Notice(notice, _) = &outgoing.content else { return None };
+    let previous_count = notice.realert.count.checked_sub(1)?;
+    (notice.realert.is_new || alert_resolved_at(outgoing).is_some())
+        .then(|| alert_key(base_key, previous_count))
+}
+
+fn alert_key(base_key: &str, realert_count: u32) -> String {
+    if realert_count.is_multiple_of(2) { base_key.to_owned() } else { format!("{base_key}-again") }
 }
 
 /// Returns the urgency to use for colours and icons. An incident that closed without recovering

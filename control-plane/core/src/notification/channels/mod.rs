@@ -83,6 +83,12 @@ pub trait Channel: Send + Sync {
     /// host.
     fn destination(&self) -> Option<&str>;
 
+    /// Returns the settings besides the URL that select who receives a message, such as a routing
+    /// key. If they or the URL change, unacknowledged alerts are resent.
+    fn routing_keys(&self) -> Vec<&str> {
+        Vec::new()
+    }
+
     /// Builds the payload that delivers `outgoing`.
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload;
 
@@ -368,6 +374,11 @@ impl std::str::FromStr for ChannelKind {
 }
 
 impl ChannelConfig {
+    /// Returns `true` if both configurations deliver to the same place. Recipients aren't compared.
+    pub fn has_same_destination(&self, other: &Self) -> bool {
+        self.destination() == other.destination() && self.routing_keys() == other.routing_keys()
+    }
+
     /// Parses and validates a user-supplied `config`. References to named secrets are accepted
     /// here, and their values are validated by [`resolve_channel_secrets`].
     pub fn parse(kind: ChannelKind, config: Value) -> Result<Self, Vec<FieldProblem>> {

@@ -2,8 +2,8 @@
 //! Opsgenie. Both use the same API.
 
 use super::formatting::{
-    Urgency, alert_resolved_at, escape_and_truncate, footer_text, format_lists, format_summary,
-    page_url, urgency,
+    Urgency, alert_resolved_at, current_alert_key, escape_and_truncate, footer_text, format_lists,
+    format_summary, page_url, replaced_alert_key, urgency,
 };
 use super::webhook::validate_url;
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
@@ -72,11 +72,16 @@ impl Channel for OpsgenieConfig {
         Some(&self.url)
     }
 
+    fn routing_keys(&self) -> Vec<&str> {
+        vec![&self.api_key]
+    }
+
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         let content = &outgoing.message;
         let alerts_url = self.alerts_url();
         let kind = match &outgoing.content {
             _ if alert_resolved_at(outgoing).is_some() => NoticeKind::Resolved,
+            Content::Notice(notice, _) if notice.realert.is_new => NoticeKind::Opened,
             Content::Notice(notice, _) => notice.kind,
             Content::Test { .. } => NoticeKind::Opened,
         };
@@ -116,17 +121,24 @@ impl Channel for OpsgenieConfig {
         Payload::Http(self.request(url, &body))
     }
 
-    /// Closes a test alert, or raises the priority of an alert whose severity has increased.
+    /// Closes a test alert or an alert that a re-alert replaced, or raises the priority of an alert
+    /// whose severity has increased.
     fn follow_up_request(&self, outgoing: &OutgoingMessage) -> Option<HttpRequest> {
-        let url = |action| {
-            format!("{}/{}/{action}?identifierType=alias", self.alerts_url(), alert_alias(outgoing))
+        let url = |alias: &str, action| {
+            format!("{}/{alias}/{action}?identifierType=alias", self.alerts_url())
         };
+        let close = |alias: &str, note: &str| {
+            self.request(url(alias, "close"), &json!({ "note": note, "source": "HyperVerge" }))
+        };
+        let alias = alert_alias(outgoing);
         let Content::Notice(notice, _) = &outgoing.content else {
-            return Some(
-                self.request(url("close"), &json!({ "note": "A test", "source": "HyperVerge" })),
-            );
+            return Some(close(&alias, "A test"));
         };
-        let request = self.request(url("priority"), &json!({ "priority": priority(outgoing) }));
+        if let Some(replaced_alias) = replaced_alert_key(&base_alias(outgoing), outgoing) {
+            return Some(close(&replaced_alias, "Replaced by a new alert"));
+        }
+        let request =
+            self.request(url(&alias, "priority"), &json!({ "priority": priority(outgoing) }));
         notice.severity_increased.then_some(HttpRequest { method: "PUT", ..request })
     }
 
@@ -143,9 +155,16 @@ impl Channel for OpsgenieConfig {
     }
 }
 
-/// Returns the alert's alias. It includes the channel ID, because aliases are deduplicated across
-/// all teams in an account.
 fn alert_alias(outgoing: &OutgoingMessage) -> String {
+    match &outgoing.content {
+        Content::Notice(notice, _) => current_alert_key(&base_alias(outgoing), notice),
+        Content::Test { .. } => base_alias(outgoing),
+    }
+}
+
+/// Returns the first alert's alias. It includes the channel ID, because aliases are deduplicated
+/// across all teams in an account.
+fn base_alias(outgoing: &OutgoingMessage) -> String {
     match (&outgoing.content, outgoing.channel_id) {
         (Content::Notice(notice, _), Some(channel)) => format!("{}-{channel}", notice.incident_id),
         (Content::Notice(notice, _), None) => notice.incident_id.to_string(),

@@ -2,7 +2,8 @@
 //! API v2.
 
 use super::formatting::{
-    Urgency, alert_resolved_at, escape_and_truncate, page_label, page_url, urgency,
+    Urgency, alert_resolved_at, current_alert_key, escape_and_truncate, page_label, page_url,
+    replaced_alert_key, urgency,
 };
 use super::webhook::validate_url;
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
@@ -66,14 +67,23 @@ impl Channel for PagerDutyConfig {
         Some(&self.url)
     }
 
+    fn routing_keys(&self) -> Vec<&str> {
+        vec![&self.routing_key]
+    }
+
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         Payload::Http(self.request(build_event(outgoing)))
     }
 
-    /// Resolves the alert created by a test notification.
+    /// Resolves the alert that a test notification created, or that a re-alert replaced.
     fn follow_up_request(&self, outgoing: &OutgoingMessage) -> Option<HttpRequest> {
-        let is_test = matches!(outgoing.content, Content::Test { .. });
-        is_test.then(|| self.request(resolve_event(&test_dedup_key(outgoing))))
+        let key = match &outgoing.content {
+            Content::Notice(notice, _) => {
+                replaced_alert_key(&notice.incident_id.to_string(), outgoing)?
+            }
+            Content::Test { .. } => test_dedup_key(outgoing),
+        };
+        Some(self.request(resolve_event(&key)))
     }
 
     fn classify_response(&self, response: HttpResponse) -> AttemptResult {
@@ -92,9 +102,10 @@ fn resolve_event(key: &str) -> Value {
 fn build_event(outgoing: &OutgoingMessage) -> Value {
     let message = &outgoing.message;
     let (key, source) = match &outgoing.content {
-        Content::Notice(notice, _) => {
-            (notice.incident_id.to_string(), notice.target.as_ref().unwrap_or(&notice.subject.name))
-        }
+        Content::Notice(notice, _) => (
+            current_alert_key(&notice.incident_id.to_string(), notice),
+            notice.target.as_ref().unwrap_or(&notice.subject.name),
+        ),
         Content::Test { .. } => (test_dedup_key(outgoing), &outgoing.channel_name),
     };
     let severity = match urgency(outgoing) {

@@ -80,6 +80,10 @@ impl Channel for PushoverConfig {
         Some(&self.url)
     }
 
+    fn routing_keys(&self) -> Vec<&str> {
+        vec![&self.user]
+    }
+
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         let message = &outgoing.message;
         // Truncate the text before appending the links, so that the links stay intact.

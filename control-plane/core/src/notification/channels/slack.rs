@@ -83,6 +83,10 @@ impl Channel for SlackConfig {
         Some(&self.url)
     }
 
+    fn routing_keys(&self) -> Vec<&str> {
+        vec![&self.channel]
+    }
+
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         let mut message = build_message(outgoing);
         message["channel"] = json!(self.channel);

@@ -86,6 +86,10 @@ impl Channel for TelegramConfig {
         Some(&self.url)
     }
 
+    fn routing_keys(&self) -> Vec<&str> {
+        vec![&self.chat_id, self.topic_id.as_deref().unwrap_or_default()]
+    }
+
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
         let url = format!("{}/bot{}/sendMessage", self.url.trim_end_matches('/'), self.token);
         let message = &outgoing.message;

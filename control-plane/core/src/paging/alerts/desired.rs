@@ -1,7 +1,7 @@
 //! Finds the channels that should have an alert for an incident but don't have one yet.
 
 use super::sent::SentAlerts;
-use super::{AlertKey, AlertLevel, AlertMembership, AlertSnapshot, Reconciler, SeverityChange};
+use super::{AlertLevel, AlertMembership, AlertSnapshot, Reconciler, SeverityChange};
 use crate::correlation::{Scope, Verdict};
 use crate::ids::ChannelId;
 use crate::incident::{Finding, Incident, IncidentState, Track, severity_with_cause};
@@ -75,6 +75,7 @@ pub(super) fn update_severities(
     sent_alerts: &SentAlerts,
     now: Timestamp,
 ) -> Vec<SeverityChange> {
+    let restarted_ids = snapshot.incidents_to_restart(now);
     let open_incidents =
         snapshot.paging.incidents.values().filter(|incident| incident.resolved_at.is_none());
     let changes = open_incidents.filter_map(|incident| {
@@ -84,10 +85,17 @@ pub(super) fn update_severities(
         });
         let notified_severity =
             sent_alerts.for_incident(incident.id).map(|row| row.level.severity).max();
-        let needs_acknowledgement = incident.state == IncidentState::Acknowledged
+        let is_raised = incident.state == IncidentState::Acknowledged
             && severity > notified_severity.unwrap_or(incident.severity)
             && snapshot.mute_state(incident, now) == MuteState::Unmuted;
-        let change = SeverityChange { incident_id: incident.id, severity, needs_acknowledgement };
+        let is_realert = restarted_ids.contains(&incident.id);
+        let needs_acknowledgement = is_raised || is_realert;
+        let change = SeverityChange {
+            incident_id: incident.id,
+            severity,
+            needs_acknowledgement,
+            is_realert,
+        };
         (severity != incident.severity || needs_acknowledgement).then_some(change)
     });
     let changes: Vec<SeverityChange> = changes.collect();
@@ -190,11 +198,9 @@ impl Reconciler<'_> {
             return;
         }
 
-        let is_per_incident = self.recipients.is_per_incident(channel_id);
-        let lead = if is_per_incident { incident.id } else { self.snapshot.lead_id(incident) };
         let row = AlertMembership {
             incident_id: incident.id,
-            key: AlertKey { lead, channel_id },
+            key: self.snapshot.alert_key(self.recipients, incident, channel_id),
             level: AlertLevel::from_incident(incident),
             event_number: None,
             is_ended: false,

@@ -8,14 +8,20 @@
 //! | Members were added | `widened`, at most once a minute |
 //! | An escalation step is due | `reminder` |
 //! | The failure became global or recurred | `widened`, skipped on human-facing channels within a minute of another message |
+//! | A relapse has lasted too long | `widened` |
 //! | The channel's reminder is due | `reminder` |
+//! | The alert is unacknowledged, and the channel has a new destination or recipient | `opened`, only to the recipients that lack the alert |
+//!
+//! If no recipient has the alert because the destination changed, every update is sent as `opened`.
 
 use super::desired::MuteState;
+use super::wording::primary_incident;
 use super::{AlertKey, AlertLevel, AlertMembership, AlertMessage, Reconciler};
 use crate::incident::{Finding, Incident};
-use crate::notification::{NoticeFollowUp, NoticeKind};
+use crate::notification::{NoticeFollowUp, NoticeKind, NoticeRealert};
 use crate::paging::{MIN_GROUP_UPDATE_INTERVAL, StoredGroup};
 use crate::time::{TimeDelta, Timestamp};
+use std::collections::BTreeSet;
 
 /// How long to wait for the other incidents in a group to recover, in addition to one check
 /// interval.
@@ -38,8 +44,18 @@ pub(super) struct Member<'a> {
     pub(super) incident: &'a Incident,
     pub(super) sent: AlertMembership,
     pub(super) is_notifiable: bool,
+    /// Whether the failure has ended. The incident may still be open, for example while it settles.
+    has_recovered: bool,
     /// The incident's current alert level, if it is worse than the level last sent to the channel.
     pub(super) raised_level: Option<AlertLevel>,
+}
+
+/// A message that an alert needs.
+struct PlannedMessage {
+    kind: NoticeKind,
+    follow_up: Option<NoticeFollowUp>,
+    /// Set if the message only repeats the alert for these recipients.
+    resend_to: Option<BTreeSet<String>>,
 }
 
 impl Member<'_> {
@@ -63,26 +79,66 @@ impl<'a> Reconciler<'a> {
         let Some(alert) = self.build_alert(key, rows) else { return };
         let incidents: Vec<&Incident> =
             alert.members.iter().map(|member| member.incident).collect();
+        let realert = self.plan_realert(&alert, step.is_some());
         let message = if alert.members.iter().any(Member::is_failing) {
-            self.next_message(&alert, &incidents, step)
+            let has_step = step.is_some();
+            match self.next_message(&alert, &incidents, step) {
+                // Clearing an acknowledgement makes a reminder overdue, which the re-alert replaces.
+                None | Some((NoticeKind::Reminder, _)) if realert.needs_message && !has_step => {
+                    Some((NoticeKind::Widened, None))
+                }
+                message => message,
+            }
         } else {
             self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
         };
-        let queued_message = message.map(|(kind, follow_up)| {
+        let queued_message = self.plan_message(&alert, message).map(|message| {
             self.due_reminder(key.channel_id, &incidents, self.now, true);
-            (kind, self.queue_message(&alert, kind, follow_up))
+            (message.kind, self.queue_message(&alert, message, realert.notice))
         });
 
         let is_ended = queued_message.is_some_and(|(kind, _)| kind == NoticeKind::Resolved);
-        for Member { sent, raised_level, .. } in &alert.members {
+        for member @ Member { sent, raised_level, .. } in &alert.members {
+            let level = raised_level.map_or(sent.level, |level| level.at_least(sent.level));
             let row = AlertMembership {
-                level: raised_level.map_or(sent.level, |level| level.at_least(sent.level)),
+                level: realert.apply_to(member, level),
                 event_number: sent.event_number.or(queued_message.map(|(_, number)| number)),
                 is_ended,
                 ..*sent
             };
             self.changes.sent_alerts.extend((row != *sent).then_some(row));
         }
+    }
+
+    /// Combines the alert's `update`, if any, with the needs of recipients that don't have the
+    /// alert because the channel was edited.
+    fn plan_message(
+        &self,
+        alert: &Alert<'a>,
+        update: Option<(NoticeKind, Option<NoticeFollowUp>)>,
+    ) -> Option<PlannedMessage> {
+        let reached = self.snapshot.reached_recipients.get(&alert.key);
+        if let Some((kind, follow_up)) = update {
+            let must_open = kind != NoticeKind::Resolved && reached.is_some_and(BTreeSet::is_empty);
+            let kind = if must_open { NoticeKind::Opened } else { kind };
+            return Some(PlannedMessage { kind, follow_up, resend_to: None });
+        }
+
+        let reached = reached?;
+        let recipients = &self.recipients.channels.get(&alert.key.channel_id)?.recipients;
+        let missing: BTreeSet<String> =
+            recipients.iter().filter(|recipient| !reached.contains(*recipient)).cloned().collect();
+        // A message marks new members as reported to the whole channel, so while their update is
+        // waiting, that update also serves the added recipients.
+        let awaits_update = !reached.is_empty() && alert.members.iter().any(Member::is_new);
+        let should_resend = !missing.is_empty()
+            && !awaits_update
+            && alert.members.iter().any(|member| self.needs_attention(member.incident));
+        should_resend.then_some(PlannedMessage {
+            kind: NoticeKind::Opened,
+            follow_up: None,
+            resend_to: Some(missing),
+        })
     }
 
     fn build_alert(&self, key: AlertKey, rows: Vec<AlertMembership>) -> Option<Alert<'a>> {
@@ -92,7 +148,8 @@ impl<'a> Reconciler<'a> {
             let is_notifiable = snapshot.mute_state(incident, self.now) == MuteState::Unmuted;
             let raised_level = Some(AlertLevel::from_incident(incident))
                 .filter(|level| is_notifiable && level.exceeds(sent.level));
-            Some(Member { incident, sent, is_notifiable, raised_level })
+            let has_recovered = snapshot.failure_ended_at(incident).is_some();
+            Some(Member { incident, sent, is_notifiable, has_recovered, raised_level })
         };
         let mut members: Vec<Member<'a>> = rows.into_iter().filter_map(to_member).collect();
         members.sort_by_key(|Member { incident, sent, .. }| {
@@ -203,18 +260,21 @@ impl<'a> Reconciler<'a> {
     fn queue_message(
         &mut self,
         alert: &Alert<'a>,
-        kind: NoticeKind,
-        follow_up: Option<NoticeFollowUp>,
+        message: PlannedMessage,
+        realert: NoticeRealert,
     ) -> i64 {
+        let PlannedMessage { kind, follow_up, resend_to } = message;
         let reason = match follow_up
             .as_ref()
             .and_then(|follow_up| follow_up.step.zip(follow_up.route.as_ref()))
         {
             Some((step, route)) => format!("step {step} of the route {route}"),
+            None if resend_to.is_some() => "resent because the channel changed".to_owned(),
             None => kind.to_string(),
         };
         let channel_id = alert.key.channel_id;
         let mut notice = self.build_notice(alert, kind);
+        notice.realert = realert;
         (notice.event_number, notice.follow_up) =
             (self.assign_event_number(alert.lead_incident, channel_id, reason), follow_up);
         self.notified_groups.extend(alert.group.map(|group| group.id));
@@ -228,7 +288,13 @@ impl<'a> Reconciler<'a> {
         let new_incidents =
             alert.members.iter().filter(is_first_report).map(|member| member.incident.id).collect();
         let event_number = notice.event_number;
-        self.changes.messages.push(AlertMessage { channel_id, notice, new_incidents });
+        self.changes.messages.push(AlertMessage {
+            channel_id,
+            only_recipients: resend_to,
+            notice,
+            subject_incident_id: primary_incident(alert, kind == NoticeKind::Resolved).id,
+            new_incidents,
+        });
         event_number
     }
 }
@@ -246,7 +312,7 @@ fn has_widened(alert: &Alert<'_>) -> bool {
         member.raised_level.is_some_and(|level| level.relapses > member.sent.level.relapses)
     };
     let is_down = |member: &Member<'_>| {
-        member.is_failing() && member.incident.finding() == Finding::Down && !has_relapsed(member)
+        !member.has_recovered && member.incident.finding() == Finding::Down && !has_relapsed(member)
     };
 
     let became_global = worsened_members()

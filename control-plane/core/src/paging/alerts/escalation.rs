@@ -9,7 +9,7 @@ use super::{AlertKey, Reconciler};
 use crate::ids::{ChannelId, IncidentId, MonitorId};
 use crate::incident::{Incident, IncidentState};
 use crate::notification::NoticeFollowUp;
-use crate::notification::route::{Route, matching_routes};
+use crate::notification::route::Route;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::merge_ranges;
 use std::collections::BTreeMap;
@@ -143,14 +143,21 @@ impl<'a> Reconciler<'a> {
         Some(NoticeFollowUp { unacknowledged, route: None, step: None })
     }
 
-    /// Returns `true` if no check has confirmed the failure since the control plane resumed. The
-    /// failure may have ended during the downtime.
+    /// Returns `true` if no check has confirmed the failure since the control plane resumed or a
+    /// suppression ended. The failure may have ended in the meantime.
     fn is_awaiting_results(&self, incidents: &[&Incident]) -> bool {
-        let failed_at = |incident: &&Incident| self.snapshot.paging.monitor(incident)?.failed_at;
-        incidents.iter().filter_map(failed_at).max() < self.snapshot.resumed_at
+        let snapshot = self.snapshot;
+        let failed_at = |incident: &&Incident| snapshot.paging.monitor(incident)?.failed_at;
+        let lacks_fresh_check = |incident: &&Incident| {
+            let ids = [incident.id, snapshot.lead_id(incident)];
+            incident.resolved_at.is_some()
+                || snapshot.paging.awaits_fresh_check(incident, &ids, self.now)
+        };
+        incidents.iter().filter_map(failed_at).max() < snapshot.resumed_at
+            || (!snapshot.is_frozen && incidents.iter().all(lacks_fresh_check))
     }
 
-    fn needs_attention(&self, incident: &Incident) -> bool {
+    pub(super) fn needs_attention(&self, incident: &Incident) -> bool {
         incident.state == IncidentState::Open
             && self.snapshot.mute_state(incident, self.now) == MuteState::Unmuted
     }
@@ -160,14 +167,9 @@ impl<'a> Reconciler<'a> {
     fn is_responsible(&self, incident: &Incident, channel_id: ChannelId) -> bool {
         let recipients = self.recipients;
         let paging = &self.snapshot.paging;
-        let routes =
-            matching_routes(recipients.active_routes(), &paging.routing_attributes(incident));
-        let steps = routes.into_iter().flat_map(|route| &route.escalate);
         recipients.channels_for_incident(paging, incident).contains(&channel_id)
             || self.channels_if_global(incident).contains(&channel_id)
-            || steps
-                .flat_map(|step| recipients.channels_by_name(&step.channels))
-                .any(|id| id == channel_id)
+            || recipients.escalation_channels(paging, incident).contains(&channel_id)
     }
 }
 

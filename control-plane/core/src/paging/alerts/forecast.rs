@@ -25,6 +25,10 @@ pub struct Forecast {
     /// Number of open incidents that haven't been acknowledged.
     pub unacknowledged_count: usize,
     pub acknowledged_count: usize,
+    /// The names of the open incidents' subjects, in alphabetical order.
+    pub subjects: BTreeSet<String>,
+    /// The channels that have an alert for any of the open incidents.
+    pub alerted_channels: BTreeSet<ChannelId>,
     /// The suppression that ends first, if all of the open incidents are suppressed.
     pub suppression: Option<ActiveSuppression>,
     pub escalation: Option<FollowUp>,
@@ -62,6 +66,10 @@ pub fn forecast(
         open_incidents.iter().filter(|incident| incident.state == IncidentState::Open);
     let ids: BTreeSet<IncidentId> = unacknowledged_incidents.map(|incident| incident.id).collect();
 
+    let open_ids: BTreeSet<IncidentId> =
+        open_incidents.iter().map(|incident| incident.id).collect();
+    let open_rows = snapshot.sent_alerts.iter().filter(|row| open_ids.contains(&row.incident_id));
+
     // Disable reminders when searching for an escalation, because frequent reminders could exhaust
     // the iteration limit first.
     let mut escalation_recipients = recipients.clone();
@@ -75,6 +83,8 @@ pub fn forecast(
     Forecast {
         unacknowledged_count: ids.len(),
         acknowledged_count: open_incidents.len() - ids.len(),
+        subjects: open_incidents.iter().map(|incident| incident.subject_name.clone()).collect(),
+        alerted_channels: open_rows.map(|row| row.key.channel_id).collect(),
         suppression: open_incidents
             .iter()
             .map(|incident| snapshot.active_suppression(incident, now))
@@ -148,6 +158,7 @@ impl AlertSnapshot {
             let first_event = message.notice.event_number;
             let outbox_entry = Outbox { first_event, at, end_event: None, is_pending: false };
             self.outbox.insert(alert_key(message), outbox_entry);
+            self.reached_recipients.remove(&alert_key(message));
         }
     }
 }

@@ -5,9 +5,13 @@
 //! |---|---|
 //! | `sent.rs` | The alerts sent to a channel, with a row for each incident in an alert |
 //! | `desired.rs` | The channels that should have an alert for an incident |
+//! | `ownership.rs` | The members of a group that a channel may see and act on |
+//! | `acknowledgement.rs` | Acknowledgements that cover later members of an alert |
 //! | `escalation.rs` | Escalation steps and reminders that are due |
 //! | `difference.rs` | The message, if any, that an alert needs |
+//! | `realert.rs` | Alerting again after a lasting relapse |
 //! | `wording.rs` | The content of that message, based on the current state |
+//! | `group_wording.rs` | The part of the message that describes a group |
 //! | `forecast.rs` | Predicting the next step and reminder by reconciling at future times |
 //! | `old_rows.rs` | Alerts sent by an older version |
 //!
@@ -18,27 +22,35 @@
 //! Reconciling again has no effect until the state changes or a time in [`AlertChanges::next_reconcile_at`] is
 //! reached.
 
+mod acknowledgement;
 mod desired;
 mod difference;
 mod escalation;
 mod forecast;
+mod group_wording;
 mod old_rows;
+mod ownership;
+mod realert;
 mod sent;
 mod wording;
 
-use super::{PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
-use crate::ids::{ChannelId, GroupId, IncidentId};
-use crate::incident::{Announcement, Incident};
+use super::{MonitorRouting, PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
+use crate::correlation::Verdict;
+use crate::ids::{ChannelId, GroupId, IncidentId, MonitorId};
+use crate::incident::{Announcement, Incident, Track};
 use crate::notification::Notice;
 use crate::severity::Severity;
-use crate::time::Timestamp;
+use crate::time::{TimeDelta, Timestamp};
 use serde_json::{Value, json};
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use uuid::Uuid;
 
+pub use acknowledgement::{InheritedAcknowledgement, PassedCheck};
 pub use escalation::RESUME_GRACE_PERIOD;
 pub use forecast::{FORECAST_HORIZON, FollowUp, Forecast, forecast};
+pub use ownership::{LinkCoverage, link_coverage};
 pub use sent::{AlertKey, AlertLevel, AlertMembership, Outbox, ReconcileRequest};
 
 /// The state needed to reconcile a set of incidents, including all other incidents that share a
@@ -51,6 +63,13 @@ pub struct AlertSnapshot {
     pub groups: BTreeMap<GroupId, StoredGroup>,
     pub sent_alerts: Vec<AlertMembership>,
     pub outbox: BTreeMap<AlertKey, Outbox>,
+    /// The recipients for whom each alert has a message that went, or will go, to the channel's
+    /// current destination. Alerts without any stored message have no entry.
+    pub reached_recipients: BTreeMap<AlertKey, BTreeSet<String>>,
+    /// The monitors that are the cause of a group, keyed by name.
+    pub parent_monitors: BTreeMap<String, MonitorRouting>,
+    /// The latest passed checks of the monitors in [`Self::later_members`].
+    pub passed_checks: BTreeMap<MonitorId, Vec<PassedCheck>>,
     /// Incidents with a change whose notification is still pending.
     pub pending_incidents: BTreeSet<IncidentId>,
     /// Incidents that were approved for notification at or after this time still need their alerts
@@ -83,6 +102,7 @@ pub struct AlertChanges {
     /// latest event.
     pub notes: Vec<TimelineNote>,
     pub severity_changes: Vec<SeverityChange>,
+    pub acknowledgements: Vec<InheritedAcknowledgement>,
     /// Notification decisions that an older version stored, converted to the current format.
     pub migrated_announcements: BTreeMap<IncidentId, Announcement>,
     /// Warning incidents that have been included in an alert for the first time.
@@ -98,18 +118,25 @@ pub struct AlertChanges {
 #[derive(Debug, Clone, PartialEq)]
 pub struct AlertMessage {
     pub channel_id: ChannelId,
+    /// The recipients that get the message, or `None` for all of the channel's recipients.
+    pub only_recipients: Option<BTreeSet<String>>,
     pub notice: Notice,
+    /// The incident whose subject and regions the notice shows.
+    pub subject_incident_id: IncidentId,
     /// The incidents that this message reports to the channel for the first time.
     pub new_incidents: Vec<IncidentId>,
 }
 
 /// A change in an open incident's severity. The new severity either differs from the stored value,
-/// or is higher than when a user acknowledged the incident.
+/// or is higher than when a user acknowledged the incident. A re-alert also needs a new
+/// acknowledgement, at the same severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SeverityChange {
     pub incident_id: IncidentId,
     pub severity: Severity,
+    /// Whether to clear any acknowledgement and restart the escalation.
     pub needs_acknowledgement: bool,
+    pub is_realert: bool,
 }
 
 /// Computes the messages needed to bring every channel up to date at `now`. `public_url` is the
@@ -124,6 +151,8 @@ pub fn reconcile_alerts(
     let mut sent_alerts =
         old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
     changes.severity_changes = desired::update_severities(&mut snapshot, &sent_alerts, now);
+    changes.acknowledgements =
+        acknowledgement::cover_later_members(&mut snapshot, &sent_alerts, recipients, now);
 
     let mut reconciler = Reconciler::new(&snapshot, recipients, public_url, now, changes);
     reconciler.add_desired_alerts(&mut sent_alerts);
@@ -141,6 +170,8 @@ struct Reconciler<'a> {
     now: Timestamp,
     /// The incidents in each group, including those only listed as dependants.
     incidents_by_group: BTreeMap<GroupId, Vec<&'a Incident>>,
+    /// The channels that own each grouped incident. Only computed if a message needs it.
+    owners: OnceCell<BTreeSet<(IncidentId, ChannelId)>>,
     /// New timeline events by incident ID. Each is the reason for a message and the channels that
     /// receive it.
     events: BTreeMap<IncidentId, Vec<(String, Vec<ChannelId>)>>,
@@ -170,6 +201,7 @@ impl<'a> Reconciler<'a> {
             public_url,
             now,
             incidents_by_group,
+            owners: OnceCell::new(),
             events,
             notified_groups,
             changes,
@@ -220,8 +252,12 @@ impl<'a> Reconciler<'a> {
         for change in
             self.changes.severity_changes.iter().filter(|change| change.needs_acknowledgement)
         {
-            let summary =
-                format!("It is {} now, so it needs a new acknowledgement", change.severity);
+            let summary = if change.is_realert {
+                "It is down again, so it needs a new acknowledgement and its escalation restarts"
+                    .to_owned()
+            } else {
+                format!("It is {} now, so it needs a new acknowledgement", change.severity)
+            };
             self.changes.notes.push(TimelineNote::new(
                 change.incident_id,
                 "changed",
@@ -229,6 +265,9 @@ impl<'a> Reconciler<'a> {
                 json!({ "acknowledgement": "outdated" }),
             ));
         }
+
+        let acknowledgements = self.changes.acknowledgements.iter();
+        self.changes.notes.extend(acknowledgements.map(InheritedAcknowledgement::timeline_note));
 
         // If a row was updated more than once, keep only the last update.
         let rows = self
@@ -289,6 +328,34 @@ impl AlertSnapshot {
     /// it has no group.
     fn lead_id(&self, incident: &Incident) -> IncidentId {
         self.group_of(incident).map_or(incident.id, |group| group.lead_incident_id)
+    }
+
+    /// Returns the alert that the incident joins when it is first reported to the channel.
+    fn alert_key(
+        &self,
+        recipients: &RecipientResolver,
+        incident: &Incident,
+        channel_id: ChannelId,
+    ) -> AlertKey {
+        let is_per_incident = recipients.is_per_incident(channel_id);
+        let lead = if is_per_incident { incident.id } else { self.lead_id(incident) };
+        AlertKey { lead, channel_id }
+    }
+
+    /// Returns when the incident's failure ended, or `None` if it is ongoing. An incident can stay
+    /// open after its monitor has recovered, for example until a flapping monitor has settled.
+    fn failure_ended_at(&self, incident: &Incident) -> Option<Timestamp> {
+        if incident.resolved_at.is_some() || incident.track == Track::Certificate {
+            return incident.ended_at();
+        }
+
+        let monitor =
+            self.paging.monitor(incident).filter(|monitor| monitor.verdict != Verdict::Down)?;
+        let outage_ended_at =
+            monitor.recovered_at.filter(|_| incident.paged || !incident.stays_warning);
+        let settle = TimeDelta::from_std(monitor.spec.policy.flap.settle.0);
+        let settling_since = monitor.settle_until.filter(|_| incident.flaps).map(|at| at - settle);
+        outage_ended_at.or(settling_since)
     }
 
     /// Returns `true` if the incident is resolved and its recovery notification is no longer

@@ -40,6 +40,12 @@ pub struct AlertLevel {
     pub regions: usize,
     /// Whether the outage affects every region that has data.
     pub is_global: bool,
+    /// The time of the incident's latest re-alert that the channel knows about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub realerted_at: Option<Timestamp>,
+    /// How often the alert had been raised again on the channel by then.
+    #[serde(default)]
+    pub realerts: u32,
 }
 
 impl AlertLevel {
@@ -57,6 +63,8 @@ impl AlertLevel {
             relapses: incident.details.relapses,
             regions: incident.regions.iter().filter(|region| region.state == "down").count(),
             is_global: is_full_outage && incident.scope == Scope::Global,
+            realerted_at: incident.details.realert.map(|realert| realert.at),
+            realerts: 0,
         }
     }
 

@@ -3,8 +3,9 @@
 mod members;
 mod opening;
 
+use super::fresh_check::{SuppressionPhase, wait_for_related_checks};
 use super::parents::DependencyGraph;
-use super::stage::{NotificationStep, QUORUM_LOST_REASON, next_step};
+use super::stage::{NotificationStep, is_due, next_step};
 use super::{
     Candidate, DismissedNotifications, Group, GroupRef, Input, Plan, PlannedAnnouncement,
     SuppressedNotifications, SuppressionReason,
@@ -28,8 +29,18 @@ pub(super) struct Planner<'a> {
 impl<'a> Planner<'a> {
     pub(super) fn new(input: &'a Input, now: Timestamp) -> Self {
         let graph = DependencyGraph::new(&input.candidates);
-        let steps =
-            input.candidates.iter().map(|candidate| next_step(candidate, &graph, now)).collect();
+        let candidates = &input.candidates;
+        let phases: Vec<SuppressionPhase> = candidates
+            .iter()
+            .map(|candidate| SuppressionPhase::current(candidate, &graph, now))
+            .collect();
+        let mut steps: Vec<NotificationStep<'a>> = candidates
+            .iter()
+            .zip(&phases)
+            .map(|(candidate, phase)| next_step(candidate, *phase, &graph, now))
+            .collect();
+        wait_for_related_checks(candidates, &phases, &mut steps, now);
+
         let groups = input.groups.iter().map(|group| (group.id, group)).collect();
         Self {
             input,
@@ -53,7 +64,9 @@ impl<'a> Planner<'a> {
                 NotificationStep::Discard { explanation } => {
                     self.discard_notifications(candidate, explanation)
                 }
-                NotificationStep::BelowQuorum => self.discard_outage_notifications(candidate),
+                NotificationStep::BelowQuorum { explanation } => {
+                    self.discard_outage_notifications(candidate, explanation)
+                }
                 NotificationStep::Suppressed { until, reason, explanation, down_parent } => {
                     self.suppress(candidate, until, reason, explanation);
                     self.list_in_parent_group(candidate, down_parent);
@@ -83,6 +96,7 @@ impl<'a> Planner<'a> {
             }
         }
 
+        let outages = self.delay_past_outages(outages);
         let (late_outages, outages): (Vec<usize>, Vec<usize>) = outages
             .into_iter()
             .partition(|position| self.input.candidates[*position].detected_late);
@@ -105,31 +119,35 @@ impl<'a> Planner<'a> {
 
     /// Discards the incident's pending outage notifications. Low-priority notifications remain
     /// pending.
-    fn discard_outage_notifications(&mut self, candidate: &Candidate) {
+    fn discard_outage_notifications(&mut self, candidate: &Candidate, explanation: &str) {
         let outage_notifications =
             candidate.pending.iter().filter(|notification| !notification.is_low_priority);
         self.plan.dismissals.push(DismissedNotifications {
             incident_id: candidate.incident_id,
             events: outage_notifications.map(|notification| notification.event_number).collect(),
-            explanation: QUORUM_LOST_REASON.to_owned(),
+            explanation: explanation.to_owned(),
         });
     }
 
     fn suppress(
         &mut self,
-        candidate: &Candidate,
+        candidate: &'a Candidate,
         until: Timestamp,
         reason: SuppressionReason,
         explanation: String,
     ) {
-        let due_notifications =
-            candidate.pending.iter().filter(|notification| notification.due_at <= self.now);
+        let phase = SuppressionPhase::current(candidate, &self.graph, self.now);
+        let due_notifications = candidate
+            .pending
+            .iter()
+            .filter(|notification| is_due(candidate, phase, notification, self.now));
         let events = due_notifications.map(|notification| notification.event_number).collect();
         self.plan.suppressions.push(SuppressedNotifications {
             incident_id: candidate.incident_id,
             events,
             until,
             reason,
+            phase,
             explanation,
         });
     }

@@ -2,7 +2,9 @@
 //! due.
 
 use super::Planner;
+use crate::correlation::Verdict;
 use crate::paging::cause::{self, CauseKind, find_clusters, started_together};
+use crate::paging::late::{DISCOVERY_DELAY_REASON, next_discovery_check};
 use crate::paging::stage::NotificationStep;
 use crate::paging::warnings::{WARNING_DELAY_REASON, WarningIndex};
 use crate::paging::{Candidate, Group, GroupRef, SuppressionReason};
@@ -35,6 +37,24 @@ impl<'a> Planner<'a> {
                 WARNING_DELAY_REASON.to_owned(),
             );
             false
+        });
+        due_indices
+    }
+
+    /// Delays each past outage while related outages are still being discovered, and returns the
+    /// indices of the rest.
+    pub(super) fn delay_past_outages(&mut self, mut due_indices: Vec<usize>) -> Vec<usize> {
+        let input = self.input;
+        let until = next_discovery_check(self.now);
+        due_indices.retain(|position| {
+            let candidate = &input.candidates[*position];
+            // If the monitor is down again, its recovery must be reported before the new outage.
+            let must_wait = candidate.awaits_related_outages && candidate.verdict != Verdict::Down;
+            if must_wait {
+                let explanation = DISCOVERY_DELAY_REASON.to_owned();
+                self.suppress(candidate, until, SuppressionReason::Group, explanation);
+            }
+            !must_wait
         });
         due_indices
     }
@@ -113,7 +133,7 @@ impl<'a> Planner<'a> {
         candidate: &Candidate,
         low_priority: bool,
     ) -> Option<&'a Group> {
-        let causes = cause::possible_causes(candidate);
+        let causes = cause::joinable_causes(candidate);
         let start = (candidate.started_at, candidate.interval);
         let mut groups = self.input.groups.iter().filter(|group| {
             // Don't mix priorities in a group, because they notify different users and resolve at

@@ -1,6 +1,7 @@
 //! Tests how a failing parent monitor suppresses the alerts of monitors that depend on it.
 
 use super::*;
+use hyperverge_control_core::paging::ParentFacts;
 
 #[test]
 fn dependent_monitor_alerts_are_merged_into_parent_alert() {
@@ -166,4 +167,32 @@ fn dependency_cycle_suppresses_only_later_failure() {
         Candidate { started_at: NOW - ms(9_000), ..child_candidate(1, 2, ParentState::Down) };
     let plan = plan_candidates(vec![earlier_incident, child_candidate(2, 1, ParentState::Down)]);
     assert_eq!((plan.announcements.len(), plan.announcements[0].incident_id), (1, id(1)));
+}
+
+#[test]
+fn less_severe_parent_does_not_suppress_alert() {
+    let mut child = child_candidate(1, 2, ParentState::Down);
+    assert_eq!(plan_candidates(vec![child.clone()]).announcements, []);
+    child.parents[0].is_less_severe = true;
+    assert_eq!(plan_candidates(vec![child]).announcements.len(), 1);
+}
+
+#[test]
+fn parent_whose_latest_check_failed_delays_children_for_a_minute() {
+    let is_child_notified = |failed_ms, healthy_ms: Option<i64>| {
+        let parent = ParentFacts {
+            checkable_id: None,
+            labels: Default::default(),
+            verdict: Verdict::Up,
+            since: ts(0),
+            confirmation: None,
+            last_outage: None,
+            last_healthy_at: healthy_ms.map(|age| NOW - ms(age)),
+            failing_since: Some(NOW - ms(failed_ms)),
+        };
+        !plan_candidates(vec![child_candidate(1, 2, parent.state())]).announcements.is_empty()
+    };
+    assert!(!is_child_notified(10_000, None));
+    assert!(is_child_notified(60_000, None));
+    assert!(is_child_notified(10_000, Some(1_000)), "another region has passed since");
 }

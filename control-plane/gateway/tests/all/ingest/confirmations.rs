@@ -12,12 +12,14 @@ use hyperverge_control_gateway::ingest::ingest_task;
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::confirmations::{self, ConfirmationRound};
-use hyperverge_control_store::monitors;
+use hyperverge_control_store::{monitor_hosts, monitors};
 use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use tokio_util::sync::CancellationToken;
 
 const COUNT_CONFIRMATIONS: &str = "SELECT COUNT(*) AS n FROM bursts";
+/// Hides the hosts' usual check rates, which leaves them only the minimum allowance.
+const FORGET_HOSTS: &str = "UPDATE monitors SET host = NULL";
 const COUNT_REGION_STATES: &str = "SELECT COUNT(*) AS n FROM region_states";
 
 /// Creates a fleet whose agents support confirmation checks.
@@ -268,6 +270,7 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
             fleet.report(agent, rows_for(&same_host_monitors, slot, Outcome::Ok)).await;
         }
 
+        fleet.execute(FORGET_HOSTS).await;
         fleet.report(1, rows_for(&same_host_monitors, slot + 1, Outcome::Fail)).await;
         assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST));
 
@@ -414,6 +417,7 @@ async fn confirmation_limits_apply_across_replicas() {
                 );
             }
 
+            fleet.execute(FORGET_HOSTS).await;
             let mut submissions = tokio::task::JoinSet::new();
             for agent in 0..4 {
                 let (replica, ingest_future) = ingest_task(fleet.shared.clone(), stop.clone());
@@ -435,6 +439,39 @@ async fn confirmation_limits_apply_across_replicas() {
             assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, expected, "round {round}");
         }
         stop.cancel();
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn second_failure_on_a_host_checks_its_other_monitors_once() {
+    on_both_databases(async |store| {
+        let mut fleet = fleet_with_confirmations(store, 2).await;
+        let mut monitors = Vec::new();
+        for index in 0..20 {
+            let name = format!("m{index}");
+            monitors
+                .push(fleet.add_monitor_with_interval(&name, "https://example.com/", "1m").await);
+        }
+        let elsewhere =
+            fleet.add_monitor_with_interval("elsewhere", "https://example.net/", "1m").await;
+
+        // Monitors from an older release have no host until the scheduler indexes them.
+        fleet.execute(FORGET_HOSTS).await;
+        while tasks::monitor_hosts::run_once(&fleet.shared.store).await.unwrap() {}
+        let mut tx = fleet.shared.store.read().await.unwrap();
+        let rate =
+            monitor_hosts::checks_per_minute(&mut tx, fleet.organisation, "example.com").await;
+        assert_eq!(rate.unwrap(), 20 * 2 * 60);
+        drop(tx);
+
+        let slot = fleet.slot + 90;
+        for (index, expected_rounds) in [1, 20, 20].into_iter().enumerate() {
+            fleet.report(0, vec![row(monitors[index], slot, Outcome::Fail)]).await;
+            assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, expected_rounds, "failure {index}");
+        }
+        assert_eq!(load_confirmations(&fleet, monitors[19]).await[0].failures, 2);
+        assert_eq!(load_confirmations(&fleet, elsewhere).await, []);
     })
     .await;
 }

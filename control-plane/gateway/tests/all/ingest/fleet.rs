@@ -120,8 +120,18 @@ impl Fleet {
 
     /// Like `add_monitor`, but with a custom target.
     pub(crate) async fn add_monitor_with_target(&self, name: &str, target: &str) -> MonitorId {
+        self.add_monitor_with_interval(name, target, "1s").await
+    }
+
+    /// Adds a monitor that is configured with `interval`, but still has a slot every second.
+    pub(crate) async fn add_monitor_with_interval(
+        &self,
+        name: &str,
+        target: &str,
+        interval: &str,
+    ) -> MonitorId {
         let json = format!(
-            r#"{{"name": "{name}", "target": "{target}", "interval": "1s",
+            r#"{{"name": "{name}", "target": "{target}", "interval": "{interval}",
                 "timeout": "1s", "policy": {{"stale_after": "1h"}}}}"#
         );
         let spec = MonitorSpec::from_json(json.as_bytes()).unwrap();

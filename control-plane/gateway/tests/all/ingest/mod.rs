@@ -10,6 +10,8 @@ mod explain;
 mod failure_rate;
 mod fleet;
 mod lagging;
+mod late_outages;
+mod maintenance;
 mod ongoing_outages;
 mod record;
 mod secrets;

@@ -1,6 +1,7 @@
 //! Tests that database failures make the agent keep its batch and retry.
 
 use crate::ingest::fleet::{Fleet, rejection_code, row};
+use futures_util::FutureExt;
 use hyperverge_control_store::params;
 use hyperverge_protocol::wire::{Outcome, RefusalCode};
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -46,6 +47,25 @@ async fn closed_database_rejects_batch_as_busy() {
         let envelope = fleet.sign(0, &batch);
         fleet.shared.store.close().await;
         assert_eq!(rejection_code(&fleet.send(0, &envelope).await), RefusalCode::Busy);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn queue_gauge_returns_to_zero_after_cancelled_submission() {
+    on_both_databases(async |store| {
+        let mut fleet = Fleet::new(store, 1).await;
+        let monitor = fleet.add_monitor("shop").await;
+        let slot = fleet.slot;
+        let batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
+        let envelope = fleet.sign(0, &batch);
+
+        // Poll once and drop the future, as happens when the agent's connection is lost.
+        assert!(fleet.send(0, &envelope).now_or_never().is_none());
+        assert_eq!(fleet.shared.metrics.ingest_queue_batches.get(), 1, "the batch is still queued");
+
+        fleet.send(0, &envelope).await.unwrap();
+        assert_eq!(fleet.shared.metrics.ingest_queue_batches.get(), 0);
     })
     .await;
 }

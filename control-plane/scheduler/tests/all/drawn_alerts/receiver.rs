@@ -56,14 +56,19 @@ pub(super) fn is_accurate(notice: &Notice, down_monitors: &BTreeSet<String>) -> 
 
     let failing_members: Vec<_> =
         group.details.iter().filter(|member| member.resolved_at.is_none()).collect();
+    // The monitors of other channels are counted, but not listed.
+    let failing_count = group.failing_count.unwrap();
+    let max_failing_count = down_monitors.len().min(failing_members.len() + group.omitted_count());
     let is_count_valid = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
         // Monitors whose alerts are suppressed by a failing dependency are listed, but not counted.
-        Some(count) if !is_resolution => (1..=failing_members.len()).contains(&count),
+        Some(count) if !is_resolution => (1..=failing_count).contains(&count),
         _ => true,
     };
     is_count_valid
         && failing_members.iter().all(|member| down_monitors.contains(&member.name))
         && (is_resolution || down_monitors.contains(&notice.subject.name))
         && failing_members.is_empty() == is_resolution
-        && (group.count, group.failing_count) == (group.details.len(), Some(failing_members.len()))
+        && group.count >= group.details.len()
+        && (failing_members.len()..=max_failing_count).contains(&failing_count)
+        && (failing_count == 0) == is_resolution
 }

@@ -195,6 +195,17 @@ impl World {
         }
     }
 
+    /// Returns `true` if every failing monitor that the notice names was routed to the channel.
+    fn names_only_own_monitors(&self, channel: &str, notice: &Notice) -> bool {
+        let members = notice.group.iter().flat_map(|group| &group.details);
+        members.filter(|member| member.resolved_at.is_none()).all(|member| {
+            let mut monitors = self.monitors.iter();
+            monitors.any(|monitor| {
+                monitor.name == member.name && monitor.routed_channels.contains(channel)
+            })
+        })
+    }
+
     async fn deliver(&mut self) {
         const SELECT_PENDING: &str = "SELECT d.id, d.channel_id, c.name, d.notice FROM deliveries d
             JOIN channels c ON c.id = d.channel_id WHERE d.state = 'pending' ORDER BY d.id";
@@ -224,6 +235,11 @@ impl World {
                 assert!(
                     is_accurate(&notice, &down_monitors),
                     "untrue: {notice:#?} after {:#?}",
+                    self.log
+                );
+                assert!(
+                    self.names_only_own_monitors(&channel, &notice),
+                    "{channel} sees another channel's monitor: {notice:#?} after {:#?}",
                     self.log
                 );
                 assert!(

@@ -71,7 +71,7 @@ async fn uptime_views(
     let is_up =
         |component_index: usize| page["groups"][0]["parts"][component_index]["state"] == "up";
     if loss == DataLoss::Pause {
-        assert_ne!(page["headline"], "Everything is up", "its own part has no data");
+        assert_eq!(page["groups"][0]["parts"][0]["paused"], true);
     }
 
     let has_uptime = |time: &Value| time["up"].as_f64().unwrap() > 0.0;

@@ -1,15 +1,20 @@
 //! Tests providers that accept a request even though the message is never delivered.
 
 use crate::support::fixture::{
-    Fixture, TEST_TIMINGS, escalated_notice, opened_notice, resolved_notice,
+    Fixture, TEST_TIMINGS, escalated_notice, opened_notice, resolved_notice, wait_for,
 };
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ChannelId;
-use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, DeliveryState, Notice};
-use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_store::{params, pipeline_health};
+use hyperverge_control_core::notification::{
+    ChannelConfig, ChannelKind, DeliveryState, Notice, NoticeRealert,
+};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_services::notify;
+use hyperverge_control_store::{organisations, params, pipeline_health};
 use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
 use serde_json::{Value, json};
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
 
 async fn create_channel(
     fixture: &Fixture,
@@ -181,4 +186,84 @@ async fn delayed_alert_does_not_reopen_resolved_incident_at_provider() {
             request.body
         );
     }
+}
+
+#[tokio::test]
+async fn realert_replaces_alert_in_alerting_services() {
+    let fixture = Fixture::new().await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let send_all = async |kind, config| {
+        let receiver = MockReceiver::start([]).await;
+        let channel = create_channel(&fixture, kind, config, &receiver).await;
+        let incident = clock::new_id();
+        let realert = |is_new| NoticeRealert { count: 1, is_new };
+        for notice in [
+            opened_notice(incident),
+            Notice { realert: realert(true), ..escalated_notice(incident) },
+            Notice { realert: realert(false), event_number: 3, ..resolved_notice(incident) },
+        ] {
+            let id = fixture.enqueue_one(channel, &notice).await;
+            fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
+        }
+        receiver.received()
+    };
+
+    let requests = send_all(ChannelKind::Pagerduty, json!({ "routing_key": "k" })).await;
+    let events: Vec<_> = requests.iter().map(|request| request.json()).collect();
+    let actions: Vec<_> = events.iter().map(|event| &event["event_action"]).collect();
+    let is_first_key: Vec<_> =
+        events.iter().map(|event| event["dedup_key"] == events[0]["dedup_key"]).collect();
+    assert_eq!(actions, ["trigger", "trigger", "resolve", "resolve", "resolve"]);
+    assert_eq!(is_first_key, [true, false, true, false, true]);
+
+    let requests = send_all(ChannelKind::Opsgenie, json!({ "api_key": "k" })).await;
+    let aliases = [0, 1].map(|index| requests[index].json()["alias"].as_str().unwrap().to_owned());
+    assert_ne!(aliases[0], aliases[1]);
+    for (request, alias) in requests[2..].iter().zip(&aliases) {
+        assert!(
+            request.request_line.contains(&format!("/{alias}/close")),
+            "{}",
+            request.request_line
+        );
+    }
+
+    let requests = send_all(ChannelKind::Alertmanager, json!({})).await;
+    let has_both_alerts = |body: &Value| {
+        body[0]["labels"]["realert"] == "1" && body[1]["labels"] == requests[0].json()[0]["labels"]
+    };
+    assert!(requests.iter().any(|request| has_both_alerts(&request.json())));
+}
+
+#[tokio::test]
+async fn alertmanager_alert_is_refreshed_at_startup() {
+    const INSERT_INCIDENT: &str =
+        "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name, state,
+            verdict, scope, severity, summary, regions, started_at, opened_at, last_event, paged)
+        VALUES ($1, $2, 'monitor', '1', 'shop', 'open', 'down', 'global', 'critical',
+            'x', '[]', 1, 2, 1, TRUE)";
+
+    let fixture = Fixture::new().await;
+    let incident = clock::new_id();
+    let mut tx = fixture.shared.store.begin().await.unwrap();
+    organisations::insert(&mut tx, fixture.organisation, "acme", Timestamp::UNIX_EPOCH)
+        .await
+        .unwrap();
+    tx.execute(INSERT_INCIDENT, params![fixture.organisation, incident]).await.unwrap();
+    tx.commit().await.unwrap();
+
+    let receiver = MockReceiver::start([]).await;
+    let channel = create_channel(&fixture, ChannelKind::Alertmanager, json!({}), &receiver).await;
+    let id = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    let notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
+    notifier.stop().await;
+
+    let stop = CancellationToken::new();
+    let restarted_notifier = tokio::spawn(notify::run(fixture.shared.clone(), stop.clone()));
+    let refresh = wait_for(async || receiver.received().get(1).cloned());
+    let refresh = tokio::time::timeout(Duration::from_secs(40), refresh).await;
+    let refresh = refresh.expect("a refresh before the first interval has passed");
+    assert_eq!(refresh.json()[0]["labels"], receiver.received()[0].json()[0]["labels"]);
+    stop.cancel();
+    restarted_notifier.await.unwrap().unwrap();
 }

@@ -1,0 +1,219 @@
+//! Tracks the rounds of extra checks that count towards an organisation's rate limits.
+//!
+//! Each new round counts immediately. One batch with a thousand first failures therefore triggers
+//! no more rounds than a thousand batches with one failure each.
+
+use super::{MonitorWithRegions, RecheckAvailability};
+use crate::correlation::confirmation::{
+    ConfirmationCounts, HOST_LOAD_WINDOW, LastConfirmation, MAX_PER_HOST, RATE_LIMIT_WINDOW,
+    max_duration,
+};
+use crate::correlation::{RecentRound, Trigger};
+use crate::ids::{ConfirmationId, MonitorId, RegionId};
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::BURST_CAPABILITY;
+use hyperverge_protocol::limits::MAX_CONFIRMATION_TTL;
+use std::collections::BTreeMap;
+
+/// An organisation's recent rounds, and the agents available to run more.
+#[derive(Debug, Clone, Default)]
+pub struct ConfirmationBudget {
+    /// The time at which the budget applies.
+    pub now: Timestamp,
+    /// The rounds requested within [`HOST_LOAD_WINDOW`].
+    pub recent_rounds: Vec<RecentRound>,
+    /// Scheduled checks per minute by host. Only needed for [`Self::hosts_to_measure`].
+    pub usual_checks: BTreeMap<String, u32>,
+    /// Each monitor's latest confirmation or early check, with the revision that it applied to.
+    pub latest_by_monitor: BTreeMap<MonitorId, (i64, LastConfirmation)>,
+    pub targets: Vec<ConfirmationTarget>,
+}
+
+/// An agent that can run confirmation checks of a monitor.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConfirmationTarget {
+    pub monitor_id: MonitorId,
+    /// The revision of the assignment.
+    pub revision: i64,
+    pub region_id: RegionId,
+    pub agent_id: String,
+    pub capabilities: Vec<String>,
+}
+
+/// A new request for a round of extra checks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewConfirmation {
+    pub id: ConfirmationId,
+    pub monitor_id: MonitorId,
+    pub revision: i64,
+    /// The region whose failure triggered the round, or any of the monitor's regions.
+    pub region_id: RegionId,
+    /// The agent that reported the failure (see [`RecentRound::origin`]).
+    pub agent_id: String,
+    /// The host that the monitor checks (`MonitorSpec::connection_host`).
+    pub host: String,
+    /// Each region stops after this many failed checks.
+    pub max_failures: u32,
+    pub requested_at: Timestamp,
+    pub expires_at: Timestamp,
+}
+
+/// A request for a round of checks, and the `(region ID, agent ID)` pairs that will run them.
+pub type PlannedRound = (NewConfirmation, Vec<(RegionId, String)>);
+
+/// What caused a round to be requested.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Origin<'a> {
+    Failure { region_id: RegionId, agent_id: &'a str },
+    Trigger(Trigger),
+}
+
+impl<'a> Origin<'a> {
+    fn as_str(self) -> &'a str {
+        match self {
+            Self::Failure { agent_id, .. } => agent_id,
+            Self::Trigger(trigger) => trigger.as_str(),
+        }
+    }
+}
+
+impl ConfirmationBudget {
+    /// Returns whether the organisation's limit leaves room for rechecks. Only requires
+    /// `recent_rounds` to be loaded.
+    pub fn recheck_availability(&self) -> RecheckAvailability {
+        if self.has_room_for(Trigger::Recheck) {
+            RecheckAvailability::Available
+        } else {
+            RecheckAvailability::RateLimited
+        }
+    }
+
+    /// Returns the hosts whose usual check rate must be loaded before planning rounds for
+    /// `monitors`. The other hosts stay within the minimum allowance.
+    pub fn hosts_to_measure<'a>(
+        &self,
+        monitors: impl Iterator<Item = &'a MonitorWithRegions>,
+    ) -> Vec<String> {
+        let mut round_counts: BTreeMap<String, u32> = BTreeMap::new();
+        for monitor in monitors {
+            *round_counts.entry(monitor.spec.connection_host()).or_default() += 1;
+        }
+        for round in &self.recent_rounds {
+            round_counts.get_mut(&round.host).into_iter().for_each(|count| *count += 1);
+        }
+
+        let busy_hosts = round_counts.into_iter().filter(|(_, count)| *count > MAX_PER_HOST / 2);
+        busy_hosts.map(|(host, _)| host).collect()
+    }
+
+    /// Returns `true` if the organisation's limit allows another round for `trigger`.
+    pub(super) fn has_room_for(&self, trigger: Trigger) -> bool {
+        self.count(Origin::Trigger(trigger), None).allows(trigger)
+    }
+
+    /// Returns the counts that limit a round of up to `max_failures` checks per region.
+    pub(super) fn counts_for(
+        &self,
+        monitor: &MonitorWithRegions,
+        origin: Origin<'_>,
+        max_failures: u32,
+    ) -> ConfirmationCounts {
+        let host = monitor.spec.connection_host();
+        let counts = self.count(origin, Some(&host));
+        let max_checks = max_checks(max_failures, self.capable_agents(monitor).count());
+        ConfirmationCounts {
+            host_checks: counts.host_checks.saturating_add(max_checks),
+            usual_checks: self.usual_checks.get(&host).copied().unwrap_or(0),
+            ..counts
+        }
+    }
+
+    /// Counts the recent rounds that share a budget with `origin`. Checks after a suppression have
+    /// a budget of their own.
+    pub(super) fn count(&self, origin: Origin<'_>, host: Option<&str>) -> ConfirmationCounts {
+        let origin = origin.as_str();
+        let is_reserved = |origin: &str| origin == Trigger::SuppressionEnded.as_str();
+        let rounds = self.recent_rounds.iter();
+
+        let mut counts = ConfirmationCounts::default();
+        for round in rounds.filter(|round| is_reserved(&round.origin) == is_reserved(origin)) {
+            let age = self.now - round.requested_at;
+            let is_same_host = Some(&*round.host) == host;
+            if is_same_host && age < HOST_LOAD_WINDOW {
+                counts.host_checks = counts.host_checks.saturating_add(round.max_checks);
+            }
+            if age < RATE_LIMIT_WINDOW {
+                counts.agent_count += u32::from(round.origin == origin);
+                counts.host_count += u32::from(is_same_host);
+                counts.organisation_count += 1;
+            }
+        }
+        counts
+    }
+
+    /// Plans a round and charges it to the budget. Returns `None` if no agent can run it.
+    pub(super) fn start_round(
+        &mut self,
+        monitor: &MonitorWithRegions,
+        origin: Origin<'_>,
+        max_failures: u32,
+        new_id: &mut dyn FnMut() -> ConfirmationId,
+    ) -> Option<PlannedRound> {
+        let agents = self.capable_agents(monitor);
+        let regions: Vec<(RegionId, String)> =
+            agents.map(|target| (target.region_id, target.agent_id.clone())).collect();
+        let (first_region, _) = regions.first()?;
+        let timeout = TimeDelta::from_std(monitor.spec.timeout().0);
+        let lifetime =
+            max_duration(max_failures, timeout).min(TimeDelta::from_std(MAX_CONFIRMATION_TTL));
+
+        let round = NewConfirmation {
+            id: new_id(),
+            monitor_id: monitor.monitor_id,
+            revision: monitor.revision,
+            region_id: match origin {
+                Origin::Failure { region_id, .. } => region_id,
+                Origin::Trigger(_) => *first_region,
+            },
+            agent_id: origin.as_str().to_owned(),
+            host: monitor.spec.connection_host(),
+            max_failures,
+            requested_at: self.now,
+            expires_at: self.now.saturating_add(lifetime),
+        };
+        self.recent_rounds.push(RecentRound {
+            monitor_id: round.monitor_id,
+            origin: round.agent_id.clone(),
+            host: round.host.clone(),
+            max_checks: max_checks(max_failures, regions.len()),
+            requested_at: self.now,
+        });
+        Some((round, regions))
+    }
+
+    pub(super) fn last_confirmation(
+        &self,
+        monitor: &MonitorWithRegions,
+    ) -> Option<LastConfirmation> {
+        let (revision, last) = self.latest_by_monitor.get(&monitor.monitor_id)?;
+        // Ignore running confirmation checks for another revision of the monitor, because their
+        // results don't apply to its current settings.
+        Some(LastConfirmation { active: last.active && *revision == monitor.revision, ..*last })
+    }
+
+    /// Returns the monitor's agents that support extra checks.
+    fn capable_agents(
+        &self,
+        monitor: &MonitorWithRegions,
+    ) -> impl Iterator<Item = &ConfirmationTarget> {
+        self.targets.iter().filter(|target| {
+            (target.monitor_id, target.revision) == (monitor.monitor_id, monitor.revision)
+                && target.capabilities.iter().any(|capability| capability == BURST_CAPABILITY)
+        })
+    }
+}
+
+/// Returns the most checks that a round can run in `region_count` regions.
+pub fn max_checks(max_failures: u32, region_count: usize) -> u32 {
+    max_failures.saturating_mul(u32::try_from(region_count).unwrap_or(u32::MAX))
+}

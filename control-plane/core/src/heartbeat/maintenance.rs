@@ -1,0 +1,82 @@
+//! Extends the deadline of a job that missed a ping during a maintenance window.
+//!
+//! A job can't be checked on demand when the window ends, so the first evidence about its health is
+//! its next run.
+
+use super::PingHistory;
+use super::schedule::{first_due_from, to_time_delta};
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::monitor::MonitorSpec;
+
+/// Maximum time after a maintenance window that an alert waits for a job's next run.
+const MAX_MAINTENANCE_GRACE: TimeDelta = TimeDelta::from_hours(1);
+
+impl PingHistory {
+    /// Returns the job's first deadline after a maintenance window that ended at `window_end`, or
+    /// `None` if the job has reported a failure, which needs no further evidence.
+    pub fn deadline_after_maintenance(
+        &self,
+        spec: &MonitorSpec,
+        window_end: Timestamp,
+    ) -> Option<Timestamp> {
+        if self.failure.is_some() || self.carried_failure().is_some() {
+            return None;
+        }
+
+        let options = &spec.heartbeat;
+        let ping_deadline =
+            first_due_from(spec, window_end).saturating_add(to_time_delta(options.grace));
+        // As at any other time, a run that starts before the deadline may take up to `max_run`.
+        let run_deadline = self
+            .started_at
+            .filter(|started_at| (window_end..ping_deadline).contains(started_at))
+            .map(|started_at| started_at.saturating_add(to_time_delta(options.max_run)));
+        let deadline = run_deadline.map_or(ping_deadline, |at| at.max(ping_deadline));
+        Some(deadline.min(window_end.saturating_add(MAX_MAINTENANCE_GRACE)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::PingKind;
+    use super::super::tests::heartbeat_spec;
+    use super::*;
+    use crate::time::units::ts;
+    use hyperverge_protocol::duration::Span;
+
+    const MINUTE: i64 = 60_000;
+
+    /// Returns the minute of the deadline after a window that ends at minute 100.
+    fn deadline(spec: &MonitorSpec, pings: &[(PingKind, i64)]) -> Option<i64> {
+        let mut history = PingHistory::default();
+        for (kind, minute) in pings {
+            history.record_ping(spec, *kind, None, ts(minute * MINUTE));
+        }
+        let deadline = history.deadline_after_maintenance(spec, ts(100 * MINUTE));
+        deadline.map(|at| at.as_millis() / MINUTE)
+    }
+
+    #[test]
+    fn deadline_follows_schedule_for_at_most_one_hour() {
+        let frequent_spec = MonitorSpec { interval: Span::from_secs(600), ..heartbeat_spec("") };
+        assert_eq!(deadline(&frequent_spec, &[]), Some(115));
+        assert_eq!(deadline(&heartbeat_spec(r#""cron": "0 * * * *""#), &[]), Some(125));
+        assert_eq!(deadline(&heartbeat_spec(r#""cron": "40 * * * *""#), &[]), Some(105));
+        assert_eq!(deadline(&heartbeat_spec(r#""cron": "@daily""#), &[]), Some(160));
+    }
+
+    #[test]
+    fn run_that_starts_in_time_may_finish() {
+        let spec = heartbeat_spec(r#""cron": "0 * * * *", "max_run": "20m""#);
+        assert_eq!(deadline(&spec, &[(PingKind::Start, 120)]), Some(140));
+        assert_eq!(deadline(&spec, &[(PingKind::Start, 126)]), Some(125));
+        assert_eq!(deadline(&spec, &[(PingKind::Start, 60)]), Some(125));
+    }
+
+    #[test]
+    fn reported_failure_gets_no_extension() {
+        let spec = heartbeat_spec("");
+        assert_eq!(deadline(&spec, &[(PingKind::Failure, 90)]), None);
+        assert_eq!(deadline(&spec, &[(PingKind::Failure, 90), (PingKind::Start, 101)]), None);
+    }
+}

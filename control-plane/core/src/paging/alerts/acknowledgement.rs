@@ -1,0 +1,192 @@
+//! Extends an acknowledgement to incidents that join the alert later.
+//!
+//! The monitors on a dead host fail in the order in which they happen to be checked, and that order
+//! must not decide whether somebody is paged again. A later member is therefore acknowledged as it
+//! joins, unless it passed a check after the outage started, which makes its failure a new problem.
+//!
+//! | Acknowledged by | Covers a later member if |
+//! |---|---|
+//! | A link in one of the member's channels | That channel's alert is acknowledged |
+//! | An editor, or a link in a channel that the member would escalate to | The alerts of all of the member's channels are acknowledged |
+//! | A link in any other channel | Never |
+//!
+//! This is decided once, before the member is added to any alert, so that it can be undone.
+
+use super::desired::MuteState;
+use super::sent::SentAlerts;
+use super::{AlertKey, AlertSnapshot};
+use crate::correlation::{RegionState, Verdict};
+use crate::ids::{ChannelId, IncidentId, UserId};
+use crate::incident::{EventKind, Incident, IncidentState};
+use crate::paging::{RecipientResolver, TimelineNote};
+use crate::time::Timestamp;
+use hyperverge_protocol::monitor::Kind;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A monitor's latest check in one region that didn't fail.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PassedCheck {
+    pub region: String,
+    pub started_at: Timestamp,
+    /// Whether the check passed with a warning.
+    pub is_degraded: bool,
+}
+
+/// An acknowledgement that a new member of an alert takes over from an earlier member.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InheritedAcknowledgement {
+    pub incident_id: IncidentId,
+    /// The name of the earlier member's monitor.
+    pub source_name: String,
+    pub acknowledged_by: UserId,
+    pub acknowledged_as: Option<String>,
+}
+
+/// An alert whose open members have all been acknowledged.
+struct AcknowledgedAlert<'a> {
+    /// When the alert's first member started failing.
+    started_at: Timestamp,
+    /// One open member for each user or channel that acknowledged part of the alert.
+    sources: BTreeMap<UserId, &'a Incident>,
+}
+
+impl InheritedAcknowledgement {
+    pub(super) fn timeline_note(&self) -> TimelineNote {
+        let summary =
+            format!("Covered by the acknowledgement of {}, in the same alert", self.source_name);
+        let evidence = json!({ "user_id": self.acknowledged_by });
+        TimelineNote::new(self.incident_id, EventKind::Acknowledged.as_str(), summary, evidence)
+    }
+}
+
+impl AlertSnapshot {
+    /// Returns the incidents that may be about to join an acknowledged alert.
+    /// [`Self::passed_checks`] is only needed for their monitors.
+    pub fn later_members(&self) -> Vec<&Incident> {
+        let incidents = || self.paging.incidents.values();
+        if incidents().all(|incident| incident.state != IncidentState::Acknowledged) {
+            return Vec::new();
+        }
+
+        let alerted_ids: BTreeSet<IncidentId> =
+            self.sent_alerts.iter().map(|row| row.incident_id).collect();
+        let is_later_member = |incident: &&Incident| {
+            incident.state == IncidentState::Open
+                && self.group_of(incident).is_some()
+                && !alerted_ids.contains(&incident.id)
+                && !self.legacy_announcements.contains_key(&incident.id)
+        };
+        incidents().filter(is_later_member).collect()
+    }
+
+    /// Returns `true` unless the checks show that the incident's monitor has been failing ever
+    /// since `since`. Regions that still see the monitor as healthy are ignored.
+    fn may_have_passed_since(&self, incident: &Incident, since: Timestamp) -> bool {
+        let has_checks = self
+            .paging
+            .monitor(incident)
+            .is_some_and(|monitor| monitor.spec.kind != Kind::Heartbeat);
+        let is_healthy = |name: &str| {
+            let mut regions = incident.regions.iter();
+            regions.any(|region| region.region == name && region.state == RegionState::Up.as_str())
+        };
+        let checks = incident.monitor_id().and_then(|id| self.passed_checks.get(&id));
+        !has_checks
+            || checks.into_iter().flatten().any(|check| {
+                check.started_at > since
+                    && !is_healthy(&check.region)
+                    && !(check.is_degraded && incident.verdict == Verdict::Degraded)
+            })
+    }
+}
+
+/// Marks the later members of acknowledged alerts as acknowledged in `snapshot`, and returns these
+/// changes.
+pub(super) fn cover_later_members(
+    snapshot: &mut AlertSnapshot,
+    sent_alerts: &SentAlerts,
+    recipients: &RecipientResolver,
+    now: Timestamp,
+) -> Vec<InheritedAcknowledgement> {
+    let mut later_members = snapshot.later_members();
+    later_members.retain(|incident| snapshot.mute_state(incident, now) == MuteState::Unmuted);
+    if later_members.is_empty() {
+        return Vec::new();
+    }
+
+    let alerts = acknowledged_alerts(snapshot, sent_alerts);
+    let acknowledgements: Vec<InheritedAcknowledgement> = later_members
+        .into_iter()
+        .filter_map(|incident| find_acknowledgement(snapshot, recipients, &alerts, incident))
+        .collect();
+
+    for acknowledgement in &acknowledgements {
+        if let Some(incident) = snapshot.paging.incidents.get_mut(&acknowledgement.incident_id) {
+            incident.state = IncidentState::Acknowledged;
+        }
+    }
+    acknowledgements
+}
+
+fn acknowledged_alerts<'a>(
+    snapshot: &'a AlertSnapshot,
+    sent_alerts: &SentAlerts,
+) -> BTreeMap<AlertKey, AcknowledgedAlert<'a>> {
+    let mut members: BTreeMap<AlertKey, Vec<&Incident>> = BTreeMap::new();
+    for incident in snapshot.paging.incidents.values() {
+        for row in sent_alerts.for_incident(incident.id) {
+            members.entry(row.key).or_default().push(incident);
+        }
+    }
+
+    members.retain(|_, members| members.iter().all(|member| member.state != IncidentState::Open));
+    let alerts = members.into_iter().filter_map(|(key, members)| {
+        let started_at = members.iter().map(|member| member.started_at).min()?;
+        let sources = members
+            .into_iter()
+            .filter(|member| member.state == IncidentState::Acknowledged)
+            .filter_map(|member| Some((member.acknowledged_by?, member)));
+        Some((key, AcknowledgedAlert { started_at, sources: sources.collect() }))
+    });
+    alerts.collect()
+}
+
+/// Returns the acknowledgement that covers `incident`, according to the table at the top of this
+/// file.
+fn find_acknowledgement(
+    snapshot: &AlertSnapshot,
+    recipients: &RecipientResolver,
+    alerts: &BTreeMap<AlertKey, AcknowledgedAlert<'_>>,
+    incident: &Incident,
+) -> Option<InheritedAcknowledgement> {
+    // A link's acknowledgement is attributed to the ID of the channel that received the link.
+    let find_in_alert = |channel_id: ChannelId, is_accepted: &dyn Fn(ChannelId) -> bool| {
+        let alert = alerts.get(&snapshot.alert_key(recipients, incident, channel_id))?;
+        let (actor, source) = alert.sources.iter().find(|(actor, source)| {
+            is_accepted(ChannelId::from_uuid(actor.as_uuid()))
+                && source.severity >= incident.severity
+        })?;
+        (!snapshot.may_have_passed_since(incident, alert.started_at)).then(|| {
+            InheritedAcknowledgement {
+                incident_id: incident.id,
+                source_name: source.subject_name.clone(),
+                acknowledged_by: *actor,
+                acknowledged_as: source.acknowledged_as.clone(),
+            }
+        })
+    };
+
+    let mut channels = recipients.channels_for_incident(&snapshot.paging, incident);
+    channels.retain(|id| !recipients.is_per_incident(*id));
+    let by_own_link = channels.iter().find_map(|id| find_in_alert(*id, &|actor| actor == *id));
+    by_own_link.or_else(|| {
+        let step_channels = recipients.escalation_channels(&snapshot.paging, incident);
+        let is_accepted = |actor: ChannelId| {
+            !recipients.channels.contains_key(&actor) || step_channels.contains(&actor)
+        };
+        let in_every_alert: Option<Vec<_>> =
+            channels.iter().map(|id| find_in_alert(*id, &is_accepted)).collect();
+        in_every_alert?.pop()
+    })
+}

@@ -1,0 +1,78 @@
+//! Notifications for outages that ended before anyone was told about them.
+//!
+//! Verdict history is recalculated in batches, so a large past outage is discovered a few monitors
+//! at a time. Its notifications wait for each other, because an alert that is already resolved
+//! can't gain members later.
+
+use super::stage::{QUORUM_LOST_REASON, RECOVERING_REASON, STALE_RESULTS_REASON};
+use super::{PagingSnapshot, QueuedNotification, RECHECK_INTERVAL};
+use crate::incident::Incident;
+use crate::notification::NoticeKind;
+use crate::time::{TimeDelta, Timestamp};
+
+/// Maximum time that a past outage's notification waits for related outages to be discovered.
+const MAX_DISCOVERY_WAIT: TimeDelta = TimeDelta::from_mins(3);
+/// Explanation recorded while a past outage's notification waits for related outages.
+pub(super) const DISCOVERY_DELAY_REASON: &str = "late results may reveal related outages";
+
+/// An outage alert that was dropped only because too few regions were still failing. It is sent
+/// after all if the verdict history confirms the outage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DroppedAlert {
+    /// The decision was based on current results.
+    BelowQuorum,
+    /// The alert had been waiting for current results, and would otherwise have been sent.
+    AfterStaleResults,
+}
+
+impl DroppedAlert {
+    /// Classifies a processed notification request by its outcome and the last reason for delaying
+    /// it. Returns `None` if the alert was sent or deliberately suppressed, for example by a
+    /// silence.
+    pub fn from_request(outcome: &str, delay_reason: Option<&str>) -> Option<Self> {
+        match (outcome, delay_reason) {
+            (QUORUM_LOST_REASON, None | Some(RECOVERING_REASON)) => Some(Self::BelowQuorum),
+            (QUORUM_LOST_REASON, Some(STALE_RESULTS_REASON)) => Some(Self::AfterStaleResults),
+            _ => None,
+        }
+    }
+}
+
+/// Returns `true` if the incident's outage was only discovered or confirmed after it had ended.
+pub(super) fn is_detected_late(incident: &Incident) -> bool {
+    incident
+        .resolved_at
+        .is_some_and(|at| at == incident.opened_at || incident.details.delay.is_some())
+}
+
+/// Returns when to reconsider a notification that waits for related outages. The time is rounded,
+/// so that all waiting notifications become due together.
+pub(super) fn next_discovery_check(now: Timestamp) -> Timestamp {
+    now.floor(RECHECK_INTERVAL).saturating_add(RECHECK_INTERVAL)
+}
+
+impl PagingSnapshot {
+    /// Returns `true` if more past outages are likely to be discovered soon, and none has waited
+    /// too long for them.
+    pub(super) fn is_discovering_outages(&self, now: Timestamp) -> bool {
+        let has_waited_too_long = self.unannounced_past_outages().any(|(incident, _)| {
+            incident.resolved_at.is_some_and(|at| at.abs_diff(now) >= MAX_DISCOVERY_WAIT)
+        });
+        let has_new_discovery = self.unannounced_past_outages().any(|(incident, opening)| {
+            is_detected_late(incident)
+                && opening.pending.due_at > now
+                && opening.suppression_reason.as_deref() != Some(DISCOVERY_DELAY_REASON)
+        });
+        (self.has_history_backlog || has_new_discovery) && !has_waited_too_long
+    }
+
+    /// Returns the resolved incidents whose outage alert is still pending, each with that request.
+    fn unannounced_past_outages(&self) -> impl Iterator<Item = (&Incident, &QueuedNotification)> {
+        let openings = self.pending_notifications.iter().filter(|notification| {
+            notification.pending.kind == NoticeKind::Opened && !notification.pending.is_low_priority
+        });
+        openings
+            .filter_map(|opening| Some((self.incidents.get(&opening.incident_id)?, opening)))
+            .filter(|(incident, _)| incident.resolved_at.is_some())
+    }
+}

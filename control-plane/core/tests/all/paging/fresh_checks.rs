@@ -1,0 +1,104 @@
+//! Tests that an alert needs a new failed check once its suppression ends.
+
+use super::{NOW, child_candidate, down_candidate, pending_intent, plan_candidates};
+use crate::units::ms;
+use hyperverge_control_core::correlation::{LatestResults, Verdict};
+use hyperverge_control_core::notification::NoticeKind::{Opened, Resolved};
+use hyperverge_control_core::paging::{
+    Candidate, ParentState, QUORUM_LOST_REASON, SuppressionPhase,
+};
+
+/// Returns an outage whose suppression ended `ended_ms` ago. The results are given by their age.
+fn released(number: u128, ended_ms: i64, failed_ms: i64, passed_ms: Option<i64>) -> Candidate {
+    Candidate {
+        started_at: NOW - ms(600_000),
+        suppression_phase: SuppressionPhase::Ended(NOW - ms(ended_ms)),
+        latest_results: Some(LatestResults {
+            failed_at: Some(NOW - ms(failed_ms)),
+            passed_at: passed_ms.map(|age| NOW - ms(age)),
+        }),
+        ..down_candidate(number, "shop.example")
+    }
+}
+
+fn is_announced(candidate: Candidate) -> bool {
+    !plan_candidates(vec![candidate]).announcements.is_empty()
+}
+
+#[test]
+fn end_of_suppression_is_recorded_even_before_the_notification_is_due() {
+    let plan = plan_candidates(vec![Candidate {
+        suppression_phase: SuppressionPhase::Active,
+        pending: vec![pending_intent(1, Opened, NOW + ms(4_000))],
+        ..released(1, 0, 20_000, None)
+    }]);
+
+    assert_eq!(plan.announcements, []);
+    let [suppression] = &plan.suppressions[..] else { panic!("{plan:?}") };
+    assert_eq!(suppression.phase, SuppressionPhase::Ended(NOW));
+    assert_eq!(suppression.events, [1]);
+}
+
+#[test]
+fn alert_waits_for_a_failure_after_the_suppression() {
+    assert!(!is_announced(released(1, 2_000, 2_001, None)));
+    assert!(is_announced(released(1, 2_000, 2_000, None)));
+}
+
+#[test]
+fn stored_verdict_is_used_only_if_no_result_arrives() {
+    assert!(!is_announced(released(1, 89_000, 100_000, None)));
+    assert!(is_announced(released(1, 90_000, 100_000, None)));
+    assert!(!is_announced(released(1, 90_000, 100_000, Some(80_000))));
+    assert!(is_announced(released(1, 90_000, 10_000, Some(80_000))), "it failed again");
+}
+
+#[test]
+fn recovery_found_by_the_new_check_sends_nothing() {
+    let resolved_after = |duration_ms: i64| Candidate {
+        resolved: true,
+        ended_at: Some(NOW - ms(300_000 - duration_ms)),
+        pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
+        ..released(1, 300_000, 400_000, None)
+    };
+    assert!(!is_announced(resolved_after(1_000)));
+    assert!(is_announced(resolved_after(-30_000)), "late results show an unsuppressed outage");
+    assert!(is_announced(resolved_after(200_000)), "late results show that the outage went on");
+
+    let plan = plan_candidates(vec![Candidate {
+        verdict: Verdict::Up,
+        ..released(1, 9_000, 20_000, None)
+    }]);
+    let [dismissal] = &plan.dismissals[..] else { panic!("{plan:?}") };
+    assert_ne!(dismissal.explanation, QUORUM_LOST_REASON, "it must not be announced late");
+}
+
+#[test]
+fn related_monitors_share_one_notification() {
+    let plan_after = |ended_ms, other_failed_ms| {
+        plan_candidates(vec![
+            released(1, ended_ms, 500, None),
+            released(2, ended_ms, other_failed_ms, None),
+        ])
+    };
+    assert_eq!(plan_after(1_000, 30_000).announcements, []);
+    assert_eq!(plan_after(2_000, 500).new_groups.len(), 1);
+    assert_eq!(plan_after(13_000, 30_000).announcements.len(), 1, "the wait is limited");
+}
+
+#[test]
+fn dependant_is_checked_soon_after_its_dependency_recovers() {
+    let phase_after = |recovered_ms| {
+        let parent = ParentState::Healthy { since: NOW - ms(recovered_ms), last_healthy_at: None };
+        let plan = plan_candidates(vec![Candidate {
+            started_at: NOW - ms(100_000),
+            quorum_failed_at: Some(NOW - ms(50_000)),
+            suppression_phase: SuppressionPhase::Active,
+            parents: child_candidate(1, 2, parent).parents,
+            ..released(1, 0, 50_000, None)
+        }]);
+        plan.suppressions[0].phase
+    };
+    assert_eq!(phase_after(29_000), SuppressionPhase::Active);
+    assert_eq!(phase_after(30_000), SuppressionPhase::Ended(NOW));
+}

@@ -1,0 +1,150 @@
+//! Tests the notifications for outages that only the verdict history reveals or confirms.
+
+use crate::ingest::fleet::Fleet;
+use crate::ingest::record::{recalculate_history, report};
+use hyperverge_control_core::ids::ProcessId;
+use hyperverge_control_core::notification::{Notice, NoticeKind};
+use hyperverge_control_core::time::TimeDelta;
+use hyperverge_control_scheduler::correlator::{self, Correlator};
+use hyperverge_control_scheduler::record;
+use hyperverge_control_store::{Store, channels, params};
+use hyperverge_test_fixtures::samples::webhook_channel;
+use hyperverge_test_servers::back_ends::on_both_databases;
+
+async fn fleet_with_channel(store: Store, regions: usize) -> Fleet {
+    let fleet = Fleet::new(store, regions).await;
+    let channel = webhook_channel(fleet.organisation, "http://127.0.0.1:9/".to_owned());
+    let mut tx = fleet.shared.store.begin().await.unwrap();
+    channels::insert(&mut tx, &channel).await.unwrap();
+    tx.commit().await.unwrap();
+    fleet
+}
+
+/// Processes all pending notifications without waiting, and returns every message queued so far.
+async fn send_notifications(fleet: &Fleet) -> Vec<Notice> {
+    fleet.execute("UPDATE page_intents SET due_at = 1").await;
+    correlator::run_once(&fleet.shared, &mut Correlator::new(ProcessId::max())).await.unwrap();
+    let mut tx = fleet.shared.store.read().await.unwrap();
+    let sql = "SELECT notice FROM deliveries ORDER BY id";
+    tx.fetch_as(sql, params![], |row| row.json("notice")).await.unwrap()
+}
+
+async fn process_due_history(fleet: &Fleet) {
+    while fleet.count("SELECT COUNT(*) AS n FROM outdated_records WHERE due_at = 0").await > 0 {
+        assert!(record::run_once(&fleet.shared, ProcessId::max()).await.unwrap());
+    }
+    postpone_remaining_history(fleet).await;
+}
+
+/// Postpones the recalculations that wait for further results, which these tests never send.
+async fn postpone_remaining_history(fleet: &Fleet) {
+    fleet.execute("UPDATE outdated_records SET due_at = until_at + 300000").await;
+}
+
+/// Plays a 30 s outage whose alert is dropped when the first of two regions recovers.
+/// `set_hold_reason` stores what delayed the alert until then.
+async fn drop_alert_then_recover(fleet: &mut Fleet, set_hold_reason: &'static str) {
+    let monitor = fleet.add_monitor("shop").await;
+    let outage = 20..50;
+    for agent in 0..2 {
+        report(fleet, agent, monitor, 0..30, &outage).await;
+    }
+    report(fleet, 0, monitor, 30..99, &outage).await;
+    fleet.execute(set_hold_reason).await;
+    // On an overloaded control plane, the stored state can lag behind the results.
+    fleet.execute("UPDATE monitor_states SET recovered_at = NULL").await;
+    assert!(send_notifications(fleet).await.is_empty());
+    let dropped = "SELECT COUNT(*) AS n FROM page_intents WHERE outcome LIKE 'it fell below%'";
+    assert_eq!(fleet.count(dropped).await, 1);
+
+    report(fleet, 1, monitor, 30..99, &outage).await;
+    assert!(send_notifications(fleet).await.is_empty());
+}
+
+#[tokio::test]
+async fn dropped_alert_is_sent_once_when_history_confirms_outage() {
+    on_both_databases(async |store| {
+        let mut fleet = fleet_with_channel(store, 2).await;
+        let wait_for_results =
+            "UPDATE page_intents SET hold_reason = 'the results of its regions are too old'";
+        drop_alert_then_recover(&mut fleet, wait_for_results).await;
+
+        for _ in 0..2 {
+            recalculate_history(&fleet).await;
+            postpone_remaining_history(&fleet).await;
+            let [notice] = &send_notifications(&fleet).await[..] else { panic!("one message") };
+            assert_eq!((notice.kind, notice.opening_included), (NoticeKind::Resolved, true));
+            assert!(notice.summary.starts_with("shop is up again after 30s"), "{notice:?}");
+            assert_eq!(notice.summary.matches("This comes late").count(), 1, "{notice:?}");
+
+            let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
+            assert_eq!(incident.ended_at(), Some(incident.started_at + TimeDelta::from_secs(30)));
+            fleet
+                .execute("UPDATE outdated_records SET from_at = from_at - 120000, cause = 'late'")
+                .await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn silenced_alert_is_not_sent_when_history_confirms_outage() {
+    on_both_databases(async |store| {
+        let mut fleet = fleet_with_channel(store, 2).await;
+        let silence = "UPDATE page_intents SET hold_reason = 'suppressed by the silence deploy'";
+        drop_alert_then_recover(&mut fleet, silence).await;
+
+        recalculate_history(&fleet).await;
+        postpone_remaining_history(&fleet).await;
+        assert!(send_notifications(&fleet).await.is_empty());
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn outage_discovered_in_batches_sends_one_notification() {
+    on_both_databases(async |store| {
+        let mut fleet = fleet_with_channel(store, 1).await;
+        for name in ["early-1", "early-2", "late-1", "late-2"] {
+            let monitor = fleet.add_monitor(name).await;
+            for seconds in [0..10, 90..99, 10..90] {
+                report(&mut fleet, 0, monitor, seconds, &(20..50)).await;
+            }
+        }
+        const FIRST_BATCH: &str = "UPDATE outdated_records SET marked_at = marked_at - 20000,
+            due_at = CASE WHEN monitor_id IN (SELECT id FROM monitors WHERE name LIKE 'early%')
+                THEN 0 ELSE due_at + 300000 END";
+        fleet.execute(FIRST_BATCH).await;
+        process_due_history(&fleet).await;
+        assert_eq!(fleet.incidents().await.len(), 2);
+
+        fleet.execute("UPDATE outdated_records SET due_at = 0 WHERE cause = 'late'").await;
+        assert!(send_notifications(&fleet).await.is_empty(), "two monitors are still to come");
+
+        process_due_history(&fleet).await;
+        assert_eq!(fleet.incidents().await.len(), 4);
+        let notices = send_notifications(&fleet).await;
+        let [notice] = &notices[..] else { panic!("expected one message: {notices:?}") };
+        let summary = &notice.group.as_ref().unwrap().summary;
+        assert!(summary.starts_with("4 monitors on the host example.com were down"), "{summary}");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn past_outage_does_not_wait_for_history_indefinitely() {
+    on_both_databases(async |store| {
+        let mut fleet = fleet_with_channel(store, 1).await;
+        let monitor = fleet.add_monitor("shop").await;
+        for seconds in [0..10, 90..99, 10..90] {
+            report(&mut fleet, 0, monitor, seconds, &(20..50)).await;
+        }
+        recalculate_history(&fleet).await;
+        fleet.execute("UPDATE outdated_records SET due_at = 0, cause = 'late'").await;
+        assert!(send_notifications(&fleet).await.is_empty());
+
+        fleet.execute("UPDATE incidents SET resolved_at = resolved_at - 180000").await;
+        assert_eq!(send_notifications(&fleet).await.len(), 1);
+    })
+    .await;
+}

@@ -1,0 +1,112 @@
+//! Acknowledges alerts. Mirrors `control-plane/store/src/incidents/acknowledge.rs`.
+
+use super::apply::update_incident;
+use super::database::{Database, IncidentId};
+use super::incidents::{number_to_uuid, uuid_to_number};
+use super::note::ControlEvent;
+use super::{alerts, paging};
+use crate::scenario::Acknowledgement;
+use crate::world::topology::Topology;
+use hyperverge_control_core::ids::{MonitorId, UserId};
+use hyperverge_control_core::paging::{AlertKey, AlertSnapshot, PassedCheck, link_coverage};
+use hyperverge_control_core::time::Timestamp;
+use hyperverge_protocol::outcome::Outcome;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The number in the editor's user ID. It differs from the number of every channel.
+const EDITOR: u64 = u64::MAX;
+
+/// Acknowledges every alert that the acknowledgement's channel currently holds.
+pub(super) fn acknowledge_alerts(
+    db: &mut Database,
+    topology: &Topology,
+    acknowledgement: &Acknowledgement,
+    events: &mut Vec<ControlEvent>,
+    now: Timestamp,
+) {
+    let Some(channel) = topology.channels.iter().position(|name| *name == acknowledgement.channel)
+    else {
+        return;
+    };
+    let open_alerts =
+        db.sent_alerts.iter().filter(|((_, index), row)| *index == channel && !row.is_ended);
+    let keys: BTreeSet<AlertKey> = open_alerts.map(|(_, row)| row.key).collect();
+
+    let whole_group = acknowledgement.whole_group;
+    let actor: UserId = number_to_uuid(if whole_group { EDITOR } else { channel as u64 });
+    for key in keys {
+        let incident = uuid_to_number(key.lead);
+        let members = if whole_group {
+            group_members(db, incident)
+        } else {
+            link_members(db, topology, key, now)
+        };
+        for member in members {
+            update_incident(db, member, |row| {
+                if row.resolved_at.is_none() && row.acknowledged_at.is_none() {
+                    row.acknowledged_at = Some(now);
+                    row.acknowledged_by = Some(actor);
+                    row.last_event += 1;
+                }
+            });
+        }
+        events.push(ControlEvent::Acknowledged { incident, channel, whole_group });
+    }
+}
+
+/// Returns `primary_incident` and the announced members of its group.
+fn group_members(db: &Database, primary_incident: IncidentId) -> Vec<IncidentId> {
+    let is_its_group = |id: u64| {
+        db.groups.get(&id).is_some_and(|group| {
+            uuid_to_number(group.lead_incident_id) == primary_incident
+                && group.resolved_at.is_none()
+        })
+    };
+    let members = db.incidents.iter().filter(|(id, row)| {
+        **id == primary_incident
+            || (row.announcement.is_some() && row.group.is_some_and(is_its_group))
+    });
+    members.map(|(id, _)| *id).collect()
+}
+
+/// Returns the incidents that the link in an alert's message covers.
+fn link_members(
+    db: &Database,
+    topology: &Topology,
+    key: AlertKey,
+    now: Timestamp,
+) -> Vec<IncidentId> {
+    let incidents = alerts::with_related_incidents(db, [uuid_to_number(key.lead)].into());
+    let snapshot = alerts::load_snapshot(db, topology, &incidents, now);
+    let coverage = link_coverage(&snapshot, &paging::recipient_resolver(topology), key);
+    coverage.incidents.iter().map(|incident| uuid_to_number(incident.id)).collect()
+}
+
+/// Loads each region's latest passed check of the monitors that may join an acknowledged alert.
+pub(super) fn load_passed_checks(
+    db: &Database,
+    topology: &Topology,
+    snapshot: &AlertSnapshot,
+) -> BTreeMap<MonitorId, Vec<PassedCheck>> {
+    let latest_in_region = |monitor: usize, region: usize| {
+        let first_key = |region| (monitor, region, 0, i64::MIN, 0, 0);
+        let results = db.results.range(first_key(region)..first_key(region + 1));
+        let check = results
+            .filter_map(|(_, report)| report.as_ref()?.as_check())
+            .filter(|check| matches!(check.outcome, Outcome::Ok | Outcome::Degraded))
+            .max_by_key(|check| check.started_at)?;
+        Some(PassedCheck {
+            region: topology.regions[region].name.clone(),
+            started_at: check.started_at,
+            is_degraded: check.outcome == Outcome::Degraded,
+        })
+    };
+
+    let checks = snapshot.later_members().into_iter().filter_map(|incident| {
+        let id = incident.monitor_id()?;
+        let monitor = *topology.monitor_by_id.get(&id)?;
+        let regions = 0..topology.regions.len();
+        Some((id, regions.filter_map(|region| latest_in_region(monitor, region)).collect()))
+    });
+    checks.collect()
+}

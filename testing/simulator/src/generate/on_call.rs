@@ -1,0 +1,200 @@
+//! Generates everyday on-call situations at default settings, with one to three regions.
+//!
+//! At the default interval of a minute, a stored verdict is often out of date, and the order of the
+//! checks matters. Random fleets with short intervals rarely show either effect.
+//!
+//! To add a situation, write a function that returns the scenario's monitors, faults and operator
+//! actions, and list it in [`SITUATIONS`].
+
+use super::{WARM_UP_SECS, seconds};
+use crate::random::Random;
+use serde_json::{Value, json};
+
+/// Generates a scenario file whose first fault starts at the given second.
+type Situation = fn(i64, &mut Random) -> Value;
+
+const SITUATIONS: [Situation; 7] = [
+    deployment,
+    dead_host,
+    crash_loop,
+    flap_then_outage,
+    dependency_outage,
+    two_teams,
+    interrupted_outage,
+];
+const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
+
+/// Generates the situation with the given number. Consecutive numbers cycle through all situations.
+pub(super) fn situation(number: u64, random: &mut Random) -> Value {
+    let generate = SITUATIONS[(number % SITUATIONS.len() as u64) as usize];
+    let start = WARM_UP_SECS + random.between(0, 60);
+    let mut file = generate(start, random);
+    file["regions"] = json!(REGIONS[..random.between(1, 3).unsigned_abs() as usize]);
+    file["channels"] = json!(["default", "shop", "shop-manager", "billing", "billing-manager"]);
+    file
+}
+
+fn monitor(name: &str) -> Value {
+    json!({ "name": name, "target": format!("https://www.{name}.example/") })
+}
+
+/// Returns `count` monitors that share one host.
+fn monitors_on_host(name: &str, count: i64) -> Value {
+    json!({ "name": name, "target": "https://edge.shared.example/", "copies": count })
+}
+
+fn outage(kind: &str, monitors: &str, start: i64, duration: i64) -> Value {
+    json!({ "kind": kind, "monitors": [monitors], "at": seconds(start), "for": seconds(duration) })
+}
+
+fn random_kind(random: &mut Random) -> &'static str {
+    random.choose(&["refuse", "status", "hang"]).copied().unwrap_or("refuse")
+}
+
+/// Returns a route that notifies `team`, and its manager if nobody acknowledges the alert in time.
+fn team_route(team: &str, escalate_after: i64) -> Value {
+    json!({
+        "name": team,
+        "match": { "labels": { "team": team } },
+        "channels": [team],
+        "escalate": [{ "after": seconds(escalate_after), "channels": [format!("{team}-manager")] }],
+    })
+}
+
+/// A service is down during a maintenance window or silence. It usually recovers shortly before the
+/// end, but sometimes stays down.
+fn deployment(start: i64, random: &mut Random) -> Value {
+    let duration = random.between(70, 200);
+    let margin = random.between(2, 40);
+    let overrun = if random.chance(0.25) { random.between(20, 300) } else { 0 };
+    let key = if random.chance(0.7) { "maintenance_windows" } else { "silences" };
+    json!({
+        "settle": "5m",
+        "monitors": [monitor("api"), monitor("docs")],
+        "faults": [outage(random_kind(random), "api", start, duration + overrun)],
+        key: [{
+            "at": seconds(start - 10),
+            "for": seconds(10 + duration + margin),
+            "matchers": { "monitors": ["api"] },
+        }],
+    })
+}
+
+/// A host with many monitors stops responding.
+fn dead_host(start: i64, random: &mut Random) -> Value {
+    json!({
+        "settle": "5m",
+        "monitors": [monitors_on_host("page", random.between(10, 40)), monitor("docs")],
+        "faults": [outage(random_kind(random), "page*", start, random.between(150, 220))],
+    })
+}
+
+/// A service keeps crashing, each time for less than its `notify_after`.
+fn crash_loop(start: i64, random: &mut Random) -> Value {
+    let notify_after = random.between(180, 240);
+    let down = notify_after - random.between(20, 50);
+    let up = random.between(35, down / 3);
+    // One scenario in four has a single crash, which must not alert.
+    let duration = if random.chance(0.25) { down } else { 4 * notify_after + down };
+
+    let mut api = monitor("api");
+    api["policy"] = json!({ "notify_after": seconds(notify_after) });
+    let mut fault = outage("flap", "api", start, duration);
+    fault["down"] = seconds(down).into();
+    fault["up"] = seconds(up).into();
+    json!({ "monitors": [api, monitor("docs")], "faults": [fault] })
+}
+
+/// A service has a few short outages, which may be acknowledged, and then stays down.
+fn flap_then_outage(start: i64, random: &mut Random) -> Value {
+    let mut faults = Vec::new();
+    let mut acknowledgements = Vec::new();
+    let mut at = start;
+    for _ in 0..random.between(2, 3) {
+        let duration = random.between(80, 100);
+        faults.push(outage("refuse", "api", at, duration));
+        if random.chance(0.6) {
+            acknowledgements.push(json!({ "at": seconds(at + duration - 2), "channel": "shop" }));
+        }
+        at += duration + random.between(140, 200);
+    }
+    faults.push(outage(random_kind(random), "api", at, random.between(330, 480)));
+
+    let mut api = monitor("api");
+    api["labels"] = json!({ "team": "shop" });
+    json!({
+        "monitors": [api, monitor("docs")],
+        "routes": [team_route("shop", 120)],
+        "faults": faults,
+        "acknowledgements": acknowledgements,
+    })
+}
+
+/// A database fails together with the services that depend on it. The database is sometimes less
+/// severe than its dependants, and belongs to another team.
+fn dependency_outage(start: i64, random: &mut Random) -> Value {
+    let mut database = monitor("database");
+    database["notify"] = json!(["billing"]);
+    if random.chance(0.25) {
+        database["labels"] = json!({ "severity": "warning" });
+    }
+    let mut services = monitors_on_host("service", random.between(1, 8));
+    services["depends_on"] = json!(["database"]);
+
+    let duration = random.between(240, 330);
+    json!({
+        "settle": "5m",
+        "monitors": [database, services, monitor("docs")],
+        "faults": [
+            outage(random_kind(random), "database", start, duration),
+            outage("status", "service*", start, duration),
+        ],
+    })
+}
+
+/// Two teams have monitors on a host that fails, and one team acknowledges its alert.
+fn two_teams(start: i64, random: &mut Random) -> Value {
+    let monitors = ["shop", "billing"].map(|team| {
+        let mut monitors = monitors_on_host(&format!("{team}-page"), random.between(1, 8));
+        monitors["labels"] = json!({ "team": team });
+        monitors
+    });
+    // Sometimes another of the team's monitors is slow to notice, and joins the alert afterwards.
+    let mut slow_monitor = monitors_on_host("shop-report", 1);
+    slow_monitor["labels"] = json!({ "team": "shop" });
+    slow_monitor["policy"] = json!({ "confirm": false, "fail_after": 3 });
+    let mut monitors = monitors.to_vec();
+    if random.chance(0.5) {
+        monitors.push(slow_monitor);
+    }
+
+    json!({
+        "settle": "5m",
+        "monitors": monitors,
+        "routes": [team_route("shop", 180), team_route("billing", 180)],
+        "faults": [outage(random_kind(random), "*", start, 450)],
+        "acknowledgements": [{
+            "at": seconds(start + random.between(60, 150)),
+            "channel": "shop",
+            "whole_group": random.chance(0.15),
+        }],
+    })
+}
+
+/// The agents or the control plane are away for several minutes in the middle of an outage.
+fn interrupted_outage(start: i64, random: &mut Random) -> Value {
+    let absence = random.between(60, 300);
+    let kinds = ["agent_crash", "partition", "control_crash", "database"];
+    let mut interruption = json!({
+        "kind": random.choose(&kinds),
+        "at": seconds(start + 150),
+        "for": seconds(absence),
+    });
+    if interruption["kind"] == "agent_crash" && random.chance(0.5) {
+        interruption["regions"] = json!(REGIONS[..1]);
+    }
+    json!({
+        "monitors": [monitor("api"), monitor("docs")],
+        "faults": [outage(random_kind(random), "api", start, absence + 330), interruption],
+    })
+}
