@@ -22,6 +22,7 @@ from harness.limits import SETTLE_DEADLINE
 from . import installation_events, monitor_events, report
 from .draw import RoundPlan, draw
 from .limits import PRINTED_FAILURES
+from .pace import PACES
 from .rounds import Round
 
 
@@ -30,6 +31,7 @@ class Options(argparse.Namespace):
     seed: int
     outages: int
     per_monitor: int
+    pace: str
     postgres: str | None
     installations: int
     round: list[int] | None
@@ -46,6 +48,7 @@ def parse_options() -> Options:
     add("--seed", type=int, default=1)
     add("--outages", type=int, default=40, help="how many to draw; each round has four to six jobs besides")
     add("--per-monitor", type=int, default=2, help="outages of a monitor; more need longer rounds, but fewer checks")
+    add("--pace", choices=PACES, default="fast", help="check every 1 or 2 s, or at the default interval of 60 s")
     add("--postgres", metavar="URL", help="a server on which to create scratch databases; the default is SQLite")
     add("--installations", type=int, default=3, help="how many share the rounds, and run at the same time")
     add("--round", type=int, action="append", help="play only this round")
@@ -64,6 +67,8 @@ def play(options: Options, plans: Sequence[RoundPlan], folder: Path, played: lis
         database = {"database.url": stack.enter_context(scratch_database(options.postgres))} if options.postgres else {}
         installation = stack.enter_context(closing(Installation(options.programs, folder, {**SHORT_WAITS, **database})))
         installation.open()
+        # A round can outlast a session's access token.
+        installation.api.token = installation.api.call("POST", "api-tokens", {"name": "timeline", "role": "admin"})["token"]
         alerting = Alerting(installation)
         for plan in plans:
             current = Round(installation, alerting, plan)
@@ -107,7 +112,7 @@ def main() -> int:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     events = options.event or list(installation_events.EVENTS)
     edits = options.monitor_event or list(monitor_events.EVENTS)
-    plans = draw(options.seed, options.outages, options.per_monitor, events, edits)
+    plans = draw(options.seed, options.outages, options.per_monitor, events, edits, PACES[options.pace])
     plans = [plan for plan in plans if options.round is None or plan.number in options.round]
     if not plans:
         print("There is no round to play. Check --outages and --round.")

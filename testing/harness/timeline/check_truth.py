@@ -5,7 +5,7 @@ from math import inf
 
 from harness.spans import Span, State, Track
 
-from .limits import STALE_AFTER, UNSENT_RESULTS
+from .limits import UNSENT_RESULTS
 from .log import InstallationLog, MonitorLog, Reading, Request, Settings
 
 SEVERITY: Sequence[State] = ("up", "degraded", "down")
@@ -53,7 +53,7 @@ def counts(request: Request, log: MonitorLog, installation: InstallationLog, rea
 def region_track(requests: Sequence[Request], log: MonitorLog, reading: Reading, now: float) -> Track:
     """The state of one region. A pause ends its streak, and it is `none` until its next check."""
     pauses = [reading.moment(one.call) for one in log.revisions if not one.settings.enabled]
-    longest_gap = STALE_AFTER + (GAP_DOUBT if reading is Reading.EARLY else -GAP_DOUBT)
+    doubt = GAP_DOUBT if reading is Reading.EARLY else -GAP_DOUBT
     changes: list[tuple[float, State]] = [(at, "none") for at in pauses]
     state: State = "unknown"
     streak: list[Request] = []
@@ -64,7 +64,7 @@ def region_track(requests: Sequence[Request], log: MonitorLog, reading: Reading,
             state = request.answer
             changes.append((streak[0].at, state))
         paused_at = min(filter(Span(request.at, next_at).contains, pauses), default=inf)
-        is_stale = min(next_at, paused_at) - request.at > longest_gap
+        is_stale = min(next_at, paused_at) - request.at > settings.longest_gap + doubt
         if is_stale:
             changes.append((request.at + settings.interval, "unknown"))
         if is_stale or paused_at < inf:

@@ -1,4 +1,7 @@
-"""Draws rounds from a seed. Times are seconds after the start of the round."""
+"""Draws rounds from a seed. Times are seconds after the start of the round.
+
+The durations of faults are those of the fast pace, and `Pace.draw` stretches them.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -11,6 +14,7 @@ from harness.spans import Span
 
 from .installation_events import ABSENCES
 from .limits import (
+    DEFAULT_TIMEOUT,
     JOB_GRACE,
     JOB_INTERVAL,
     LOCAL_OUTAGES_PER_REGION,
@@ -19,6 +23,7 @@ from .limits import (
 )
 from .log import Fault, Settings
 from .monitor_events import EVENTS
+from .pace import FAST, Pace
 
 FAULT_WEIGHTS = {"all-regions": 10, "quorum": 4, "below-quorum": 2, "slow": 2}
 QUORUMS: Sequence[int | Literal["majority", "all"]] = ("majority",) * 6 + (2, "all")
@@ -60,6 +65,7 @@ class RoundPlan:
     event: str
     event_at: float
     monitors: Sequence[MonitorPlan]
+    pace: Pace = FAST
 
     def random(self, purpose: str) -> Random:
         """A generator that does not depend on the order in which threads run."""
@@ -85,7 +91,12 @@ class LocalOutages:
 
 
 def draw(
-    seed: int, outages: int, per_monitor: int, installation_events: Sequence[str], monitor_events: Sequence[str]
+    seed: int,
+    outages: int,
+    per_monitor: int,
+    installation_events: Sequence[str],
+    monitor_events: Sequence[str],
+    pace: Pace = FAST,
 ) -> list[RoundPlan]:
     """Each installation event has a round before any has a second one."""
     order = Random(seed).sample(installation_events, len(installation_events))
@@ -100,36 +111,38 @@ def draw(
         for first in range(0, share, per_monitor):
             name, faults = f"r{number}-m{len(monitors) + 1}", min(per_monitor, share - first)
             events = random.sample(monitor_events, min(faults, len(monitor_events)))
-            monitors.append(draw_monitor(random, name, faults, events, local))
+            monitors.append(draw_monitor(random, name, faults, events, local, pace))
         monitors += draw_jobs(random, f"r{number}", has_edits=event not in ABSENCES)
         # Early enough that a long event is over about when the last fault is.
         event_at = FIRST_INSTALLATION_EVENT + random.uniform(0, BETWEEN_FAULTS[1] * (per_monitor - 1))
-        rounds.append(RoundPlan(seed, number, event, event_at, monitors))
+        rounds.append(RoundPlan(seed, number, event, event_at * pace.stretch, monitors, pace))
     return rounds
 
 
-def draw_monitor(random: Random, name: str, count: int, events: list[str], local: LocalOutages) -> MonitorPlan:
+def draw_monitor(random: Random, name: str, count: int, events: list[str], local: LocalOutages, pace: Pace) -> MonitorPlan:
     regions = tuple(sorted(random.sample(REGIONS, min(EVENTS[event].regions for event in events))))
     is_fast = random.random() < SHARE_OF_FAST_MONITORS
     faults: list[Fault] = []
     for _ in range(count):
-        start = faults[-1].span.end + random.uniform(*BETWEEN_FAULTS) if faults else random.uniform(*FIRST_FAULT)
+        start = faults[-1].span.end + pace.draw(random, BETWEEN_FAULTS) if faults else pace.draw(random, FIRST_FAULT)
         if is_fast:
-            faults.append(Fault("short", Span(start, start + random.uniform(*SHORT_FAULT_SECONDS)), "down"))
+            faults.append(Fault("short", Span(start, start + pace.draw(random, SHORT_FAULT_SECONDS)), "down"))
         else:
-            faults.append(draw_fault(random, start, regions, local))
-    interval, is_slow = 1 if is_fast else 2, any(fault.kind == "slow" for fault in faults)
-    settings = Settings(name, {"team": "shop"}, interval, timeout=interval, warns_if_slow=is_slow)
+            faults.append(draw_fault(random, start, regions, local, pace))
+    interval = pace.short_fault_interval if is_fast else pace.interval
+    is_slow = any(fault.kind == "slow" for fault in faults)
+    timeout = min(interval, DEFAULT_TIMEOUT)
+    settings = Settings(name, {"team": "shop"}, interval, timeout, warns_if_slow=is_slow, stale_after=pace.stale_after)
     is_named = len(regions) < len(REGIONS) or random.random() < 0.25
     settings = replace(settings, regions=regions if is_named else ("*",), quorum=random.choice(QUORUMS))
     events = sorted(events, key=lambda event: EVENTS[event].ends_monitor)
-    cues = [Cue(event, draw_moment(random, one.span), one.span) for event, one in zip(events[::-1], faults[::-1])]
+    cues = [Cue(event, draw_moment(random, one.span, pace), one.span) for event, one in zip(events[::-1], faults[::-1])]
     return MonitorPlan(settings, faults, cues[::-1])
 
 
-def draw_fault(random: Random, start: float, regions: Sequence[str], local: LocalOutages) -> Fault:
+def draw_fault(random: Random, start: float, regions: Sequence[str], local: LocalOutages, pace: Pace) -> Fault:
     [kind] = random.choices(list(FAULT_WEIGHTS), list(FAULT_WEIGHTS.values()))
-    span = Span(start, start + random.uniform(*FAULT_SECONDS))
+    span = Span(start, start + pace.draw(random, FAULT_SECONDS))
     two, one = tuple(sorted(random.sample(regions, 2))), random.choice(regions)
     if kind == "slow":
         return Fault(kind, span, "degraded", random.choice([two, None]))
@@ -140,8 +153,8 @@ def draw_fault(random: Random, start: float, regions: Sequence[str], local: Loca
     return Fault("all-regions", span, "down")
 
 
-def draw_moment(random: Random, outage: Span) -> float:
-    before, after = outage.start - random.uniform(0, 4), outage.end + random.uniform(0, 5)
+def draw_moment(random: Random, outage: Span, pace: Pace) -> float:
+    before, after = outage.start - pace.draw(random, (0, 4)), outage.end + pace.draw(random, (0, 5))
     during = random.uniform(outage.start, outage.end)
     return random.choice([before, during, during, after])
 

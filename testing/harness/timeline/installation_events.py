@@ -32,7 +32,7 @@ def agent_away(stage: Stage, random: Random, seconds: tuple[float, float], kill:
 
 def all_agents_killed(stage: Stage, random: Random) -> None:
     with stage.agents_absent(REGIONS, kill=True):
-        sleep(random.uniform(*LONG))
+        sleep(stage.pace.draw(random, LONG))
 
 
 def agent_revoked(stage: Stage, random: Random) -> None:
@@ -51,14 +51,14 @@ def region_added(stage: Stage, random: Random, settings: Config) -> None:
     stage.add_agent(f"new-{random.randrange(1000)}", settings)
 
 
-def control_plane_away(stage: Stage, random: Random, seconds: tuple[float, float], kill: bool) -> None:
+def control_plane_away(stage: Stage, random: Random, is_long: bool, kill: bool) -> None:
     with stage.control_plane_absent(kill):
-        sleep(random.uniform(*seconds))
+        sleep(stage.pace.draw(random, LONG) if is_long else random.uniform(*SHORT))
 
 
 def everything_stopped(stage: Stage, random: Random) -> None:
     with stage.agents_absent(REGIONS, kill=False), stage.control_plane_absent(kill=False):
-        sleep(random.uniform(*LONG))
+        sleep(stage.pace.draw(random, LONG))
 
 
 EVENTS: Mapping[str, Event] = {
@@ -72,10 +72,10 @@ EVENTS: Mapping[str, Event] = {
     "keys-rotated": keys_rotated,
     "region-added": partial(region_added, settings={}),
     "forbidden-region-added": partial(region_added, settings={"egress.allow": []}),
-    "control-plane-stopped-briefly": partial(control_plane_away, seconds=SHORT, kill=False),
-    "control-plane-killed-briefly": partial(control_plane_away, seconds=SHORT, kill=True),
-    "control-plane-stopped": partial(control_plane_away, seconds=LONG, kill=False),
-    "control-plane-killed": partial(control_plane_away, seconds=LONG, kill=True),
+    "control-plane-stopped-briefly": partial(control_plane_away, is_long=False, kill=False),
+    "control-plane-killed-briefly": partial(control_plane_away, is_long=False, kill=True),
+    "control-plane-stopped": partial(control_plane_away, is_long=True, kill=False),
+    "control-plane-killed": partial(control_plane_away, is_long=True, kill=True),
     "everything-stopped": everything_stopped,
 }
 # In these events the control plane is away. The truth does not know what an edit of a job means beside a lost report.

@@ -7,6 +7,8 @@ from typing import Literal
 
 from harness.spans import Span, State
 
+from .limits import DEFAULT_STALE_INTERVALS, STALE_AFTER
+
 
 class Reading(Enum):
     """The log leaves some things open, such as the moment within an API call at which it took effect.
@@ -34,6 +36,13 @@ class Settings:
     warns_if_slow: bool = False
     is_job: bool = False
     enabled: bool = True
+    # `None` leaves the product's default.
+    stale_after: float | None = STALE_AFTER
+
+    @property
+    def longest_gap(self) -> float:
+        """The time without a check after which a region has no data."""
+        return self.stale_after or DEFAULT_STALE_INTERVALS * self.interval
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ from harness.limits import REGIONS
 from harness.spans import Span
 
 from .check_truth import is_assigned
-from .limits import JOB_GRACE, JOB_INTERVAL, STALE_AFTER, WARN_LATENCY
+from .limits import JOB_GRACE, JOB_INTERVAL, WARN_LATENCY
 from .log import MonitorLog, Note, Revision, Settings, Suppression
 from .target import target
 
@@ -120,7 +120,7 @@ def fields(settings: Settings, team: str) -> dict[str, object]:
         "quorum": {"count": settings.quorum} if isinstance(settings.quorum, int) else settings.quorum,
         "fail_after": settings.fail_after,
         "recover_after": settings.recover_after,
-        "stale_after": duration(STALE_AFTER),
+        **({"stale_after": duration(settings.stale_after)} if settings.stale_after else {}),
         **never_flaps,
     }
     if settings.warns_if_slow:

@@ -16,6 +16,7 @@ from harness.spans import Span
 from .limits import JOB_INTERVAL, LONG_JOB_INTERVAL
 from .log import Settings, Suppression
 from .monitor import Monitor
+from .pace import Pace
 
 PAUSE_SECONDS = (4.0, 9.0)
 
@@ -27,6 +28,7 @@ class Scene:
     monitor: Monitor
     outage: Span
     random: Random
+    pace: Pace
 
     def edit(self, change: Callable[[Settings], Settings]) -> None:
         with self.monitor.installation.present:
@@ -85,7 +87,7 @@ def add_region(scene: Scene) -> None:
 
 def pause_and_resume(scene: Scene) -> None:
     scene.edit(lambda old: replace(old, enabled=False))
-    sleep(scene.random.uniform(*PAUSE_SECONDS))
+    sleep(scene.pace.draw(scene.random, PAUSE_SECONDS))
     scene.edit(lambda old: replace(old, enabled=True))
 
 
@@ -96,7 +98,8 @@ def delete(scene: Scene) -> None:
 
 def suppress(scene: Scene, kind: Literal["maintenance", "silence"], label: str | None = None) -> None:
     """Covers the whole outage in most cases, and otherwise its beginning or its end."""
-    whole, middle = Span(scene.outage.start - 2, scene.outage.end + 10), scene.outage.start + scene.outage.length / 2
+    whole = Span(scene.outage.start - 2 * scene.pace.stretch, scene.outage.end + 10 * scene.pace.stretch)
+    middle = scene.outage.start + scene.outage.length / 2
     span = scene.random.choice([whole, whole, whole, Span(whole.start, middle), Span(middle, whole.end)])
     scene.monitor.suppress(Suppression(kind, span, (label, scene.monitor.first_name) if label else None))
 

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
 
+from harness.answers import Notification
 from harness.clock import sleep, to_text
 from harness.installation import Installation
 from harness.spans import Span
@@ -57,8 +58,20 @@ def problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
             found.append(f"history has {up:.1f} s up")
         found += share_problems(monitor, inner)
     if not log.agent_stops and not log.revocations and not log.absences:
-        notifications = [one for one in list(monitor.installation.notifications.values()) if one.monitor == monitor.id]
-        found += notification_problems([(one.arrived_at, one.type) for one in notifications], span)
+        received = list(monitor.installation.notifications.values())
+        found += notification_problems(notifications_of(monitor.id, monitor.first_name, received), span)
+    return found
+
+
+def notifications_of(monitor_id: str, name: str, received: Sequence[Notification]) -> list[tuple[float, str]]:
+    """The time and type of each message about the monitor. The update that adds it to a group counts as an opening."""
+    found = []
+    alerts: set[str] = set()
+    for one in sorted(received, key=lambda notification: notification.arrived_at):
+        if one.monitor == monitor_id or name in one.members:
+            has_joined = one.group and one.type == "incident.widened" and one.incident not in alerts
+            found.append((one.arrived_at, "incident.opened" if has_joined else one.type))
+            alerts.add(one.incident)
     return found
 
 

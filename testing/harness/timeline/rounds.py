@@ -17,8 +17,8 @@ from harness.spans import Span
 from . import checks, installation_events, mailed_report, monitor_events, partial
 from .checks import alerts
 from .draw import MonitorPlan, RoundPlan
-from .limits import QUIET_END, SETTLE_POLL
-from .monitor import Monitor
+from .limits import SETTLE_POLL
+from .monitor import WARM_UP_CHECKS, Monitor
 from .stage import Stage
 from .truth import Truth
 
@@ -40,7 +40,7 @@ class Finding:
 class Round:
     def __init__(self, installation: Installation, alerting: Alerting, plan: RoundPlan) -> None:
         self.installation, self.api, self.plan = installation, installation.api, plan
-        self.alerting, self.stage = alerting, Stage(installation)
+        self.alerting, self.stage = alerting, Stage(installation, plan.pace)
         self.log, self.prefix = self.stage.log, f"r{plan.number}"
         self.monitors: dict[Monitor, MonitorPlan] = {}
         self.page_names: dict[Monitor, str] = {}
@@ -55,7 +55,8 @@ class Round:
     def play(self) -> None:
         self.create([one for one in self.plan.monitors if not one.settings.is_job])
         partly_failing = partial.create(self.installation, f"{self.prefix}-partial")
-        wait_for("the first checks", lambda: all(one.is_warm() for one in self.monitors), START_DEADLINE)
+        warm_up = START_DEADLINE + WARM_UP_CHECKS * self.plan.pace.interval
+        wait_for("the first checks", lambda: all(one.is_warm() for one in self.monitors), warm_up)
         # Jobs come last, so that the round covers the time before their first deadline.
         self.create([one for one in self.plan.monitors if one.settings.is_job])
         self.publish_pages()
@@ -66,9 +67,10 @@ class Round:
             for running in [threads.submit(run_at, at, action) for at, action in actions]:
                 running.result()
         logs = [monitor.log for monitor in self.monitors]
-        fault_ends = [one.span.end + QUIET_END for log in logs for one in log.faults if one.span.end < inf]
+        quiet_end = self.plan.pace.quiet_end
+        fault_ends = [one.span.end + quiet_end for log in logs for one in log.faults if one.span.end < inf]
         window_ends = [one.span.end for log in logs for one in log.suppressions]
-        self.span = Span(start, max([time.time() + QUIET_END / 2, *fault_ends, *window_ends]))
+        self.span = Span(start, max([time.time() + quiet_end / 2, *fault_ends, *window_ends]))
         sleep_until(self.span.end)
         mailed_report.request(self.installation, self.prefix, self.span)
         self.is_mailed = True
@@ -104,7 +106,7 @@ class Round:
             for cue in plan.cues:
                 event = monitor_events.ALL_EVENTS[cue.event]
                 random = self.plan.random(f"{monitor.first_name} {cue.event}")
-                scene = monitor_events.Scene(monitor, cue.outage.shifted(start), random)
+                scene = monitor_events.Scene(monitor, cue.outage.shifted(start), random, self.plan.pace)
                 event.prepare(scene)
                 actions.append((start + cue.at, functools.partial(event.play, scene)))
         return actions

@@ -11,13 +11,14 @@ from harness.programs import Config
 from harness.spans import Span
 
 from .log import InstallationLog, Note
+from .pace import Pace
 
 
 class Stage:
-    def __init__(self, installation: Installation) -> None:
+    def __init__(self, installation: Installation, pace: Pace) -> None:
         """Returns to one agent in each of the usual regions, and starts a new log."""
         self.installation, self.api, self.agents = installation, installation.api, installation.agents
-        self.api.log_in()
+        self.pace = pace
         for region in sorted(self.agents.keys() - set(REGIONS)):
             installation.revoke(self.agents[region])
             self.agents.pop(region).stop(kill=True)

@@ -4,9 +4,11 @@ from collections.abc import Mapping
 from dataclasses import replace
 from unittest import TestCase
 
+from harness.answers import Notification
 from harness.spans import Bounds, Span, State, time_in
 
 from .log import InstallationLog, MonitorLog, Request, Revision, Settings, Suppression
+from .partial import notifications_of
 from .truth import Truth
 
 ANSWERS: Mapping[str, State] = {".": "up", "s": "degraded", "x": "down"}
@@ -64,6 +66,29 @@ class Checks(TestCase):
         log.suppressions.append(Suppression("maintenance", Span(1, 9), ("rack", "a")))
         log.revisions.append(Revision(Span(5, 5), replace(SETTINGS, labels={"rack": "b"})))
         self.assertEqual((seconds("maintenance", log, 10), seconds("down", log, 10)), (Bounds(4, 4), Bounds(3, 3)))
+
+    def test_outage_that_an_edit_brings_back_has_no_clear_end(self) -> None:
+        def distinct(edited_at: float) -> list[bool]:
+            log = checked(replace(SETTINGS, quorum="all"), a="..xxx.....", b="..xxxx....", c="..xxxx....")
+            log.revisions.append(Revision(Span(edited_at, edited_at), SETTINGS))
+            return [one.is_distinct for one in Truth(log, InstallationLog(), Span(0, 10), [], 10).outages]
+
+        self.assertEqual((distinct(5.4), distinct(8)), ([False, False], [True]))
+
+
+class PartialOutages(TestCase):
+    def test_group_messages_count_for_the_monitors_that_they_name(self) -> None:
+        def message(at: float, kind: str, *members: str) -> Notification:
+            return Notification(at, kind, "alert", "lead", "down", Span(0, 9), False, "group", frozenset(members), "", False)
+
+        received = [
+            message(1, "incident.opened", "other"),
+            message(2, "incident.widened", "other", "shop"),
+            message(3, "incident.widened", "other", "shop"),
+            message(4, "incident.resolved", "other", "shop"),
+        ]
+        expected = [(2, "incident.opened"), (3, "incident.widened"), (4, "incident.resolved")]
+        self.assertEqual(notifications_of("id", "shop", received), expected)
 
 
 class Jobs(TestCase):

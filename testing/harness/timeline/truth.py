@@ -97,7 +97,11 @@ class Truth:
         ends = [(track, piece.end) for track in self.verdicts for piece in track.spans("down", outage)[-1:]]
         ends += [(track, outage.end) for track in self.verdicts]
         is_up_soon = all(track.at(end + self.interval) == "up" for track, end in ends)
-        return is_up_soon and not any(fault.span.contains(outage.end) for fault in self.log.faults)
+        # An edit of the quorum can bring the outage back while the regions recover. No recovery was confirmed in
+        # between, so both parts share one incident.
+        after = Span(outage.end, outage.end + self.interval)
+        relapses = any(track.spans("down", after) for track in self.verdicts)
+        return is_up_soon and not relapses and not any(fault.span.contains(outage.end) for fault in self.log.faults)
 
     def is_lost(self, outage: Span) -> bool:
         """Whether the monitor may have been deleted before the results of the outage arrived."""

@@ -7,7 +7,7 @@ from harness.answers import Answers, Incident
 from harness.limits import GROUP_WAIT
 from harness.spans import Span, time_in
 
-from ..limits import STALE_AFTER
+from ..limits import MIN_NOTIFIED_OUTAGE, SAME_FIGURE
 from ..truth import DELIVERY, Outage, Truth
 from .incidents import incidents_of
 
@@ -60,14 +60,15 @@ def problems_of(truth: Truth, outage: Outage, incident: Incident, answers: Answe
 
 
 def is_dropped(truth: Truth, outage: Outage, timeline: list[str]) -> bool:
-    """Nobody is notified if the group wait ends after the quorum has recovered, but before the last region has."""
-    is_short = outage.length.least < GROUP_WAIT + truth.tolerance + DELIVERY
+    """Nobody is notified of a brief overlap of failing regions that is over before the group wait ends."""
+    is_short = outage.length.least < max(truth.interval, MIN_NOTIFIED_OUTAGE) + SAME_FIGURE + truth.stalled
     return is_short and not is_found_late(truth, outage) and any(BELOW_QUORUM in event for event in timeline)
 
 
 def is_found_late(truth: Truth, outage: Outage) -> bool:
     """Whether it lies wholly in an absence, and was long over when the control plane returned."""
-    return any(Span(one.start + 1, one.end - STALE_AFTER).covers(outage.span) for one in truth.installation.absences)
+    gap = max(one.settings.longest_gap for one in truth.log.revisions)
+    return any(Span(one.start + 1, one.end - gap).covers(outage.span) for one in truth.installation.absences)
 
 
 def no_notification_is_invented(truth: Truth, answers: Answers) -> Iterator[str]:
