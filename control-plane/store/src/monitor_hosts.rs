@@ -7,15 +7,14 @@ use super::{StoreError, Tx, confirmations, specs};
 use crate::params;
 use hyperverge_control_core::evaluation::{HOST_OUTAGE_WINDOW, HostMonitor, MAX_HOST_MONITORS};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::secrets;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
 /// Returns the value of the `host` column, which is empty for a monitor that connects to nothing.
-pub(crate) fn column_value(spec: &MonitorSpec) -> String {
-    match spec.kind {
+pub(crate) fn column_value(redacted_spec: &MonitorSpec) -> String {
+    match redacted_spec.kind {
         Kind::Heartbeat => String::new(),
-        _ => secrets::redact(spec).connection_host(),
+        _ => redacted_spec.connection_host(),
     }
 }
 

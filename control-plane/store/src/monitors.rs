@@ -6,7 +6,6 @@
 use super::specs::{self, EncodedSpec};
 use super::{
     Row, StoreError, Tx, assignments, encode_json_bytes, encode_json_rows, encode_json_uuid,
-    monitor_hosts,
 };
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
@@ -135,12 +134,12 @@ pub async fn insert_all(
     let mut rows = Vec::new();
     let mut revisions = Vec::new();
     for &(id, spec) in monitors {
-        let EncodedSpec { redacted, encrypted, resolved } =
+        let EncodedSpec { redacted, encrypted, resolved, host } =
             specs::encode(tx, keys, organisation, id, spec).await?;
         rows.push(json!({
             "id": encode_json_uuid(id), "name": spec.name, "spec": redacted,
             "sealed": encrypted.map(encode_json_bytes), "enabled": spec.enabled,
-            "host": monitor_hosts::column_value(spec),
+            "host": host,
         }));
         revisions.push(NewRevision {
             monitor_id: id,
@@ -344,11 +343,10 @@ pub async fn replace(
         .await?;
     }
 
-    let EncodedSpec { redacted, encrypted, resolved } =
+    let EncodedSpec { redacted, encrypted, resolved, host } =
         specs::encode(tx, keys, organisation, id, spec).await?;
     let name = &spec.name;
     let enabled = spec.enabled;
-    let host = monitor_hosts::column_value(spec);
     let values =
         params![organisation, id, name, revision, &redacted, encrypted, enabled, now, host];
     tx.execute(SQL, values).await?;

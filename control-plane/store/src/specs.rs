@@ -18,6 +18,8 @@ pub(super) struct EncodedSpec {
     /// The encrypted specification with named secrets substituted. This is stored in the revision
     /// and sent to agents.
     pub(super) resolved: Option<Vec<u8>>,
+    /// The host under which the monitor is indexed.
+    pub(super) host: String,
 }
 
 /// Encodes a monitor's specification. Its references to named secrets must already have been
@@ -39,14 +41,15 @@ pub(super) async fn encode(
         Ok::<_, StoreError>(json.map(|json| encrypt(keys, organisation, monitor, &json)))
     };
     let encrypted = encrypt_if_secret(spec)?;
+    let host = super::monitor_hosts::column_value(&redacted_spec);
     if named::monitor_references(spec).is_empty() {
-        return Ok(EncodedSpec { redacted, resolved: encrypted.clone(), encrypted });
+        return Ok(EncodedSpec { redacted, resolved: encrypted.clone(), encrypted, host });
     }
 
     let secrets = uses::decrypt_secrets(tx, keys, organisation, monitor).await?;
     let resolved_spec = named::substitute_monitor_secrets(spec, &secrets)
         .map_err(|problems| spec_column_error(std::io::Error::other(format!("{problems:?}"))))?;
-    Ok(EncodedSpec { redacted, encrypted, resolved: encrypt_if_secret(&resolved_spec)? })
+    Ok(EncodedSpec { redacted, encrypted, resolved: encrypt_if_secret(&resolved_spec)?, host })
 }
 
 /// Encrypts a specification's JSON, binding it to the monitor.
