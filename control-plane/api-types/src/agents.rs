@@ -94,7 +94,14 @@ pub struct MonitorSample {
 pub struct Region {
     pub id: Uuid,
     pub name: String,
+    /// Incremented on every update.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
+    pub revision: i64,
     pub created_at: Timestamp,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Timestamp, required = true))]
+    pub updated_at: Option<Timestamp>,
     /// When the region's first agent enrolled. From then on, the `*` region wildcard includes the
     /// region, unless it is private.
     pub first_agent_at: Option<Timestamp>,

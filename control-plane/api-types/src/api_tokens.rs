@@ -36,11 +36,13 @@ pub struct ApiToken {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ApiTokens {
     pub items: Vec<ApiToken>,
+    /// The value to pass as `cursor` to get the next page. Null on the last page.
+    pub next_cursor: Option<String>,
 }
 
 impl From<ApiTokens> for Page<ApiToken> {
     fn from(tokens: ApiTokens) -> Self {
-        Self::unpaginated(tokens.items)
+        Self { items: tokens.items, next_cursor: tokens.next_cursor }
     }
 }
 

@@ -36,9 +36,21 @@ pub struct ApplyRequest<R = Value> {
     #[serde(default)]
     pub dry_run: bool,
     /// Whether to take over resources managed by another source. If `false`, such resources are
-    /// rejected. Defaults to `true` for compatibility with older clients.
+    /// rejected. Defaults to `false` in strict mode, and otherwise to `true`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub take_over: Option<bool>,
+    /// Whether to overwrite resources that were created manually. If `false`, such resources are
+    /// rejected. Defaults to `false` in strict mode, and otherwise to `true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adopt: Option<bool>,
+    /// Enables strict mode, in which a rejected request returns an HTTP error and each resource's
+    /// `revision` is checked. It also changes the defaults of `take_over`, `adopt` and
+    /// `return_resources`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub strict: bool,
+    /// Whether the response includes the stored resources. Defaults to `true` in strict mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub return_resources: Option<bool>,
     /// The files and directories that the resources were read from, relative to the repository
     /// root. `prune` warns before deleting a resource that came from a different path.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -55,11 +67,11 @@ pub struct ApplyRequest<R = Value> {
 }
 
 /// The result of applying a set of resources.
-// Generic over `C` because the server keeps each item serialised to save memory.
+// Generic because the server keeps each item serialised to save memory.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Came))]
 #[cfg_attr(feature = "openapi", schema(bound = ""))]
-pub struct ApplyResult<C = AppliedChange> {
+pub struct ApplyResult<C = AppliedChange, R = AppliedResource> {
     /// Whether the changes were applied. If any resource is rejected, nothing is changed.
     pub applied: bool,
     /// The number of resources that were already up to date.
@@ -71,7 +83,26 @@ pub struct ApplyResult<C = AppliedChange> {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub truncated: bool,
+    /// The stored resources in request order, including unchanged ones. Present only with
+    /// `return_resources`, if the changes were applied. Maintenance windows that have already ended
+    /// aren't stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Vec<AppliedResource>>))]
+    pub resources: Option<Vec<R>>,
 }
+
+/// A resource as it is stored after an apply request.
+#[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct AppliedResource {
+    /// The zero-based index in the request's `resources`.
+    pub index: usize,
+    pub kind: String,
+    /// The resource as `GET` returns it. A new webhook channel also includes its signing `secret`.
+    #[cfg_attr(feature = "openapi", schema(value_type = Object))]
+    pub resource: Value,
+}
+debug_without_fields!(AppliedResource);
 
 /// The change made to one resource.
 #[derive(Debug, Clone, Serialize, Deserialize)]

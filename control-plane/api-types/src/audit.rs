@@ -24,7 +24,7 @@ auditable! {
     }
 }
 auditable!(Organisation { id, name });
-auditable!(Region { id, name, created_at, first_agent_at, private, agents });
+auditable!(Region { id, name, revision, created_at, updated_at, first_agent_at, private, agents });
 auditable! {
     ReportSchedule {
         id, name, title, to, every, time_zone, monitors, labels, group_by, public, state, revision,
@@ -56,7 +56,7 @@ auditable!(CorrectedSpan { id, kind, starts_at, ends_at, reason });
 auditable! {
     Suppression {
         id, matchers, unknown_monitors, state, starts_at, ends_at, created_by, created_at, revision,
-        source,
+        updated_at, source,
     }
 }
 
@@ -121,6 +121,7 @@ impl Auditable for Channel {
             failing_since: _,
             revision: _,
             created_at: _,
+            updated_at: _,
             source: _,
         } = self;
         let config = match config {

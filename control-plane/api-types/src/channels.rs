@@ -49,10 +49,24 @@ pub struct Channel {
     /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Timestamp, required = true))]
+    pub updated_at: Option<Timestamp>,
     /// The source that manages this channel as code. Omitted if it was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }
+
+/// A newly created channel.
+#[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct CreatedChannel {
+    #[serde(flatten)]
+    pub channel: Channel,
+    /// The webhook signing secret (`whsec_…`). It is returned only once.
+    pub secret: Option<String>,
+}
+debug_without_fields!(CreatedChannel);
 
 /// A request to create a channel.
 #[derive(Clone, Serialize, Deserialize)]

@@ -7,15 +7,18 @@ use hyperverge_control_core::notification::limits::{
     MAX_CHANNEL_KEY_CHARS, MAX_EMAIL_BYTES, MAX_EMAIL_RECIPIENTS, MAX_MATCH_LABELS,
     MAX_PHONE_RECIPIENTS, MAX_SUPPRESSION_TEXT_CHARS, MAX_TEMPLATE_CHARS,
 };
-use hyperverge_control_core::notification::{ChannelKind as Kind, ConfigFieldType};
+use hyperverge_control_core::notification::{self, ChannelKind as Kind, ConfigFieldType};
 use hyperverge_control_core::status_page::{MAX_TITLE_CHARS, MAX_UPDATE_CHARS};
 use hyperverge_protocol::limits::{MAX_NAME_BYTES, MAX_TARGET_BYTES};
+use serde_json::{Value, json};
 use std::borrow::Cow;
+use std::cmp::Reverse;
 use strum::VariantArray;
+use utoipa::openapi::extensions::Extensions;
 use utoipa::openapi::schema::{
     AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder, SchemaType,
 };
-use utoipa::openapi::{Ref, RefOr, Schema, SchemaFormat, Type};
+use utoipa::openapi::{Object, Ref, RefOr, Schema, SchemaFormat, Type};
 use utoipa::{PartialSchema, ToSchema};
 
 /// Matches a network such as `192.0.2.0/24` or `fd00::/8`.
@@ -81,8 +84,12 @@ inputs! {
         .property("title", string_schema(0, MAX_TEMPLATE_CHARS))
         .property("text", string_schema(0, MAX_TEMPLATE_CHARS))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)));
+    /// Additional request headers. Their values are treated as secrets.
+    ChannelHeaders = ObjectBuilder::new()
+        .additional_properties(Some(ObjectBuilder::new().schema_type(Type::String)))
+        .extensions(Some(secret_marker()));
     /// A channel's settings. The fields depend on its kind.
-    ChannelConfig = Kind::VARIANTS.iter().fold(AnyOfBuilder::new(), |any_of, kind| any_of.item(channel_config_schema(*kind)));
+    ChannelConfig = channel_configs_schema();
 }
 
 fn string_schema(min_length: usize, max_length: usize) -> ObjectBuilder {
@@ -98,39 +105,87 @@ fn line_schema(max_length: usize) -> ObjectBuilder {
     string_schema(1, max_length).pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*$"))
 }
 
-fn enum_schema(values: impl IntoIterator<Item = &'static str>) -> ObjectBuilder {
+fn enum_schema<'a>(values: impl IntoIterator<Item = &'a str>) -> ObjectBuilder {
     ObjectBuilder::new().schema_type(Type::String).enum_values(Some(values))
 }
 
+/// Returns one alternative for each channel kind.
+///
+/// Python clients from openapi-generator pick the first alternative whose required fields are
+/// present, so the kinds that require only a URL come last. A `body` doesn't count, because those
+/// clients treat an untyped field as optional.
+fn channel_configs_schema() -> AnyOfBuilder {
+    let mut configs: Vec<_> = Kind::VARIANTS.iter().copied().map(channel_config_schema).collect();
+    let identifies_kind = |name: &&String| !matches!(name.as_str(), "url" | "body");
+    configs.sort_by_key(|config| Reverse(config.required.iter().filter(identifies_kind).count()));
+
+    // Those kinds are all parsed as the first of them, which must therefore keep unknown fields.
+    // Validators still reject unknown fields, because of `propertyNames`.
+    if let Some(first) = configs.iter_mut().find(|config| config.required == ["url"]) {
+        let names = enum_schema(first.properties.keys().map(String::as_str));
+        first.property_names = Some(Box::new(names.build().into()));
+        first.additional_properties = Some(Box::new(AdditionalProperties::FreeForm(true)));
+    }
+    configs.into_iter().fold(AnyOfBuilder::new(), AnyOfBuilder::item)
+}
+
 /// Returns the schema of `config` for a channel kind.
-fn channel_config_schema(kind: Kind) -> ObjectBuilder {
-    let object = ObjectBuilder::new()
+fn channel_config_schema(kind: Kind) -> Object {
+    let secret_paths = secret_paths(kind);
+    let mut config = ObjectBuilder::new()
         .schema_type(Type::Object)
         .title(Some(kind.as_str()))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)));
-    kind.info().fields.iter().fold(object, |object, (name, field_type)| match field_type {
-        ConfigFieldType::Optional(inner_type) => add_property(object, name, **inner_type),
-        field_type => add_property(object.required(*name), name, *field_type),
-    })
+    for &(name, field_type) in kind.info().fields {
+        let mut schema = field_schema(field_type);
+        if let RefOr::T(Schema::Object(field)) = &mut schema
+            && secret_paths.iter().any(|path| path.split('.').nth(1) == Some(name))
+        {
+            field.extensions = Some(secret_marker());
+        }
+        if !matches!(field_type, ConfigFieldType::Optional(_)) {
+            config = config.required(name);
+        }
+        config = config.property(name, schema);
+    }
+    config.build()
 }
 
-fn add_property(object: ObjectBuilder, name: &str, field_type: ConfigFieldType) -> ObjectBuilder {
+fn secret_marker() -> Extensions {
+    Extensions::from_iter([("x-secret", true)])
+}
+
+/// Returns the paths that a channel kind redacts when all its fields are set, such as `config.url`.
+fn secret_paths(kind: Kind) -> Vec<Cow<'static, str>> {
+    let fields = kind.info().fields.iter();
+    let sample = fields.map(|&(name, field_type)| (name, sample_value(field_type))).collect();
+    let Ok(mut config) = notification::ChannelConfig::stored(kind, sample) else {
+        return Vec::new();
+    };
+    config.secrets().into_iter().map(|secret| secret.field).collect()
+}
+
+fn sample_value(field_type: ConfigFieldType) -> Value {
     match field_type {
-        ConfigFieldType::Url => object.property(name, url_schema()),
-        ConfigFieldType::EmailAddresses => object.property(name, email_list_schema()),
-        ConfigFieldType::Key => object.property(name, key_schema()),
-        ConfigFieldType::Password => object.property(name, line_schema(MAX_CHANNEL_KEY_CHARS)),
-        ConfigFieldType::PhoneNumbers => object.property(name, phone_list_schema()),
-        ConfigFieldType::Flag => {
-            object.property(name, ObjectBuilder::new().schema_type(Type::Boolean))
-        }
-        ConfigFieldType::Json => {
-            object.property(name, ObjectBuilder::new().schema_type(SchemaType::AnyValue))
-        }
-        // Reference the shared schema, because client generators would create a separate class for
-        // each inline copy.
-        ConfigFieldType::StringMap => object.property(name, Ref::from_schema_name("Labels")),
-        ConfigFieldType::Optional(inner_type) => add_property(object, name, *inner_type),
+        ConfigFieldType::Optional(inner_type) => sample_value(*inner_type),
+        ConfigFieldType::Flag => json!(true),
+        ConfigFieldType::StringMap => json!({ "name": "value" }),
+        _ => json!("1"),
+    }
+}
+
+fn field_schema(field_type: ConfigFieldType) -> RefOr<Schema> {
+    match field_type {
+        ConfigFieldType::Url => url_schema().into(),
+        ConfigFieldType::EmailAddresses => email_list_schema().into(),
+        ConfigFieldType::Key => key_schema().into(),
+        ConfigFieldType::Password => line_schema(MAX_CHANNEL_KEY_CHARS).into(),
+        ConfigFieldType::PhoneNumbers => phone_list_schema().into(),
+        ConfigFieldType::Flag => Object::with_type(Type::Boolean).into(),
+        ConfigFieldType::Json => Object::with_type(SchemaType::AnyValue).into(),
+        // Use a named schema, because client generators would create a class for each inline copy.
+        ConfigFieldType::StringMap => Ref::from_schema_name(ChannelHeaders::name()).into(),
+        ConfigFieldType::Optional(inner_type) => field_schema(*inner_type),
     }
 }
 

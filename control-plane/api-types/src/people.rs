@@ -10,12 +10,15 @@ use uuid::Uuid;
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct People {
     pub items: Vec<Member>,
+    /// All pending invitations. Empty after the first page.
     pub invited: Vec<OpenInvitation>,
+    /// The value to pass as `cursor` to get the next page. Null on the last page.
+    pub next_cursor: Option<String>,
 }
 
 impl From<People> for Page<Member> {
     fn from(people: People) -> Self {
-        Self::unpaginated(people.items)
+        Self { items: people.items, next_cursor: people.next_cursor }
     }
 }
 

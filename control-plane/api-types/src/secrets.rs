@@ -58,6 +58,7 @@ pub struct NewNamedSecret {
     #[cfg_attr(feature = "openapi", schema(min_items = 1, max_items = 100, example = json!(["https://api.example.com"])))]
     pub hosts: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(write_only))]
     pub value: Option<String>,
     /// Where to read the value from: `file:/PATH`, `vault:PATH#KEY` or `aws:NAME#KEY`. The path
     /// must be allowed by the operator.

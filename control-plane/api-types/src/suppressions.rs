@@ -110,6 +110,9 @@ pub struct Suppression {
     pub ends_at: Timestamp,
     pub created_by: Uuid,
     pub created_at: Timestamp,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Timestamp, required = true))]
+    pub updated_at: Option<Timestamp>,
     /// Incremented on every update.
     pub revision: i64,
     /// The source that manages this resource as code. Omitted if it was created manually.

@@ -122,7 +122,7 @@ fn bearer_token(parts: &Parts) -> Option<&str> {
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
-fn require_role(caller: Caller, role: Role) -> Result<Caller, Problem> {
+pub(crate) fn require_role(caller: Caller, role: Role) -> Result<Caller, Problem> {
     if caller.role >= role {
         return Ok(caller);
     }

@@ -1,29 +1,16 @@
 //! Extracts a resource ID from the request path. Named resources can also be addressed by name.
 
 use super::input::IdOrName;
-use super::{Api, Problem};
+use super::resource::{Identity, Kind};
+use super::{Api, Problem, v1};
 use axum::extract::{FromRequestParts, MatchedPath};
 use http::request::Parts;
 use hyperverge_control_core::ids;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_store::names::{self, Names};
+use uuid::Uuid;
+use uuid::fmt::Hyphenated;
 
-/// Resources that can be addressed by name, as `(path prefix, noun for errors, name lookup)`.
-pub(super) const NAMED_RESOURCES: [(&str, &str, &Names); 10] = [
-    ("/monitors/", "monitor", &names::MONITORS),
-    ("/channels/", "channel", &names::CHANNELS),
-    ("/routes/", "route", &names::ROUTES),
-    ("/status-pages/", "status page", &names::STATUS_PAGES),
-    ("/maintenance-windows/", "maintenance window", &names::MAINTENANCE_WINDOWS),
-    ("/objectives/", "objective", &names::OBJECTIVES),
-    ("/report-schedules/", "report schedule", &names::REPORT_SCHEDULES),
-    ("/regions/", "region", &names::REGIONS),
-    ("/secrets/", "secret", &names::SECRETS),
-    ("/people/", "person", &names::USERS),
-];
-
-/// Extractor for the `{id}` path segment. A valid UUID is always treated as an ID, and anything
-/// else is looked up as a name.
+/// Extractor for the `{id}` path segment.
 #[derive(Debug, Clone, Copy)]
 pub struct Id<I>(pub I);
 
@@ -32,24 +19,64 @@ impl<I: ids::Id> FromRequestParts<Api> for Id<I> {
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
         let IdOrName(segment) = IdOrName::from_request_parts(parts, api).await?;
-        if let Ok(id) = segment.parse() {
-            return Ok(Self(I::from_uuid(id)));
-        }
-
         let route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str);
-        let Some((_, noun, names)) =
-            NAMED_RESOURCES.iter().find(|(prefix, ..)| id_follows_prefix(route, prefix))
-        else {
-            return Err(Problem::not_found("id: an id is a UUID, as lists show it"));
+        let id = match named_kind(route) {
+            Some(kind) if !is_canonical_id(&segment) => {
+                resolve(api, Caller::from_request_parts(parts, api).await?, kind, &segment).await?
+            }
+            _ => parse_id(&segment)?,
         };
-
-        let organisation = Caller::from_request_parts(parts, api).await?.organisation;
-        let id = names.find_id(&mut api.shared.store.read().await?, organisation, &segment).await?;
-        id.map(Self).ok_or_else(|| Problem::not_found(noun))
+        Ok(Self(I::from_uuid(id)))
     }
 }
 
-/// Returns `true` if `{id}` directly follows `prefix` in `route`.
-pub(super) fn id_follows_prefix(route: &str, prefix: &str) -> bool {
-    route.split_once("{id}").is_some_and(|(start, _)| start.ends_with(prefix))
+/// Returns the kind of resource that `{id}` refers to in `route`, if it can be addressed by name.
+pub(super) fn named_kind(route: &str) -> Option<&'static Kind> {
+    let (collection, _) = route.split_once("/{id}")?;
+    v1::KINDS.into_iter().find(|kind| kind.names.is_some() && collection.ends_with(kind.path))
+}
+
+/// Resolves an ID or name. If the segment could be either, an existing ID takes precedence.
+pub(super) async fn resolve(
+    api: &Api,
+    caller: Caller,
+    kind: &Kind,
+    segment: &str,
+) -> Result<Uuid, Problem> {
+    let names = match kind.names {
+        Some(names) if !is_canonical_id(segment) => names,
+        _ => return parse_id(segment),
+    };
+
+    let mut tx = api.shared.store.read().await?;
+    let parsed_id: Option<Uuid> = segment.parse().ok();
+    if let Some(id) = parsed_id
+        && names.find_name(&mut tx, caller.organisation, id).await?.is_some()
+    {
+        return Ok(id);
+    }
+    let id = names.find_id(&mut tx, caller.organisation, segment).await?;
+    id.or(parsed_id).ok_or_else(|| kind.not_found())
+}
+
+/// Returns a warning if a path with the resource's name wouldn't lead to the resource.
+pub(super) fn unusable_name_warning(
+    kind: &Kind,
+    Identity { id, name, .. }: Identity<'_>,
+) -> Option<String> {
+    let is_unusable =
+        kind.get_paths.contains(&name) || is_canonical_id(name) || matches!(name, "." | "..");
+    (kind.names.is_some() && is_unusable).then(|| {
+        format!("the name `{name}` has another meaning in API paths; use the ID {id} there")
+    })
+}
+
+/// Returns `true` if `text` has the form of the IDs in responses, and so is never looked up as a name.
+fn is_canonical_id(text: &str) -> bool {
+    text.len() == Hyphenated::LENGTH
+        && Uuid::parse_str(text).is_ok_and(|id| id.get_version_num() == 7)
+}
+
+fn parse_id(segment: &str) -> Result<Uuid, Problem> {
+    segment.parse().map_err(|_| Problem::not_found("id: an id is a UUID, as lists show it"))
 }

@@ -4,6 +4,7 @@ use super::admission::RequestMemory;
 use super::{Api, Problem, body, weight};
 use axum::extract::{FromRequest, FromRequestParts, Path, Request};
 use bytes::Bytes;
+use http::Uri;
 use http::header::{CONTENT_TYPE, HeaderMap};
 use http::request::Parts;
 use hyperverge_protocol::json::{Document, Draft};
@@ -99,19 +100,21 @@ impl<T: DeserializeOwned> FromRequestParts<Api> for Params<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &Api) -> Result<Self, Problem> {
-        let pairs = form_urlencoded::parse(parts.uri.query().unwrap_or("").as_bytes());
-        let draft = Document::from_query_pairs(pairs.into_owned()).draft::<T>();
+        Self::from_uri(&parts.uri)
+    }
+}
+
+impl<T: DeserializeOwned> Params<T> {
+    pub(crate) fn from_uri(uri: &Uri) -> Result<Self, Problem> {
+        Self::from_pairs(query_pairs(uri))
+    }
+
+    pub(crate) fn from_pairs(pairs: Vec<(String, String)>) -> Result<Self, Problem> {
+        let draft = Document::from_query_pairs(pairs).draft::<T>();
         draft.and_then(|draft| draft.into_result(Vec::new())).map(Self).map_err(Problem::invalid)
     }
 }
 
-/// Deserialises a field of a partial update, where `null` restores the default and an absent field
-/// is left unchanged.
-pub(super) fn null_as_default<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
-where
-    D: serde::Deserializer<'de>,
-    T: serde::Deserialize<'de> + Default,
-{
-    let value: Option<T> = serde::Deserialize::deserialize(deserializer)?;
-    Ok(Some(value.unwrap_or_default()))
+pub(crate) fn query_pairs(uri: &Uri) -> Vec<(String, String)> {
+    form_urlencoded::parse(uri.query().unwrap_or("").as_bytes()).into_owned().collect()
 }

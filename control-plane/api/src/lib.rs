@@ -1,9 +1,8 @@
 //! The REST API, along with the console and public pages, which share its state and middleware.
 //!
-//! Start with `routes`. A simple resource is a single file in `v1/` that uses the generic handlers
-//! in `resource`. Other resources have a directory with one file per endpoint. Each endpoint
-//! declares its path and documentation with `#[utoipa::path]`, from which `docs/openapi.json` is
-//! generated.
+//! Start with `routes`. Each resource has a module in `v1/`, and gets its standard operations from
+//! `resource`. Any other endpoint declares its path and documentation with `#[utoipa::path]`.
+//! `docs/openapi.json` is generated from both.
 //!
 //! To add an endpoint:
 //!
@@ -21,14 +20,13 @@
 //! | [`client`] | The client's IP address, including behind a proxy |
 //! | [`page`] | Pagination |
 //! | [`precondition`] | `ETag` and `If-Match` |
-//! | [`create`] | `Idempotency-Key` |
+//! | [`idempotency`] | `Idempotency-Key` |
 //! | [`problem`] | Error responses |
-//! | `resource` | Complete handlers for simple resources |
-//! | [`returned`] | Support for requests that echo fields of a response |
+//! | `resource` | The list, create, read, update and delete handlers of every resource |
 //!
 //! Before reaching its handler, a request passes through `front` (trailing slashes and
-//! compression), `exchange` (request IDs, errors, headers, logging and `caching`), `cors` and
-//! `admission` (rate and memory limits), in that order.
+//! compression), `exchange` (request IDs, errors, headers, logging and `caching`), `cors`,
+//! `admission` (rate and memory limits) and `idempotency`, in that order.
 
 mod admission;
 mod base_path;
@@ -38,13 +36,13 @@ pub mod caller;
 pub mod client;
 mod console;
 mod cors;
-pub mod create;
 mod credentials;
 mod documentation;
 mod exchange;
 mod from_stored;
 mod front;
 mod id;
+pub mod idempotency;
 pub mod input;
 mod install;
 pub mod limits;
@@ -54,7 +52,6 @@ mod ping;
 pub mod precondition;
 pub mod problem;
 mod resource;
-pub mod returned;
 mod v1;
 mod weight;
 
@@ -150,6 +147,7 @@ fn with_middleware(api: Api, routes: Router<Api>, request_timeout: Duration) -> 
     let timeout_status = StatusCode::SERVICE_UNAVAILABLE;
     routes
         .fallback(|| async { StatusCode::NOT_FOUND })
+        .layer(from_fn_with_state(api.clone(), idempotency::deduplicate))
         .layer(from_fn_with_state(api.clone(), admission::admit))
         .layer(TimeoutLayer::with_status_code(timeout_status, request_timeout))
         .layer(CatchPanicLayer::custom(handle_panic))

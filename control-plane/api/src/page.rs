@@ -5,21 +5,27 @@
 //! deletions do not shift other items. Handlers fetch one extra row ([`PageQuery::fetch_limit`]) to
 //! find out whether there is a next page.
 
-use super::Problem;
+use super::{Api, Problem};
+use crate::input::{Params, query_pairs};
 use crate::limits;
 use axum::Json;
+use axum::extract::FromRequestParts;
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::request::Parts;
 use http::{HeaderValue, Uri};
 use hyperverge_control_core::ids::Id;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use url::form_urlencoded;
+use utoipa::IntoParams;
 
 pub use hyperverge_api_types::Page;
 
 /// The pagination parameters accepted by every list endpoint.
-#[derive(Debug, Clone, Default, Deserialize, utoipa::IntoParams)]
+#[derive(Debug, Clone, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct PageQuery {
@@ -78,6 +84,56 @@ impl PageQuery {
     }
 }
 
+/// Extractor for a list's pagination parameters and its filters.
+pub(crate) struct ListQuery<F> {
+    pub page: PageQuery,
+    pub filter: F,
+}
+
+impl<F: DeserializeOwned + IntoParams> ListQuery<F> {
+    pub(crate) fn from_uri(uri: &Uri) -> Result<Self, Problem> {
+        let filter_names: Vec<_> =
+            F::into_params(|| None).into_iter().map(|filter| filter.name).collect();
+        let mut page_pairs = Vec::new();
+        let mut filter_pairs = Vec::new();
+        let mut problems = Vec::new();
+        for (name, value) in query_pairs(uri) {
+            if name == "limit" || name == "cursor" {
+                page_pairs.push((name, value));
+            } else if filter_names.contains(&name) {
+                filter_pairs.push((name, value));
+            } else {
+                let filters = filter_names.iter().flat_map(|name| [", `", name, "`"]);
+                let message = "is not a known parameter; this list accepts `limit`, `cursor`";
+                problems.push(FieldProblem::new(
+                    name,
+                    message.to_owned() + &String::from_iter(filters),
+                ));
+            }
+        }
+
+        match (Params::from_pairs(page_pairs), Params::from_pairs(filter_pairs)) {
+            (Ok(Params(page)), Ok(Params(filter))) if problems.is_empty() => {
+                Ok(Self { page, filter })
+            }
+            (page, filter) => {
+                for error in [page.err(), filter.err()].into_iter().flatten() {
+                    problems.extend(error.into_field_errors()?);
+                }
+                Err(Problem::invalid(problems))
+            }
+        }
+    }
+}
+
+impl<F: DeserializeOwned + IntoParams> FromRequestParts<Api> for ListQuery<F> {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &Api) -> Result<Self, Problem> {
+        Self::from_uri(&parts.uri)
+    }
+}
+
 /// Version prefix for cursors. Change it whenever the cursor format changes, so that old cursors
 /// are rejected.
 const CURSOR_VERSION: &str = "k";
@@ -99,6 +155,19 @@ impl<T> Paged<T> {
         rows.truncate(limit);
         let next_key = if has_more { rows.last().map(key) } else { None };
         Ok(Self::with_next_key(rows, next_key))
+    }
+
+    /// Like [`Self::new`], but returns all of `rows` unless the client asks for pagination. This is
+    /// for lists that released clients read in a single request.
+    pub(crate) fn if_requested(
+        rows: Vec<T>,
+        query: &PageQuery,
+        key: impl Fn(&T) -> String,
+    ) -> Result<Self, Problem> {
+        if query.limit.is_none() && query.cursor.is_none() {
+            return Ok(Self(Page::unpaginated(rows)));
+        }
+        Self::new(rows, query, key)
     }
 
     /// Creates a page of any length, with a cursor that continues from `next_key`.

@@ -4,14 +4,21 @@
 
 use super::{Api, Problem};
 use axum::extract::FromRequestParts;
+use axum::response::{IntoResponse, Response};
 use http::HeaderValue;
-use http::header::IF_MATCH;
+use http::header::{CONTENT_TYPE, ETAG, IF_MATCH};
 use http::request::Parts;
+use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 /// The tags in the `If-Match` header, or `None` if it is absent.
-#[derive(Debug, Clone)]
-pub struct IfMatch(Option<Vec<String>>);
+#[derive(Debug, Clone, utoipa::IntoParams)]
+#[into_params(names("If-Match"), parameter_in = Header)]
+pub struct IfMatch(
+    /// The `ETag` that you read. The request fails with HTTP 412 if the resource has changed since.
+    #[param(value_type = Option<String>, nullable = false)]
+    Option<Vec<String>>,
+);
 
 impl IfMatch {
     /// Fails with HTTP 412 if the header is present and does not match `revision`.
@@ -21,11 +28,11 @@ impl IfMatch {
         if tags.iter().any(|tag| tag == "*") || revisions.contains(&revision) {
             return Ok(());
         }
-        Err(Problem::precondition_failed(if revisions.is_empty() {
-            format!("If-Match must be the ETag of what you read; the present one is \"{revision}\"")
-        } else {
-            format!("the present revision is {revision}")
-        }))
+        if revisions.is_empty() {
+            let detail = format!("If-Match must be the ETag that you read, such as \"{revision}\"");
+            return Err(Problem::precondition_failed(detail));
+        }
+        Err(Problem::stale_revision(revision))
     }
 }
 
@@ -52,7 +59,7 @@ pub(super) fn matches_any_etag(values: &[HeaderValue], tag: &HeaderValue) -> boo
     client_tags.any(|tag| tag == "*" || Some(tag) == current_etag)
 }
 
-/// Extracts the revision from a tag created by [`etag`] or [`etag_with_state`].
+/// Extracts the revision from a tag created by [`etag`] or [`versioned_response`].
 fn parse_revision(tag: &str) -> Option<i64> {
     tag.split('-').next()?.parse().ok()
 }
@@ -63,25 +70,26 @@ pub fn etag(revision: i64) -> HeaderValue {
         .unwrap_or_else(|_| HeaderValue::from_static("\"\""))
 }
 
-/// Returns an `ETag` that also covers `state`, which can change without a new revision. `If-Match`
-/// compares only the revision.
-pub fn etag_with_state(revision: i64, state: &str) -> HeaderValue {
-    HeaderValue::from_str(&format!("\"{revision}-{state}\"")).unwrap_or_else(|_| etag(revision))
+/// Builds the response to a `GET` request for a resource.
+///
+/// If the body can change without a new revision, the `ETag` also contains its hash, for the sake
+/// of `If-None-Match`. `If-Match` compares only the revision.
+pub(crate) fn versioned_response(
+    body: &impl Serialize,
+    revision: i64,
+    has_live_state: bool,
+) -> Result<Response, Problem> {
+    let json = serde_json::to_string(body).map_err(Problem::internal)?;
+    let suffix =
+        if has_live_state { format!("-{:x}", content_revision(&json)) } else { String::new() };
+    let tag = format!("\"{revision}{suffix}\"");
+    Ok(([(ETAG, tag.as_str()), (CONTENT_TYPE, "application/json")], json).into_response())
 }
 
-/// Appends a hash of the resource's source to `tag`, because the source can change without a new
-/// revision.
-pub fn etag_with_source(tag: HeaderValue, source: Option<&String>) -> HeaderValue {
-    let extended_etag = source.zip(tag.to_str().ok()).and_then(|(source, tag)| {
-        let source = short_hash(std::slice::from_ref(source));
-        HeaderValue::from_str(&format!("{}-{source}\"", tag.trim_end_matches('"'))).ok()
-    });
-    extended_etag.unwrap_or(tag)
-}
-
-/// Returns a short hash of `names` for use in an `ETag`.
-pub fn short_hash(names: &[String]) -> String {
-    hex::encode(&Sha256::digest(names.join(","))[..8])
+/// Hashes `content` to a positive number. This serves as the revision of a resource that has a
+/// single editable field and no revision column.
+pub(crate) fn content_revision(content: &str) -> i64 {
+    Sha256::digest(content)[..7].iter().fold(0, |hash, byte| hash << 8 | i64::from(*byte))
 }
 
 #[cfg(test)]

@@ -55,12 +55,15 @@ impl Problem {
     /// Creates a 422 error from validation errors. The list is capped, but the detail message
     /// counts them all.
     pub fn invalid(problems: Vec<FieldProblem>) -> Self {
+        Self::invalid_with_limit(&problems, MAX_ERRORS_PER_RESOURCE)
+    }
+
+    pub(crate) fn invalid_with_limit(problems: &[FieldProblem], max_errors: usize) -> Self {
         let truncate_field = |problem: &FieldProblem| FieldProblem {
             field: truncate_name(&problem.field),
             rule: problem.rule.clone(),
         };
-        let errors: Vec<_> =
-            problems.iter().take(MAX_ERRORS_PER_RESOURCE).map(truncate_field).collect();
+        let errors: Vec<_> = problems.iter().take(max_errors).map(truncate_field).collect();
         let detail = match errors.first() {
             Some(first_error) if errors.len() == 1 => first_error.to_string().trim().to_owned(),
             Some(first_error) => {
@@ -124,6 +127,25 @@ impl Problem {
     /// Creates a 412 Precondition Failed error.
     pub fn precondition_failed(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::PRECONDITION_FAILED, detail)
+    }
+
+    /// Creates a 412 error for a change that is based on an outdated revision.
+    pub(crate) fn stale_revision(current_revision: i64) -> Self {
+        Self::precondition_failed(format!(
+            "the current revision is {current_revision}; fetch the resource again"
+        ))
+    }
+
+    pub(crate) fn status(&self) -> StatusCode {
+        self.status
+    }
+
+    pub(crate) fn field_errors_mut(&mut self) -> &mut [FieldProblem] {
+        &mut self.errors
+    }
+
+    pub(crate) fn with_status(self, status: StatusCode) -> Self {
+        Self { status, ..self }
     }
 
     /// Creates a 413 Payload Too Large error.

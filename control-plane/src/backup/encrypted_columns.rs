@@ -7,7 +7,7 @@
 use super::{ReencryptReport, SecretKind, UnreadableSecret};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_control_api::create::response_encryption_context;
+use hyperverge_control_api::idempotency::response_encryption_context;
 use hyperverge_control_base::keys::{DecryptError, Keys};
 use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
 use hyperverge_control_services::notify::{
@@ -179,7 +179,7 @@ async fn reencrypt_column(
     Ok(())
 }
 
-/// Re-encrypts the responses to idempotent create requests. These are cached for a day, and may
+/// Re-encrypts the responses to idempotent requests. These are cached for a day, and may
 /// contain a secret that is only shown once.
 async fn reencrypt_cached_responses(
     tx: &mut Tx,

@@ -39,6 +39,8 @@ pub struct Channel {
     /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
     pub created_at: Timestamp,
+    /// When the channel was last edited, or `None` if it never was.
+    pub updated_at: Option<Timestamp>,
 }
 
 /// The Ed25519 keys used to sign a channel's notifications.
@@ -118,8 +120,8 @@ pub async fn list_defaults(
     organisation_id: OrganisationId,
 ) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str =
-        "SELECT * FROM channels WHERE organisation_id = $1 AND is_default ORDER BY name LIMIT 100";
-    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
+        "SELECT * FROM channels WHERE organisation_id = $1 AND is_default ORDER BY name LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::MAX_CHANNELS]).await?;
     rows.iter().map(channel_from_row).collect()
 }
 
@@ -229,12 +231,17 @@ pub async fn update(
             sealed_config = $6, sealed_secret = $7, is_default = $8, state = $9,
             state_reason = $10, templates = $11, sealed_signer = $12, public_key = $13,
             sealed_previous = $14, previous_until = $15, remind_every = $16, time_zone = $17,
-            revision = $18, failing_since = $19
+            revision = $18, failing_since = $19, updated_at = $21
         WHERE organisation_id = $1 AND id = $2 AND revision = $20";
 
     let mut values = params![channel.organisation_id, channel.id];
     values.extend(column_values(channel)?);
-    values.extend(params![channel.revision, channel.failing_since, expected_revision]);
+    values.extend(params![
+        channel.revision,
+        channel.failing_since,
+        expected_revision,
+        channel.updated_at
+    ]);
     super::alerts::marks::enqueue_open_incidents(tx, channel.organisation_id).await?;
     Ok(tx.execute(SQL, values).await? == 1)
 }
@@ -283,9 +290,10 @@ pub async fn disable(
     reason: &str,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE channels SET state = 'disabled', state_reason = $3,
-            revision = revision + 1
+            revision = revision + 1, updated_at = $4
         WHERE organisation_id = $1 AND id = $2 AND state = 'active'";
-    tx.execute(SQL, params![organisation_id, id, reason]).await?;
+    let now = tx.now().await?;
+    tx.execute(SQL, params![organisation_id, id, reason, now]).await?;
     Ok(())
 }
 
@@ -346,7 +354,7 @@ pub(super) fn channel_from_row(row: &Row) -> Result<Channel, StoreError> {
 
     Ok(from_row!(row => Channel {
         get: organisation_id, id, name, sealed_config, sealed_secret, is_default, failing_since,
-            time_zone, revision, created_at;
+            time_zone, revision, created_at, updated_at;
         .. config: read_config(row)?,
         templates: read_templates(row)?,
         remind_every: remind_every.map(|interval| Span(interval.abs().to_std())),

@@ -1,8 +1,6 @@
-//! Stores the responses to create requests that have an `Idempotency-Key` header.
+//! Stores the responses to requests that have an `Idempotency-Key` header.
 //!
-//! The request's transaction claims the key first and stores the response last, so a response
-//! exists if and only if the work was committed. A concurrent request with the same key waits for
-//! that commit and then finds the stored response.
+//! A request first claims its key. It then either stores its response or releases the key.
 
 use super::{StoreError, Tx};
 use crate::params;
@@ -14,6 +12,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 pub struct StoredResponse {
     /// SHA-256 of the request that used the key.
     pub request_hash: Vec<u8>,
+    /// The HTTP status, or 0 while the request is still running.
     pub status: i64,
     /// The response body, encrypted by the API layer.
     pub body: String,
@@ -24,7 +23,7 @@ const KEY_TTL: TimeDelta = TimeDelta::from_days(1);
 
 /// Claims an idempotency key.
 ///
-/// Returns `false` if the key is already in use, in which case call [`find`] in a new transaction.
+/// Returns `false` if the key is already in use, in which case call [`find`].
 pub async fn claim(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -52,6 +51,18 @@ pub async fn store_response(
     const SQL: &str = "UPDATE idempotency_keys SET status = $3, body = $4
         WHERE organisation_id = $1 AND idempotency_key = $2";
     tx.execute(SQL, params![organisation, key, i32::from(status), body]).await.map(drop)
+}
+
+/// Releases a key that has no response yet, if it was claimed no later than `claimed_by`.
+pub async fn release(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    key: &str,
+    claimed_by: Timestamp,
+) -> Result<(), StoreError> {
+    const SQL: &str = "DELETE FROM idempotency_keys
+        WHERE organisation_id = $1 AND idempotency_key = $2 AND status = 0 AND created_at <= $3";
+    tx.execute(SQL, params![organisation, key, claimed_by]).await.map(drop)
 }
 
 /// Returns the stored response for a key, if any.

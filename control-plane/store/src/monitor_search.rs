@@ -27,6 +27,8 @@ pub struct Filter {
     pub state: Option<State>,
     /// Only match monitors that are checked from this region.
     pub region: Option<Region>,
+    /// Only match monitors that this source manages as code.
+    pub source: Option<String>,
 }
 
 /// The state of a monitor.
@@ -94,6 +96,8 @@ pub async fn list_names(
             ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
         WHERE m.organisation_id = $1 AND m.name > $2
             AND ($3 = '' OR ($3 = 'paused' AND NOT m.enabled) OR (s.verdict IN ($3, $5) AND m.enabled))
+            AND ($6 IS NULL OR EXISTS (SELECT 1 FROM sources o WHERE o.organisation_id = $1
+                AND o.kind = 'Monitor' AND o.resource_id = m.id AND o.source = $6))
         ORDER BY m.name LIMIT $4";
 
     let state = filter.state.map_or("", State::as_str);
@@ -106,12 +110,13 @@ pub async fn list_names(
     let stored_verdict = if lagging_monitors.is_empty() { state } else { State::Up.as_str() };
 
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
+    let source = filter.source.as_deref();
     let mut last_name = after_name.to_owned();
     let mut matches = Vec::new();
     // Start with a batch of one page, which is enough if every monitor matches.
     let mut batch_size = i64::try_from(limit).unwrap_or(i64::MAX).min(MONITOR_SEARCH_BATCH_SIZE);
     loop {
-        let values = params![organisation, &last_name, state, batch_size, stored_verdict];
+        let values = params![organisation, &last_name, state, batch_size, stored_verdict, source];
         let rows = tx.fetch_all(SQL, values).await?;
         for row in &rows {
             last_name = row.get("name")?;
@@ -148,9 +153,9 @@ pub fn has_labels(
 impl Filter {
     /// Returns `true` if the filter has no criteria and so matches every monitor.
     pub fn is_empty(&self) -> bool {
-        let Self { text, labels, kind, state, region } = self;
+        let Self { text, labels, kind, state, region, source } = self;
         let has_criteria = text.is_some() || kind.is_some() || state.is_some() || region.is_some();
-        !has_criteria && labels.is_empty()
+        !has_criteria && labels.is_empty() && source.is_none()
     }
 
     /// Returns `true` if the monitor in `row` matches. `text` must already be lowercase.

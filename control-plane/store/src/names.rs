@@ -38,7 +38,7 @@ pub const SECRETS: Names = name_queries!("secrets", "lower_name", trim_and_lower
 pub const USERS: Names = name_queries!("users", "email", trim_and_lowercase);
 /// Maintenance window names need not be unique. A name resolves to the window that ends last.
 pub const MAINTENANCE_WINDOWS: Names = Names {
-    id: "SELECT id FROM suppressions WHERE organisation_id = $1 AND text = $2
+    id: "SELECT id FROM suppressions WHERE organisation_id = $1 AND TRIM(text) = $2
         AND kind = 'maintenance' ORDER BY ends_at DESC, id DESC LIMIT 1",
     ..name_queries!("suppressions", "text", |name| name.trim().to_owned())
 };

@@ -14,7 +14,11 @@ pub struct Region {
     pub id: RegionId,
     /// The region's name, unique within the organisation.
     pub name: String,
+    /// Revision number, starting at 1. Also used as the ETag.
+    pub revision: i64,
     pub created_at: Timestamp,
+    /// When the region was last edited, or `None` if it never was.
+    pub updated_at: Option<Timestamp>,
     /// When the region's first agent enrolled. The `["*"]` wildcard only matches regions that have
     /// had an agent.
     pub first_agent_at: Option<Timestamp>,
@@ -133,6 +137,18 @@ pub async fn set_retired(
     tx.execute(SQL, params![organisation, id, retired_at]).await.map(drop)
 }
 
+/// Records that a region was edited.
+pub async fn bump_revision(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: RegionId,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE regions SET revision = revision + 1, updated_at = $3
+        WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation, id, now]).await.map(drop)
+}
+
 /// Loads a region and locks it until the transaction ends.
 pub async fn lock(
     tx: &mut Tx,
@@ -217,7 +233,7 @@ fn region_from_row(row: &Row) -> Result<Region, StoreError> {
     let private_from: Option<Timestamp> = row.get("private_from")?;
     let private_until: Option<Timestamp> = row.get("private_until")?;
     Ok(from_row!(row => Region {
-        get: id, name, created_at, first_agent_at, retired_at, agents;
+        get: id, name, revision, created_at, updated_at, first_agent_at, retired_at, agents;
         .. is_private: private_from.is_some() && private_until.is_none(),
     }))
 }

@@ -26,6 +26,8 @@ pub struct StoredSuppression {
     pub revision: i64,
     pub created_by: UserId,
     pub created_at: Timestamp,
+    /// When the suppression was last edited, or `None` if it never was.
+    pub updated_at: Option<Timestamp>,
 }
 
 impl StoredSuppression {
@@ -74,7 +76,7 @@ macro_rules! select {
     ($($condition:literal),+) => {
         concat!(
             "SELECT kind, id, matchers, starts_at, ends_at, first_ends_at, repeats, text, revision,
-                created_by, created_at, name_changes, incident_id
+                created_by, created_at, name_changes, incident_id, updated_at
             FROM suppressions WHERE organisation_id = $1 AND ",
             $($condition),+
         )
@@ -103,11 +105,11 @@ macro_rules! table {
             ),
             insert: "INSERT INTO suppressions (organisation_id, id, kind, text, matchers, starts_at,
                     ends_at, first_ends_at, repeats, revision, created_by, created_at, name_changes,
-                    incident_id)
-                VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
+                    incident_id, updated_at)
+                VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)",
             update: "UPDATE suppressions SET kind = $3, text = $4, matchers = $5, starts_at = $6,
                     ends_at = $7, first_ends_at = $8, repeats = $9, revision = $10, created_by = $11,
-                    created_at = $12, name_changes = $13, incident_id = $14
+                    created_at = $12, name_changes = $13, incident_id = $14, updated_at = $15
                 WHERE organisation_id = $1 AND id = $2",
             read,
         }
@@ -116,6 +118,19 @@ macro_rules! table {
 
 pub const SILENCES: Table<StoredSuppression> = table!("silence");
 pub const MAINTENANCE_WINDOWS: Table<StoredSuppression> = table!("maintenance");
+
+/// Returns the maintenance windows with this name that haven't ended, latest end first.
+pub async fn find_unfinished_windows(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    name: &str,
+    now: Timestamp,
+) -> Result<Vec<StoredSuppression>, StoreError> {
+    const SQL: &str = select!(
+        "kind = 'maintenance' AND TRIM(text) = $2 AND ends_at > $3 ORDER BY ends_at DESC, id DESC"
+    );
+    tx.fetch_as(SQL, params![organisation, name.trim(), now], read).await
+}
 
 /// Returns the suppressions that are active at time `at`, using current monitor names.
 pub async fn list_active(
@@ -267,6 +282,7 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
         revision: row.get("revision")?,
         created_by: row.get("created_by")?,
         created_at: row.get("created_at")?,
+        updated_at: row.get("updated_at")?,
     })
 }
 
@@ -283,8 +299,9 @@ impl Record for StoredSuppression {
         self.revision
     }
 
-    fn bump_revision(&mut self, _: Timestamp) {
+    fn bump_revision(&mut self, now: Timestamp) {
         self.revision += 1;
+        self.updated_at = Some(now);
     }
 
     fn column_values(&self) -> Result<Vec<Value>, StoreError> {
@@ -308,7 +325,8 @@ impl Record for StoredSuppression {
             self.created_by,
             self.created_at,
             to_json_column("name_changes", &self.name_changes)?,
-            *incident_id
+            *incident_id,
+            self.updated_at
         ])
     }
 }

@@ -134,6 +134,16 @@ macro_rules! select {
     };
 }
 
+/// Looks up a token by ID.
+pub async fn get(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: EnrollmentTokenId,
+) -> Result<Option<EnrollmentToken>, StoreError> {
+    let row = tx.fetch_optional(select!("t.id = $2"), params![organisation, id]).await?;
+    row.as_ref().map(token_from_row).transpose()
+}
+
 /// Returns a page of tokens with an ID lower than `before_id`, most recent first.
 pub async fn list_page(
     tx: &mut Tx,

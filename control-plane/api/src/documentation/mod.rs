@@ -2,24 +2,30 @@
 //! adds the parts common to all operations.
 
 mod parameters;
+mod patches;
 mod requests;
 mod responses;
+mod roles;
 mod schemas;
 
 use super::v1;
 use hyperverge_api_types::ProblemBody;
+use hyperverge_api_types::inputs::ChannelHeaders;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
-use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, PathItem, SecurityRequirement};
+use utoipa::openapi::{
+    Components, InfoBuilder, License, OpenApi, PathItem, SecurityRequirement, Server,
+};
 use utoipa::{PartialSchema, ToSchema};
 
-const DESCRIPTION: &str = "Send a token as `Authorization: Bearer …`.\n\n\
+const DESCRIPTION: &str = "Send a token as `Authorization: Bearer …`. An operation's \
+    `x-required-role` is the minimum role that can call it, and `x-secret` marks credentials.\n\n\
     An error is an RFC 9457 problem. Its `errors` name each wrong field and the rule that it \
     breaks.\n\n\
     A list has `items` and `next_cursor`. Send `next_cursor` as `cursor` to get the next page. The \
     header `Link` has the whole address.\n\n\
     To change a resource only if nobody else has changed it, send its `ETag` in `If-Match`. To \
-    repeat a `POST` that creates something, send the same `Idempotency-Key`.\n\n\
+    retry a `POST` safely, send the same `Idempotency-Key`.\n\n\
     `/monitors…` and `/auth/…` also work without the prefix `/api/v1`. If a path does not support \
     a method, the answer is 405, and `Allow` lists the methods that it supports.";
 
@@ -30,16 +36,21 @@ pub fn openapi() -> OpenApi {
         .title("HyperVerge")
         .version(env!("CARGO_PKG_VERSION"))
         .description(Some(DESCRIPTION))
-        .license(Some(License::new("Apache-2.0")))
+        .license(Some(License::builder().name("Apache-2.0").identifier(Some("Apache-2.0")).build()))
         .build();
+    // A relative URL refers to the control plane that serves the document.
+    document.servers = Some(vec![Server::new("/")]);
 
     let components = document.components.get_or_insert_with(Components::new);
     components.schemas.insert(ProblemBody::name().into_owned(), ProblemBody::schema());
-    let mut nested_schemas = Vec::new();
+    let mut nested_schemas = vec![(ChannelHeaders::name().into_owned(), ChannelHeaders::schema())];
     ProblemBody::schemas(&mut nested_schemas);
     components.schemas.extend(nested_schemas);
     schemas::simplify(components);
-    requests::extend_schemas(components);
+    requests::add_monitor_forms(&mut components.schemas);
+    for kind in v1::KINDS {
+        requests::complete_resource(&mut components.schemas, kind);
+    }
 
     components.add_security_scheme(
         "bearer",
@@ -51,8 +62,16 @@ pub fn openapi() -> OpenApi {
 
     responses::add_shared_responses(components);
     for (path, item) in &mut document.paths.paths {
+        if let Some(post) = &mut item.post
+            && crate::idempotency::applies_to(path)
+        {
+            parameters::add_idempotency_key(post);
+        }
         for (is_write, operation) in operations(item) {
-            parameters::complete_parameters(path, operation);
+            if crate::id::named_kind(path).is_some() {
+                parameters::accept_names(operation);
+            }
+            roles::add_required_role(path, is_write, operation);
             responses::complete_responses(path, is_write, operation, components);
         }
     }

@@ -1,32 +1,33 @@
 //! Documents parameters that are common to many operations.
 
-use crate::id::{NAMED_RESOURCES, id_follows_prefix};
-use utoipa::openapi::path::{Operation, Parameter};
-use utoipa::openapi::{RefOr, Schema};
+use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
+use utoipa::openapi::schema::SchemaType;
+use utoipa::openapi::{ObjectBuilder, RefOr, Required, Schema, Type};
 
-/// Adds details to an operation's `id` and `Idempotency-Key` parameters.
-pub(super) fn complete_parameters(path: &str, operation: &mut Operation) {
+/// Documents that the `id` parameter also accepts a name.
+pub(super) fn accept_names(operation: &mut Operation) {
     for parameter in operation.parameters.iter_mut().flatten() {
-        let RefOr::T(Parameter {
-            name,
-            description,
-            schema: Some(RefOr::T(Schema::Object(param_schema))),
-            ..
-        }) = parameter
-        else {
-            continue;
-        };
-
-        if name == "id"
-            && NAMED_RESOURCES.iter().any(|(prefix, ..)| id_follows_prefix(path, prefix))
+        if let RefOr::T(Parameter { name, description, schema, .. }) = parameter
+            && let Some(RefOr::T(Schema::Object(schema))) = schema
+            && name == "id"
         {
-            param_schema.format = None;
+            schema.format = None;
             description.get_or_insert_default().push_str(", by id or name");
         }
-        if name == "Idempotency-Key" {
-            param_schema.min_length = Some(1);
-            param_schema.max_length = Some(255);
-            param_schema.pattern = Some("^[\\t -~]+$".to_owned());
-        }
     }
+}
+
+pub(super) fn add_idempotency_key(operation: &mut Operation) {
+    let schema = ObjectBuilder::new()
+        .schema_type(SchemaType::from_iter([Type::String, Type::Null]))
+        .min_length(Some(1))
+        .max_length(Some(255))
+        .pattern(Some("^[\\t -~]+$"));
+    let header = ParameterBuilder::new()
+        .name("Idempotency-Key")
+        .parameter_in(ParameterIn::Header)
+        .required(Required::False)
+        .description(Some("For a day, a retry with the same key returns the original response"))
+        .schema(Some(schema));
+    operation.parameters.get_or_insert_default().push(header.build().into());
 }

@@ -3,18 +3,76 @@
 //! Derived schemas mirror the Rust types. This module merges flattened structs into single objects,
 //! names the item schemas of lists, and combines string alternatives into one enum.
 
-use utoipa::openapi::schema::{ArrayItems, OneOf};
-use utoipa::openapi::{Components, Object, Ref, RefOr, Schema};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use utoipa::openapi::schema::{AdditionalProperties, ArrayItems, OneOf};
+use utoipa::openapi::{Array, Components, Object, Ref, RefOr, Schema, Type};
 
 /// Prefix of a paginated list's schema name. It is followed by the name of the item type.
 const PAGE_SCHEMA_PREFIX: &str = "Page_";
+/// Fields that contain a credential in whichever schema they appear.
+#[rustfmt::skip]
+const SECRET_FIELDS: [&str; 12] = [
+    "access_token", "bearer", "client_secret", "install_line", "invitation", "password",
+    "recovery_codes", "refresh_token", "secret", "secret_access_key", "session_token", "token",
+];
+
+pub(super) type Schemas = BTreeMap<String, RefOr<Schema>>;
 
 pub(super) fn simplify(components: &mut Components) {
     extract_item_schemas(components);
     merge_all_of(components);
-    for schema in components.schemas.values_mut() {
+    for (name, schema) in &mut components.schemas {
+        annotate_fields(name, schema);
         if let RefOr::T(Schema::OneOf(alternatives)) = schema {
             merge_enum_alternatives(alternatives);
+            alternatives.items.iter_mut().for_each(|item| annotate_fields(name, item));
+        }
+    }
+}
+
+pub(super) fn as_object(schema: &mut RefOr<Schema>) -> Option<&mut Object> {
+    if let RefOr::T(Schema::Object(object)) = schema { Some(object) } else { None }
+}
+
+pub(super) fn referenced_name(reference: &Ref) -> &str {
+    reference.ref_location.rsplit('/').next().unwrap_or_default()
+}
+
+/// Marks credentials with `x-secret`, and works around the limitations of client generators.
+fn annotate_fields(schema_name: &str, schema: &mut RefOr<Schema>) {
+    for (name, field) in as_object(schema).into_iter().flat_map(|object| &mut object.properties) {
+        let is_secret = match (schema_name, name.as_str()) {
+            ("Heartbeat" | "NewHeartbeatUrl" | "NewSecondFactor", "url")
+            | ("Basic" | "PasswordChange", _)
+            | ("NewNamedSecret", "value")
+            | ("NewTest", "secrets")
+            | ("TlsOptions", "key") => true,
+            ("Me", "token") => false,
+            (_, name) => SECRET_FIELDS.contains(&name),
+        };
+        match field {
+            // Go generators emit invalid code for the default of an object or a union.
+            RefOr::Ref(Ref { default, .. })
+                if name == "quorum" || default.as_ref().is_some_and(Value::is_object) =>
+            {
+                *default = None
+            }
+            RefOr::T(
+                Schema::Object(Object { extensions, .. }) | Schema::Array(Array { extensions, .. }),
+            ) if is_secret => {
+                extensions.get_or_insert_default().insert("x-secret".to_owned(), true.into());
+            }
+            // @hey-api/openapi-ts drops a free-form object beside read-only fields, unless it is
+            // explicitly open.
+            RefOr::T(Schema::Object(object))
+                if object.schema_type == Type::Object.into() && object.properties.is_empty() =>
+            {
+                object
+                    .additional_properties
+                    .get_or_insert(Box::new(AdditionalProperties::FreeForm(true)));
+            }
+            _ => {}
         }
     }
 }
@@ -49,10 +107,7 @@ fn merge_all_of(components: &mut Components) {
         merged.description = parts.description.take();
         for part in &parts.items {
             let part = match part {
-                RefOr::Ref(reference) => {
-                    let name = reference.ref_location.rsplit('/').next().unwrap_or_default();
-                    original_schemas.get(name)
-                }
+                RefOr::Ref(reference) => original_schemas.get(referenced_name(reference)),
                 RefOr::T(_) => Some(part),
             };
             if let Some(RefOr::T(Schema::Object(object))) = part {

@@ -89,6 +89,7 @@ pub(super) async fn silence(
         suppression,
         recurrence: None,
         name_changes: Default::default(),
+        updated_at: None,
         revision: 1,
         created_by,
         created_at: now,

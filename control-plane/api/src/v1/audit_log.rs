@@ -3,7 +3,7 @@
 use crate::caller::Admin;
 use crate::input::Params;
 use crate::limits::{MAX_AUDIT_EXPORT_ENTRIES, MAX_PAGE_SIZE};
-use crate::page::{Page, PageQuery, Paged};
+use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::body::Body;
 use axum::extract::State;
@@ -25,16 +25,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list)).routes(routes!(export))
 }
 
-/// Pagination and filter parameters for the audit log.
+/// Filter parameters for the audit log.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct AuditQuery {
-    /// The number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit it to get the first page.
-    cursor: Option<String>,
     /// Filters by actor: a user's email address, or `token ` followed by an API token's name.
     actor: Option<String>,
     /// Filters by resource kind, such as `monitor`.
@@ -92,13 +87,12 @@ struct EntryView {
 
 /// Lists audit log entries, most recent first.
 #[utoipa::path(get, path = "/audit-log", tag = "people", operation_id = "list_audit_log",
-    params(AuditQuery), responses((status = 200, body = Page<EntryView>)))]
+    params(PageQuery, AuditQuery), responses((status = 200, body = Page<EntryView>)))]
 async fn list(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Params(query): Params<AuditQuery>,
+    ListQuery { page, filter: query }: ListQuery<AuditQuery>,
 ) -> Result<Paged<EntryView>, Problem> {
-    let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let before_id = page.cursor_id()?.unwrap_or(AuditEntryId::max());
     let filter = build_filter(query.actor, query.kind, query.subject, query.from, query.to);
     let mut tx = api.shared.store.read().await?;

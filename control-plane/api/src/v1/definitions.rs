@@ -1,74 +1,34 @@
-//! Shared handlers for SLOs and report schedules. Both use a single specification type for API
+//! Shared code for SLOs and report schedules. Both use a single specification type for API
 //! requests, configuration files and database rows.
 
-use super::apply::UpsertOutcome;
-use crate::input::JsonBody;
-use crate::precondition::{IfMatch, etag_with_state, short_hash};
-use crate::resource::{self, Context, CrudResource};
-use crate::returned::DEFINITION;
-use crate::{Api, Problem};
-use axum::response::Response;
-use http::{HeaderValue, StatusCode};
+use crate::Problem;
+use crate::resource::table::{self, TableResource};
+use crate::resource::{Context, Stored};
+use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::name_changes::replace_name;
-use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::selection::MAX_MONITOR_NAMES;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::definitions::{self, Definition, Spec};
-use hyperverge_control_store::{StoreError, Tx, monitors, references};
+use hyperverge_control_store::{Record, StoreError, Tx, monitors, references};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::Serialize;
-use serde_json::{Map, Value};
 
-/// The API representation of a resource whose specification type is `S`.
-pub(super) trait DefinitionView<S: Spec>:
-    CrudResource<Row = Definition<S>, New = S, Update = SpecChange<S>>
-{
-}
-
-impl<S: Spec, V: CrudResource<Row = Definition<S>, New = S, Update = SpecChange<S>>>
-    DefinitionView<S> for V
-{
-}
-
-/// A full or partial update to a specification.
-pub(crate) enum SpecChange<S> {
-    Replace(S),
-    /// Replaces only the given fields. A `null` value resets a field to its default.
-    Patch(Map<String, Value>),
-}
-
-impl<S: Spec> SpecChange<S> {
-    /// Applies the update to `row` and returns any field validation errors.
-    pub(super) fn apply(self, row: &mut Definition<S>) -> Result<Vec<FieldProblem>, Problem> {
-        let draft = match self {
-            Self::Replace(value) => Draft { value, problems: Vec::new() },
-            Self::Patch(fields) => {
-                let mut merged_json = serde_json::to_value(&row.spec).map_err(Problem::internal)?;
-                fields.into_iter().for_each(|(name, value)| merged_json[name] = value);
-                JsonBody(merged_json.to_string().into()).parse_draft()?
-            }
-        };
-        row.spec = draft.value;
-        Ok(draft.problems)
-    }
-}
-
-pub(super) fn new_row<S: Spec>(spec: S, now: Timestamp) -> Definition<S> {
-    Definition {
-        id: hyperverge_control_base::clock::new_id(),
-        spec,
-        revision: 1,
-        created_at: now,
-        updated_at: now,
-    }
-}
-
-/// Computes an ETag for a response whose content can change without a new revision.
-pub(super) fn etag(revision: i64, response: &impl Serialize) -> HeaderValue {
-    etag_with_state(revision, &short_hash(&[serde_json::to_string(response).unwrap_or_default()]))
+/// Stores a specification as a new row, or as the next revision of `old_row`.
+pub(super) async fn store<S: Spec, V: TableResource<Row = Definition<S>>>(
+    ctx: &mut Context<'_>,
+    old_row: Option<Definition<S>>,
+    draft: Draft<S>,
+) -> Result<Stored<Definition<S>>, Problem> {
+    let now = ctx.now;
+    let draft = draft.map(|spec| match &old_row {
+        Some(old_row) => Definition { spec, ..*old_row },
+        None => {
+            Definition { id: clock::new_id(), spec, revision: 1, created_at: now, updated_at: now }
+        }
+    });
+    table::store::<V>(ctx, old_row, draft).await
 }
 
 /// Returns a validation error for each name that matches no existing or deleted monitor.
@@ -91,16 +51,13 @@ pub(super) async fn validate_monitor_names(
     Ok(indices.map(|index| FieldProblem::new(format!("monitors[{index}]"), message)).collect())
 }
 
-/// Like [`validate_monitor_names`], but only checks names that are not already in the stored
-/// definition. Locks those monitors against concurrent renames.
-pub(super) async fn validate_added_monitors<S: Spec>(
+/// Like [`validate_monitor_names`], but only checks names that are not already in
+/// `stored_names`. Locks those monitors against concurrent renames.
+pub(super) async fn validate_added_monitors(
     ctx: &mut Context<'_>,
-    id: S::Id,
+    stored_names: &[String],
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let stored_row = S::TABLE.get(ctx.tx, ctx.caller.organisation, id).await?;
-    let stored_names =
-        stored_row.map(|mut row| std::mem::take(row.spec.monitors_mut())).unwrap_or_default();
     // Replace names that need no validation with empty strings, so that errors report the original
     // indices.
     let keep_if_new = |name: &String| {
@@ -109,84 +66,18 @@ pub(super) async fn validate_added_monitors<S: Spec>(
     let added_names = Vec::from_iter(
         names.iter().take(MAX_MONITOR_NAMES).map(|name| keep_if_new(name).unwrap_or_default()),
     );
-    references::lock_referenced_monitors(ctx.tx, ctx.caller.organisation, added_names.clone())
-        .await?;
-    validate_monitor_names(ctx.tx, ctx.caller.organisation, &added_names).await
-}
-
-/// Handles a `PUT` or `PATCH` request. `to_change` converts the request body to a full or partial
-/// update.
-pub(super) async fn update<S: Spec, V: DefinitionView<S>, B: serde::de::DeserializeOwned>(
-    api: &Api,
-    caller: Caller,
-    id: S::Id,
-    preconditions: IfMatch,
-    body: JsonBody,
-    to_change: fn(B) -> SpecChange<S>,
-) -> Result<Response, Problem> {
-    let change = body
-        .parse_update(&DEFINITION, id)
-        .map(|(body_revision, draft)| (body_revision, draft.map(to_change)))?;
-    resource::update::<V>(api, caller, id, &preconditions, change).await
-}
-
-/// Handles a `DELETE` request.
-pub(super) async fn delete<S: Spec, V: DefinitionView<S>>(
-    api: &Api,
-    caller: Caller,
-    id: S::Id,
-    preconditions: IfMatch,
-) -> Result<StatusCode, Problem> {
-    let mut tx = api.shared.store.begin().await?;
-    resource::lock::<V>(&mut tx, caller, id, &preconditions).await?;
-    delete_by_id::<S, V>(&mut tx, caller, id).await?;
-    tx.commit().await?;
-    V::after_commit(api);
-    Ok(StatusCode::NO_CONTENT)
-}
-
-/// Applies a resource from a configuration file, replacing the resource with `existing_id` or
-/// creating a new one.
-pub(super) async fn put<S: Spec, V: DefinitionView<S>>(
-    tx: &mut Tx,
-    caller: Caller,
-    body: JsonBody,
-    existing_id: Option<S::Id>,
-) -> Result<UpsertOutcome, Problem> {
-    let existing_row = S::TABLE.lock_optional(tx, caller.organisation, existing_id).await?;
-    let parse_body = || body.parse_create::<S>(&DEFINITION);
-    let name = parse_body()?.value.name().to_owned();
-    resource::upsert::<V>(
-        tx,
-        caller,
-        name,
-        existing_row,
-        (parse_body, |_| Ok(parse_body()?.map(SpecChange::Replace))),
-    )
-    .await
-}
-
-/// Deletes an SLO or report schedule and returns its name, or `None` if it does not exist.
-pub(super) async fn delete_by_id<S: Spec, V: DefinitionView<S>>(
-    tx: &mut Tx,
-    caller: Caller,
-    id: S::Id,
-) -> Result<Option<String>, Problem> {
-    let Some(row) = S::TABLE.lock(tx, caller.organisation, id).await? else { return Ok(None) };
-    let name = row.spec.name().to_owned();
-    resource::audit_deletion::<V>(tx, caller, row).await?;
-    definitions::delete::<S>(tx, caller.organisation, id).await?;
-    Ok(Some(name))
+    references::lock_referenced_monitors(ctx.tx, ctx.organisation, added_names.clone()).await?;
+    validate_monitor_names(ctx.tx, ctx.organisation, &added_names).await
 }
 
 /// Updates all SLOs or report schedules that reference a renamed monitor.
-pub(super) async fn propagate_rename<S: Spec, V: DefinitionView<S>>(
+pub(super) async fn propagate_rename<S: Spec, V: TableResource<Row = Definition<S>>>(
     ctx: &mut Context<'_>,
     (old_name, new_name): (&str, &str),
 ) -> Result<(), Problem> {
-    let organisation = ctx.caller.organisation;
+    let organisation = ctx.organisation;
     for definition in definitions::find::<S>(ctx.tx, organisation, Some(old_name)).await? {
-        let Some(old_row) = S::TABLE.lock(ctx.tx, organisation, definition.id).await? else {
+        let Some(old_row) = S::TABLE.lock(ctx.tx, organisation, definition.id()).await? else {
             continue;
         };
         let mut row = old_row.clone();
@@ -202,7 +93,7 @@ pub(super) async fn propagate_rename<S: Spec, V: DefinitionView<S>>(
             )
             .await?;
             row.spec.monitors_mut().extend(deleted_monitors.into_keys());
-            resource::save_revision::<V>(ctx, old_row, row).await?;
+            table::save_revision::<V>(ctx, old_row, row).await?;
         }
     }
     Ok(())

@@ -1,8 +1,7 @@
 //! `GET /deliveries`: lists notification deliveries across all incidents.
 
 use crate::caller::Viewer;
-use crate::input::Params;
-use crate::page::{Page, PageQuery, Paged};
+use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
@@ -19,16 +18,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list))
 }
 
-/// Pagination and filter parameters. A delivery must match all filters.
+/// Filter parameters. A delivery must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct DeliveriesQuery {
-    /// Maximum number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit to get the first page.
-    cursor: Option<String>,
     /// Filter by channel ID.
     channel: Option<Uuid>,
     /// Filter by state: `pending`, `delivered`, `dead`, `discarded` or `superseded`.
@@ -64,11 +58,11 @@ struct DeliveryView {
 
 /// Lists notifications and their recipients, newest first.
 #[utoipa::path(get, path = "/deliveries", tag = "notification", operation_id = "list_deliveries",
-    params(DeliveriesQuery), responses((status = 200, body = Page<DeliveryView>)))]
+    params(PageQuery, DeliveriesQuery), responses((status = 200, body = Page<DeliveryView>)))]
 async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Params(query): Params<DeliveriesQuery>,
+    ListQuery { page, filter: query }: ListQuery<DeliveriesQuery>,
 ) -> Result<Paged<DeliveryView>, Problem> {
     let states = [
         ("pending", DeliveryState::Pending),
@@ -83,7 +77,6 @@ async fn list(
         since: query.since.map(Timestamp::from),
     };
 
-    let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let before_id = page.cursor_id()?;
     let fetch_limit = page.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;

@@ -13,7 +13,6 @@ mod comparison;
 mod corrections;
 mod curl;
 mod dead_letters;
-mod definition_routes;
 mod definitions;
 mod deliveries;
 mod enrollment_tokens;
@@ -43,7 +42,6 @@ mod status_posts;
 mod status_subscribers;
 mod suppressions;
 
-pub(super) use apply::UpsertOutcome;
 pub(super) use board::BoardCache;
 pub(super) use comparison::DifferenceCache;
 pub use enrollment_tokens::issue_local_agent_token;
@@ -51,8 +49,28 @@ pub(crate) use imports::ConverterPool;
 pub use imports::convert_upload;
 
 use super::Api;
+use super::resource::Kind;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
+
+/// Every kind of resource.
+pub(super) const KINDS: [&Kind; 15] = [
+    &monitors::KIND,
+    &channels::KIND,
+    &routes::KIND,
+    &silences::KIND,
+    &maintenance_windows::KIND,
+    &objectives::KIND,
+    &report_schedules::KIND,
+    &secrets::KIND,
+    &status_pages::KIND,
+    &status_posts::KIND,
+    &regions::KIND,
+    &corrections::KIND,
+    &api_tokens::KIND,
+    &enrollment_tokens::KIND,
+    &people::KIND,
+];
 
 /// Returns all version 1 routes.
 pub(super) fn routes() -> OpenApiRouter<Api> {

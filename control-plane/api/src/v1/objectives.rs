@@ -1,17 +1,21 @@
 //! Endpoints for service level objectives (SLOs). SLO states are calculated by the `objectives`
 //! background task.
 
-use super::definition_routes::definition_routes;
-use super::definitions::{self, SpecChange};
-use crate::limits;
-use crate::resource::{Context, CrudResource};
-use crate::{Api, Problem, Timestamp as ApiTimestamp};
-use http::HeaderValue;
+use super::definitions;
+use crate::page::{ListQuery, Paged};
+use crate::resource::table::TableResource;
+use crate::resource::{
+    Access, Context, Endpoints, Identity, Input, Kind, Listed, PatchStyle, Resource, Schemas,
+    SourceFilter, Stored, Writable,
+};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types::Objective;
+use hyperverge_control_core::ids::ObjectiveId;
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_store as store;
 use hyperverge_control_store::definitions::Spec;
+use hyperverge_control_store::names;
 use hyperverge_control_store::objectives::{self, StoredObjective};
 use hyperverge_control_store::references;
 use hyperverge_control_store::{StoreError, Table, channels};
@@ -19,91 +23,58 @@ use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::problem::FieldProblem;
 use utoipa_axum::router::OpenApiRouter;
 
-definition_routes! {
-    ObjectiveSpec => Objective at "/objectives", "/objectives/{id}";
-    /// Lists SLOs and their error budgets, oldest first.
-    list_objectives,
-    /// Creates an SLO, which applies retroactively to stored history.
-    create_objective,
-    /// Returns an SLO and its error budget.
-    get_objective,
-    /// Replaces an SLO. Omitted fields are reset to their defaults.
-    replace_objective,
-    /// Updates the given fields of an SLO. `null` restores a field's default.
-    change_objective,
-    /// Deletes an SLO, resolving any open incident with a notification.
-    delete_objective,
-}
+pub(super) const KIND: Kind = Kind {
+    schemas: Some(Schemas {
+        response: "Objective",
+        request: "NewObjective",
+        patch: "ObjectiveChange",
+    }),
+    file_kind: "Objective",
+    names: Some(&names::OBJECTIVES),
+    read_only_fields: &["source", "state"],
+    patch_style: PatchStyle::Replace,
+    after_commit: |api| api.shared.wake_signals.objectives.notify_one(),
+    ..Kind::new("/objectives", "objective", "reports")
+};
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    operations::router()
+    Endpoints::<Objective>::new()
+        .list("list_objectives", "Lists SLOs and their error budgets, oldest first.")
+        .create(
+            "create_objective",
+            "Creates an SLO, which applies retroactively to stored history.",
+        )
+        .get("get_objective", "Returns an SLO and its error budget.")
+        .put("replace_objective", "Replaces an SLO. Omitted fields are reset to their defaults.")
+        .patch("change_objective", "Updates an SLO.")
+        .delete(
+            "delete_objective",
+            "Deletes an SLO, resolving any open incident with a notification.",
+        )
+        .into_router()
 }
 
-impl CrudResource for Objective {
+impl Resource for Objective {
+    type Id = ObjectiveId;
     type Row = StoredObjective;
-    type New = ObjectiveSpec;
-    type Update = SpecChange<ObjectiveSpec>;
 
-    const TABLE: &'static Table<Self::Row> = ObjectiveSpec::TABLE;
-    const NAME: &'static str = "objective";
-    const LIMIT: (i64, &'static str) = (limits::MAX_OBJECTIVES, "objectives");
+    const KIND: &'static Kind = &KIND;
 
-    async fn build_row(ctx: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
-        Ok(definitions::new_row(spec, ctx.now))
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.name, revision: self.revision }
     }
 
-    fn apply_update(
-        row: &mut Self::Row,
-        change: Self::Update,
-        _: Timestamp,
-    ) -> Result<Vec<FieldProblem>, Problem> {
-        change.apply(row)
-    }
-
-    async fn validate(
+    async fn load(
         ctx: &mut Context<'_>,
-        row: &Self::Row,
-    ) -> Result<Vec<FieldProblem>, StoreError> {
-        let mut reference_errors =
-            definitions::validate_added_monitors::<ObjectiveSpec>(ctx, row.id, &row.spec.monitors)
-                .await?;
-        for index in
-            channels::lock_by_names(ctx.tx, ctx.caller.organisation, &row.spec.notify).await?
-        {
-            reference_errors.push(FieldProblem::new(
-                format!("notify[{index}]"),
-                "names a channel that does not exist",
-            ));
-        }
-        Ok(merge_problems(row.spec.validate(), reference_errors))
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        ctx.load_row(Self::TABLE, id, access).await
     }
 
-    async fn after_write(
-        ctx: &mut Context<'_>,
-        _: Option<&Self::Row>,
-        row: &Self::Row,
-    ) -> Result<(), StoreError> {
-        references::rename_subject(
-            ctx.tx,
-            ctx.caller.organisation,
-            SubjectKind::Objective,
-            row.id,
-            &row.spec.name,
-        )
-        .await
-    }
-
-    fn after_commit(api: &Api) {
-        api.shared.wake_signals.objectives.notify_one();
-    }
-
-    async fn from_rows(
-        ctx: &mut Context<'_>,
-        rows: Vec<Self::Row>,
-    ) -> Result<Vec<Self>, StoreError> {
-        let mut owners = ctx.load_sources("Objective", &rows).await?;
-        let mut states =
-            objectives::load_states(ctx.tx, ctx.caller.organisation, &rows, ctx.now).await?;
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+        let mut owners = ctx.load_sources(Self::KIND, &rows).await?;
+        let mut states = objectives::load_states(ctx.tx, ctx.organisation, &rows, ctx.now).await?;
         let to_response = |StoredObjective { id, spec, revision, created_at, updated_at }| Self {
             id: id.as_uuid(),
             name: spec.name,
@@ -126,7 +97,69 @@ impl CrudResource for Objective {
         Ok(rows.into_iter().map(to_response).collect())
     }
 
-    fn etag(&self) -> HeaderValue {
-        definitions::etag(self.revision, self)
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        store::definitions::delete::<ObjectiveSpec>(ctx.tx, ctx.organisation, row.id).await?;
+        Ok(true)
+    }
+}
+
+impl Listed for Objective {
+    type Filter = SourceFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
+    }
+}
+
+impl Writable for Objective {
+    type Request = ObjectiveSpec;
+    type Prepared = ();
+
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        definitions::store::<_, Self>(ctx, old_row, input.draft).await
+    }
+}
+
+impl TableResource for Objective {
+    const TABLE: &'static Table<Self::Row> = ObjectiveSpec::TABLE;
+    const LIMIT: i64 = limits::MAX_OBJECTIVES;
+
+    async fn validate(
+        ctx: &mut Context<'_>,
+        old_row: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        let stored_names = old_row.map_or(&[][..], |old_row| &old_row.spec.monitors);
+        let mut reference_errors =
+            definitions::validate_added_monitors(ctx, stored_names, &row.spec.monitors).await?;
+        for index in channels::lock_by_names(ctx.tx, ctx.organisation, &row.spec.notify).await? {
+            reference_errors.push(FieldProblem::new(
+                format!("notify[{index}]"),
+                "names a channel that does not exist",
+            ));
+        }
+        Ok(merge_problems(row.spec.validate(), reference_errors))
+    }
+
+    async fn after_write(
+        ctx: &mut Context<'_>,
+        _: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<(), StoreError> {
+        references::rename_subject(
+            ctx.tx,
+            ctx.organisation,
+            SubjectKind::Objective,
+            row.id,
+            &row.spec.name,
+        )
+        .await
     }
 }

@@ -1,44 +1,68 @@
 //! Endpoints for scheduled email reports. A background task sends the emails.
 
-use super::definition_routes::definition_routes;
-use super::definitions::{self, SpecChange};
+use super::definitions;
 use crate::caller::Editor;
+use crate::idempotency::PostRequest;
 use crate::input::Id;
-use crate::limits;
-use crate::resource::{Context, CrudResource};
-use crate::{Api, Problem, Timestamp as ApiTimestamp};
+use crate::page::{ListQuery, Paged};
+use crate::resource::table::TableResource;
+use crate::resource::{
+    self, Access, Context, Endpoints, Identity, Input, Kind, Listed, Loaded, PatchStyle, Resource,
+    Schemas, SourceFilter, Stored, Writable,
+};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use axum::extract::State;
 use axum::response::Response;
-use http::HeaderValue;
+use http::StatusCode;
 use hyperverge_api_types::{ReportSchedule, ReportScheduleState};
+use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::ReportScheduleId;
 use hyperverge_control_core::report::ScheduleSpec;
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_store as store;
 use hyperverge_control_store::definitions::Spec;
+use hyperverge_control_store::names;
 use hyperverge_control_store::report_mails::{self, StoredSchedule};
-use hyperverge_control_store::{StoreError, Table, audit};
+use hyperverge_control_store::{StoreError, Table};
 use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::problem::FieldProblem;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
-definition_routes! {
-    ScheduleSpec => ReportSchedule at "/report-schedules", "/report-schedules/{id}";
-    /// Lists report schedules, oldest first.
-    list_report_schedules,
-    /// Creates a report schedule. The first report is emailed when the current period ends.
-    create_report_schedule,
-    /// Returns a report schedule and its most recent emails.
-    get_report_schedule,
-    /// Replaces a report schedule. Omitted fields are reset to their defaults.
-    replace_report_schedule,
-    /// Updates the given fields of a report schedule. `null` restores a field's default.
-    change_report_schedule,
-    /// Deletes a report schedule and cancels its pending emails.
-    delete_report_schedule,
-}
+pub(super) const KIND: Kind = Kind {
+    audit_kind: "report-schedule",
+    schemas: Some(Schemas {
+        response: "ReportSchedule",
+        request: "NewReportSchedule",
+        patch: "ReportScheduleChange",
+    }),
+    file_kind: "ReportSchedule",
+    names: Some(&names::REPORT_SCHEDULES),
+    read_only_fields: &["source", "state"],
+    patch_style: PatchStyle::Replace,
+    after_commit: |api| api.shared.wake_signals.report_emails.notify_one(),
+    ..Kind::new("/report-schedules", "report schedule", "reports")
+};
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    operations::router().routes(routes!(send))
+    Endpoints::<ReportSchedule>::new()
+        .list("list_report_schedules", "Lists report schedules, oldest first.")
+        .create(
+            "create_report_schedule",
+            "Creates a report schedule. The first report is emailed when the current period \
+             ends.",
+        )
+        .get("get_report_schedule", "Returns a report schedule and its most recent emails.")
+        .put(
+            "replace_report_schedule",
+            "Replaces a report schedule. Omitted fields are reset to their defaults.",
+        )
+        .patch("change_report_schedule", "Updates a report schedule.")
+        .delete(
+            "delete_report_schedule",
+            "Deletes a report schedule and cancels its pending emails.",
+        )
+        .into_router()
+        .routes(routes!(send))
 }
 
 /// Queues the previous period's report for all recipients. Use `state.mails` to track delivery.
@@ -48,79 +72,45 @@ async fn send(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id<ReportScheduleId>,
+    request: PostRequest,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let schedule = ScheduleSpec::TABLE.lock(&mut tx, caller.organisation, id).await?;
-    let schedule = schedule.ok_or_else(|| Problem::not_found(ReportSchedule::NAME))?;
-    let now = tx.now().await?;
-    let period = schedule.spec.calendar().previous_period(schedule.spec.every, now);
-    report_mails::enqueue(&mut tx, caller.organisation, &schedule, &period, now).await?;
-    audit::record_action(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name))
-        .await?;
-    tx.commit().await?;
-    ReportSchedule::after_commit(&api);
-    crate::resource::get::<ReportSchedule>(&api, caller, id).await
+    let mut ctx = Context::new(&api, &mut tx, caller).await?;
+    let schedule =
+        resource::require::<ReportSchedule>(&mut ctx, id.as_uuid(), Access::LOCK).await?.row;
+    let period = schedule.spec.calendar().previous_period(schedule.spec.every, ctx.now);
+    report_mails::enqueue(ctx.tx, ctx.organisation, &schedule, &period, ctx.now).await?;
+
+    let view = Loaded::<ReportSchedule>::new(&mut ctx, schedule).await?.view;
+    ctx.audit(&KIND, "sent", view.identity(), Diff::default()).await?;
+    let response = request.commit(&api, tx, StatusCode::OK, &view).await?;
+    (KIND.after_commit)(&api);
+    Ok(response)
 }
 
-impl CrudResource for ReportSchedule {
+impl Resource for ReportSchedule {
+    type Id = ReportScheduleId;
     type Row = StoredSchedule;
-    type New = ScheduleSpec;
-    type Update = SpecChange<ScheduleSpec>;
 
-    const TABLE: &'static Table<Self::Row> = ScheduleSpec::TABLE;
-    const NAME: &'static str = "report schedule";
-    const LIMIT: (i64, &'static str) = (limits::MAX_REPORT_SCHEDULES, "report schedules");
+    const KIND: &'static Kind = &KIND;
 
-    async fn build_row(ctx: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
-        Ok(definitions::new_row(spec, ctx.now))
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.name, revision: self.revision }
     }
 
-    fn apply_update(
-        row: &mut Self::Row,
-        change: Self::Update,
-        _: Timestamp,
-    ) -> Result<Vec<FieldProblem>, Problem> {
-        change.apply(row)
-    }
-
-    async fn validate(
+    async fn load(
         ctx: &mut Context<'_>,
-        row: &Self::Row,
-    ) -> Result<Vec<FieldProblem>, StoreError> {
-        let reference_errors =
-            definitions::validate_added_monitors::<ScheduleSpec>(ctx, row.id, &row.spec.monitors)
-                .await?;
-        Ok(merge_problems(row.spec.validate(), reference_errors))
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        ctx.load_row(Self::TABLE, id, access).await
     }
 
-    /// Reschedules the next report, but only if its period has changed, so that unrelated edits
-    /// don't skip an overdue report.
-    async fn after_write(
-        ctx: &mut Context<'_>,
-        old_row: Option<&Self::Row>,
-        row: &Self::Row,
-    ) -> Result<(), StoreError> {
-        if old_row.is_some_and(|old_row| {
-            old_row.spec.next_report(ctx.now) == row.spec.next_report(ctx.now)
-        }) {
-            return Ok(());
-        }
-        report_mails::schedule_next(ctx.tx, ctx.caller.organisation, row, ctx.now).await
-    }
-
-    fn after_commit(api: &Api) {
-        api.shared.wake_signals.report_emails.notify_one();
-    }
-
-    async fn from_rows(
-        ctx: &mut Context<'_>,
-        rows: Vec<Self::Row>,
-    ) -> Result<Vec<Self>, StoreError> {
-        let mut owners = ctx.load_sources("ReportSchedule", &rows).await?;
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+        let mut owners = ctx.load_sources(Self::KIND, &rows).await?;
         let mut responses = Vec::new();
         for row in rows {
-            let emails =
-                report_mails::latest_per_recipient(ctx.tx, ctx.caller.organisation, &row).await?;
+            let emails = report_mails::latest_per_recipient(ctx.tx, ctx.organisation, &row).await?;
             responses.push(Self {
                 id: row.id.as_uuid(),
                 state: ReportScheduleState {
@@ -145,7 +135,63 @@ impl CrudResource for ReportSchedule {
         Ok(responses)
     }
 
-    fn etag(&self) -> HeaderValue {
-        definitions::etag(self.revision, self)
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        store::definitions::delete::<ScheduleSpec>(ctx.tx, ctx.organisation, row.id).await?;
+        Ok(true)
+    }
+}
+
+impl Listed for ReportSchedule {
+    type Filter = SourceFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
+    }
+}
+
+impl Writable for ReportSchedule {
+    type Request = ScheduleSpec;
+    type Prepared = ();
+
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        definitions::store::<_, Self>(ctx, old_row, input.draft).await
+    }
+}
+
+impl TableResource for ReportSchedule {
+    const TABLE: &'static Table<Self::Row> = ScheduleSpec::TABLE;
+    const LIMIT: i64 = limits::MAX_REPORT_SCHEDULES;
+
+    async fn validate(
+        ctx: &mut Context<'_>,
+        old_row: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        let stored_names = old_row.map_or(&[][..], |old_row| &old_row.spec.monitors);
+        let reference_errors =
+            definitions::validate_added_monitors(ctx, stored_names, &row.spec.monitors).await?;
+        Ok(merge_problems(row.spec.validate(), reference_errors))
+    }
+
+    /// Reschedules the next report, but only if its period has changed, so that unrelated edits
+    /// don't skip an overdue report.
+    async fn after_write(
+        ctx: &mut Context<'_>,
+        old_row: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<(), StoreError> {
+        if old_row.is_some_and(|old_row| {
+            old_row.spec.next_report(ctx.now) == row.spec.next_report(ctx.now)
+        }) {
+            return Ok(());
+        }
+        report_mails::schedule_next(ctx.tx, ctx.organisation, row, ctx.now).await
     }
 }

@@ -1,32 +1,60 @@
 //! Endpoints for silences, which suppress notifications about a known problem.
 
-use super::suppressions::{
-    self, KindSpecificFields, NewSuppression, SuppressionChange, SuppressionView, SuppressionsQuery,
+use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionView};
+use crate::page::{ListQuery, Paged};
+use crate::resource::table::TableResource;
+use crate::resource::{
+    Context, Endpoints, Input, Kind, ListFilter, Listed, PatchStyle, Resource, Schemas, Stored,
+    Writable,
 };
-use crate::caller::{Editor, Viewer};
-use crate::create::CreateRequest;
-use crate::input::{Id, JsonBody, Params};
-use crate::page::{Page, Paged};
-use crate::precondition::IfMatch;
-use crate::{Api, Problem, Timestamp as ApiTimestamp, resource, returned};
-use axum::extract::State;
-use axum::response::Response;
-use http::StatusCode;
+use crate::{Api, Problem};
 use hyperverge_api_types as types;
-use hyperverge_api_types::inputs;
-use hyperverge_control_core::ids::{IncidentId, SuppressionId};
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
+use hyperverge_control_store::params;
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
-use uuid::Uuid;
+
+pub(super) const KIND: Kind = Kind {
+    schemas: Some(Schemas { response: "Silence", request: "NewSilence", patch: "SilenceChange" }),
+    read_only_fields: &["created_by", "state", "unknown_monitors", "source"],
+    patch_style: PatchStyle::ReplaceIgnoringNull { except: &[] },
+    after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
+    ..Kind::new("/silences", "silence", "notification")
+};
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, patch, delete))
+    Endpoints::<types::Silence>::new()
+        .list(
+            "list_silences",
+            "Lists silences, newest first. Expired silences have the same retention period as \
+             check results.",
+        )
+        .create(
+            "create_silence",
+            "Creates a silence. The silence also applies immediately to notifications that are \
+             already pending.",
+        )
+        .get("get_silence", "Returns a silence.")
+        .put(
+            "replace_silence",
+            "Replaces the end time and comment of a silence that has not yet ended.",
+        )
+        .patch(
+            "change_silence",
+            "Updates the end time or comment of a silence that has not yet ended.",
+        )
+        .delete(
+            "end_silence",
+            "Ends a silence immediately. The silence remains listed as a record of why \
+             notifications were suppressed.",
+        )
+        .into_router()
 }
 
 impl SuppressionView for types::Silence {
-    const KIND: SuppressionKind = SuppressionKind::Silence;
+    const RESOURCE_KIND: &'static Kind = &KIND;
+    const SUPPRESSION_KIND: SuppressionKind = SuppressionKind::Silence;
 
     fn new(comment: String, common_fields: types::Suppression, extras: KindSpecificFields) -> Self {
         Self {
@@ -40,113 +68,61 @@ impl SuppressionView for types::Silence {
         &self.shared
     }
 
-    fn next_starts_at(&self) -> Option<ApiTimestamp> {
-        None
+    fn text(&self) -> &str {
+        &self.comment
     }
 }
 
-/// The silence fields to update. Omitted fields are left unchanged.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-struct SilenceChange {
-    /// The new end time, which must be in the future. To end the silence immediately, use `DELETE`.
-    ends_at: Option<ApiTimestamp>,
-    #[schema(value_type = Option<inputs::Line>)]
-    comment: Option<String>,
-    /// The monitors that the silence applies to. Optional, and cannot be changed.
-    matchers: Option<types::Matchers>,
-    /// The silenced incident. Optional, and cannot be changed.
-    incident_id: Option<Uuid>,
-    /// The start time. Optional, and cannot be changed.
-    starts_at: Option<ApiTimestamp>,
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct SilenceFilter {
+    /// Set to `true` to list only active silences, or `false` to list only inactive silences.
+    active: Option<bool>,
 }
 
-/// Lists silences, newest first. Expired silences have the same retention period as check results.
-#[utoipa::path(get, path = "/silences", tag = "notification", operation_id = "list_silences",
-    params(SuppressionsQuery), responses((status = 200, body = Page<types::Silence>)))]
-async fn list(
-    State(api): State<Api>,
-    Viewer(caller): Viewer,
-    Params(query): Params<SuppressionsQuery>,
-) -> Result<Paged<types::Silence>, Problem> {
-    suppressions::list(&api, caller, query).await
+impl ListFilter for SilenceFilter {}
+
+impl Listed for types::Silence {
+    type Filter = SilenceFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        let filter = params![query.filter.active, ctx.now];
+        ctx.load_rows(Self::TABLE, &query.page, filter).await
+    }
 }
 
-/// Creates a silence. The silence also applies immediately to notifications that are already
-/// pending.
-#[utoipa::path(post, path = "/silences", tag = "notification", operation_id = "create_silence",
-    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = types::NewSilence, responses((status = 201, body = types::Silence)))]
-async fn create(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    request: CreateRequest,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let new_silence =
-        body.parse_create(&returned::SILENCE)?.map(|new_silence: types::NewSilence| {
-            NewSuppression {
-                text: new_silence.comment,
-                matchers: new_silence.matchers,
-                incident_id: new_silence.incident_id.map(IncidentId::from_uuid),
-                starts_at: new_silence.starts_at,
-                ends_at: new_silence.ends_at,
-                repeats: None,
-            }
+impl Writable for types::Silence {
+    type Request = types::NewSilence;
+    type Prepared = ();
+
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        let mut draft = input.draft.map(|request| NewSuppression {
+            text: request.comment,
+            matchers: request.matchers,
+            incident_id: request.incident_id.map(IncidentId::from_uuid),
+            starts_at: request.starts_at,
+            ends_at: request.ends_at,
+            repeats: None,
         });
-    resource::create::<types::Silence>(&api, caller, request, &body.0, new_silence).await
-}
 
-/// Returns a silence.
-#[utoipa::path(get, path = "/silences/{id}", tag = "notification", operation_id = "get_silence",
-    params(("id" = Uuid, Path, description = "The silence")),
-    responses((status = 200, body = types::Silence, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
-async fn get(
-    State(api): State<Api>,
-    Viewer(caller): Viewer,
-    Id(id): Id<SuppressionId>,
-) -> Result<Response, Problem> {
-    resource::get::<types::Silence>(&api, caller, id).await
-}
-
-/// Updates the end time or comment of a silence that has not yet ended.
-#[utoipa::path(patch, path = "/silences/{id}", tag = "notification", operation_id = "change_silence",
-    params(("id" = Uuid, Path, description = "The silence"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = SilenceChange,
-    responses((status = 200, body = types::Silence), (status = 409, description = "It has ended already")))]
-async fn patch(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<SuppressionId>,
-    preconditions: IfMatch,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let (body_revision, change) = body.parse_update(&returned::SILENCE, id)?;
-    let change = change.map(|change: SilenceChange| SuppressionChange {
-        text: change.comment,
-        matchers: change.matchers,
-        incident_id: change.incident_id.map(IncidentId::from_uuid),
-        is_from_file: false,
-        starts_at: change.starts_at,
-        ends_at: change.ends_at,
-        repeats: None,
-    });
-    resource::update::<types::Silence>(&api, caller, id, &preconditions, (body_revision, change))
-        .await
-}
-
-/// Ends a silence immediately. The silence remains listed as a record of why notifications were
-/// suppressed.
-#[utoipa::path(delete, path = "/silences/{id}", tag = "notification", operation_id = "end_silence",
-    params(("id" = Uuid, Path, description = "The silence"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    responses((status = 204)))]
-async fn delete(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<SuppressionId>,
-    preconditions: IfMatch,
-) -> Result<StatusCode, Problem> {
-    suppressions::expire::<types::Silence>(&api, caller, id, &preconditions).await
+        // Accept the request that created the silence, although its start was clamped and its
+        // matchers were derived from the incident.
+        if let Some(row) = &old_row
+            && !input.is_patch
+        {
+            let NewSuppression { starts_at, matchers, incident_id, .. } = &mut draft.value;
+            *starts_at = starts_at.map(|start| row.created_at.max(start.into()).into());
+            if incident_id.is_some() && matchers.monitors.is_empty() && matchers.labels.is_empty() {
+                matchers.monitors.clone_from(&row.suppression.matchers.monitors);
+            }
+        }
+        suppressions::store::<Self>(ctx, old_row, draft).await
+    }
 }

@@ -1,26 +1,24 @@
 //! Shared implementation of silences and maintenance windows. The `text` field holds a silence's
 //! comment or a window's name.
 
-use crate::page::{PageQuery, Paged};
-use crate::precondition::{IfMatch, etag_with_source, etag_with_state, short_hash};
-use crate::resource::{self, Context, CrudResource};
-use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
-use http::{HeaderValue, StatusCode};
+use crate::resource::table::{self, TableResource};
+use crate::resource::{self, Access, Context, Identity, Kind, Resource, Stored, Writable};
+use crate::{Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types as types;
 use hyperverge_api_types::SuppressionState;
-use hyperverge_control_core::audit::Auditable;
 use hyperverge_control_core::ids::{IncidentId, SuppressionId};
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::NameChanges;
 use hyperverge_control_core::notification::repeat::{MAX_RECURRENCE_GAP, NEVER, Recurrence};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
-use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_store::Record;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
-use hyperverge_control_store::{StoreError, Table, Tx, Value, incidents, monitors, params};
+use hyperverge_control_store::{StoreError, Table, Value, incidents, monitors, params};
+use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -54,22 +52,7 @@ pub(super) fn first_period(
     first_occurrence.unwrap_or(requested_period.start.max(now)..requested_period.end)
 }
 
-/// Pagination and filter parameters.
-#[derive(Debug, Deserialize, utoipa::IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(super) struct SuppressionsQuery {
-    /// Maximum number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit to get the first page.
-    cursor: Option<String>,
-    /// Set to `true` to list only active items, or `false` to list only inactive items. A recurring
-    /// window counts as active from the start of its first occurrence to the end of its last.
-    active: Option<bool>,
-}
-
-/// A request to create a silence or maintenance window.
+/// A request to create or replace a silence or maintenance window.
 pub(crate) struct NewSuppression {
     pub text: String,
     pub matchers: types::Matchers,
@@ -79,197 +62,57 @@ pub(crate) struct NewSuppression {
     pub repeats: Option<types::Repeats>,
 }
 
-/// A request to update a silence or maintenance window.
-pub(crate) struct SuppressionChange {
-    pub text: Option<String>,
-    pub matchers: Option<types::Matchers>,
-    pub incident_id: Option<IncidentId>,
-    /// Whether the update comes from a configuration file. Files may change `matchers.monitors`, so
-    /// that they can still be applied after a monitor is renamed.
-    pub is_from_file: bool,
-    pub starts_at: Option<ApiTimestamp>,
-    pub ends_at: Option<ApiTimestamp>,
-    pub repeats: Option<types::Repeats>,
-}
-
 /// Response fields that apply only to silences or only to maintenance windows.
-pub(super) struct KindSpecificFields {
+pub(crate) struct KindSpecificFields {
     pub(super) incident_id: Option<IncidentId>,
     pub(super) repeats: Option<types::Repeats>,
     pub(super) next_starts_at: Option<ApiTimestamp>,
 }
 
 /// The API representation of a silence or maintenance window.
-pub(super) trait SuppressionView: Auditable + Serialize + Send + Sync {
-    const KIND: SuppressionKind;
+pub(crate) trait SuppressionView:
+    Serialize + utoipa::ToSchema + Send + Sync + 'static
+{
+    const RESOURCE_KIND: &'static Kind;
+    const SUPPRESSION_KIND: SuppressionKind;
 
     fn new(text: String, common_fields: types::Suppression, extras: KindSpecificFields) -> Self;
+    fn text(&self) -> &str;
     fn common_fields(&self) -> &types::Suppression;
-    fn next_starts_at(&self) -> Option<ApiTimestamp>;
 }
 
-impl<V: SuppressionView> CrudResource for V {
-    type Row = StoredSuppression;
-    type New = NewSuppression;
-    type Update = SuppressionChange;
-
-    const TABLE: &'static Table<StoredSuppression> = match V::KIND {
+const fn table_for(kind: SuppressionKind) -> &'static Table<StoredSuppression> {
+    match kind {
         SuppressionKind::Silence => &SILENCES,
         SuppressionKind::Maintenance => &MAINTENANCE_WINDOWS,
-    };
-    const NAME: &'static str = match V::KIND {
-        SuppressionKind::Silence => "silence",
-        SuppressionKind::Maintenance => "maintenance window",
-    };
-    const LIMIT: (i64, &'static str) = match V::KIND {
-        SuppressionKind::Silence => (limits::MAX_SILENCES, "silences that have not ended"),
-        SuppressionKind::Maintenance => {
-            (limits::MAX_MAINTENANCE_WINDOWS, "maintenance windows that have not ended")
-        }
-    };
+    }
+}
 
-    async fn build_row(
+impl<V: SuppressionView> Resource for V {
+    type Id = SuppressionId;
+    type Row = StoredSuppression;
+
+    const KIND: &'static Kind = V::RESOURCE_KIND;
+
+    fn identity(&self) -> Identity<'_> {
+        let types::Suppression { id, revision, .. } = *self.common_fields();
+        Identity { id, name: self.text(), revision }
+    }
+
+    async fn load(
         ctx: &mut Context<'_>,
-        request: NewSuppression,
-    ) -> Result<StoredSuppression, Problem> {
-        let caller = ctx.caller;
-        let now = ctx.now;
-        let recurrence = request.repeats.clone().map(Recurrence::from);
-        let period = first_period(&request, recurrence.as_ref(), now);
-
-        let mut matchers = matchers_from_request(request.matchers);
-        if let Some(id) = request.incident_id {
-            let unknown_incident =
-                || Problem::invalid_field("incident_id", "must be the id of an incident");
-            let incident = incidents::get(ctx.tx, caller.organisation, id)
-                .await?
-                .ok_or_else(unknown_incident)?;
-            // Match the incident's monitor too, because a warning that escalates to an outage opens
-            // a new incident.
-            if let Some(id) = incident.monitor_id()
-                && matchers.is_empty()
-            {
-                let monitor = monitors::get(ctx.tx, caller.organisation, id).await?;
-                matchers.monitors.extend(monitor.map(|monitor| monitor.spec.name));
-            }
-        }
-
-        for monitor in matchers.monitors.iter_mut().take(MAX_SUPPRESSION_MONITORS) {
-            if let Ok(id) = monitor.parse()
-                && let Some(stored_monitor) = monitors::get(ctx.tx, caller.organisation, id).await?
-            {
-                *monitor = stored_monitor.spec.name;
-            }
-        }
-
-        let suppression = Suppression {
-            id: hyperverge_control_base::clock::new_id(),
-            kind: V::KIND,
-            text: request.text,
-            matchers,
-            incident_id: request.incident_id,
-            starts_at: period.start,
-            ends_at: period.end,
-        };
-        let created_by = caller.user;
-        Ok(StoredSuppression {
-            suppression,
-            recurrence,
-            name_changes: NameChanges::default(),
-            revision: 1,
-            created_by,
-            created_at: now,
-        })
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        ctx.load_row(table_for(V::SUPPRESSION_KIND), id, access).await
     }
 
-    fn apply_update(
-        row: &mut StoredSuppression,
-        change: SuppressionChange,
-        now: Timestamp,
-    ) -> Result<Vec<FieldProblem>, Problem> {
-        // Expired suppressions are immutable, because the `explain` endpoints rely on them as a
-        // historical record.
-        if row.expires_at() <= now {
-            return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
-        }
-        if change.is_from_file
-            && let Some(new_matchers) = &change.matchers
-        {
-            row.set_monitors(new_matchers.monitors.clone(), now);
-        }
-
-        let suppression = &mut row.suppression;
-        let matchers_changed = change.matchers.is_some_and(|new_matchers| {
-            matchers_from_request(new_matchers) != suppression.matchers
-        });
-        let start_changed = change
-            .starts_at
-            .is_some_and(|new_start| Timestamp::from(new_start) != suppression.starts_at);
-        if let Some(text) = change.text {
-            suppression.text = text;
-        }
-
-        let mut end_changed = false;
-        let mut repeats_changed = false;
-        match (&mut row.recurrence, change.repeats.map(Recurrence::from)) {
-            (Some(current_recurrence), Some(new_recurrence)) => {
-                current_recurrence.until = new_recurrence.until;
-                repeats_changed = new_recurrence != *current_recurrence;
-            }
-            (None, Some(_)) => repeats_changed = true,
-            (_, None) => {}
-        }
-        match change.ends_at {
-            Some(new_end) if row.recurrence.is_some() => {
-                end_changed = Timestamp::from(new_end) != suppression.ends_at
-            }
-            Some(new_end) => suppression.ends_at = Timestamp::from(new_end),
-            None => {}
-        }
-
-        let immutable_fields = [
-            ("matchers", matchers_changed),
-            (
-                "incident_id",
-                change.incident_id.is_some_and(|id| Some(id) != suppression.incident_id),
-            ),
-            ("starts_at", start_changed),
-            ("ends_at", end_changed),
-            ("repeats", repeats_changed),
-        ];
-        let changed_fields = immutable_fields.into_iter().filter(|(_, is_changed)| *is_changed);
-        let message = "cannot change; create a new one";
-        Ok(changed_fields.map(|(field, _)| FieldProblem::new(field, message)).collect())
-    }
-
-    async fn validate(
-        ctx: &mut Context<'_>,
-        row: &StoredSuppression,
-    ) -> Result<Vec<FieldProblem>, StoreError> {
-        let suppression = &row.suppression;
-        let Some(repeats) = &row.recurrence else { return Ok(suppression.validate(ctx.now)) };
-        // A recurring window's first occurrence is allowed to be in the past.
-        let mut problems = suppression.validate(ctx.now.min(suppression.starts_at));
-        problems.extend(repeats.validate(&(suppression.starts_at..suppression.ends_at)));
-        if row.expires_at() <= ctx.now {
-            problems.push(FieldProblem::new("repeats.until", "must be in the future"));
-        }
-        Ok(problems)
-    }
-
-    fn count_filter(now: Timestamp) -> Vec<Value> {
-        params![now]
-    }
-
-    async fn from_rows(
-        ctx: &mut Context<'_>,
-        rows: Vec<StoredSuppression>,
-    ) -> Result<Vec<Self>, StoreError> {
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
         let monitor_names = rows.iter().flat_map(|row| &row.suppression.matchers.monitors);
         let monitor_names = monitor_names.collect::<BTreeSet<_>>().into_iter().cloned().collect();
         let existing_monitors =
-            monitors::ids_by_name(ctx.tx, ctx.caller.organisation, monitor_names).await?;
-        let owners = ctx.load_sources("MaintenanceWindow", &rows).await?;
+            monitors::ids_by_name(ctx.tx, ctx.organisation, monitor_names).await?;
+        let owners = ctx.load_sources(Self::KIND, &rows).await?;
         let is_unknown = |name: &&String| *name != ANY && !existing_monitors.contains_key(*name);
 
         let to_response = |row: StoredSuppression| {
@@ -301,6 +144,7 @@ impl<V: SuppressionView> CrudResource for V {
                 ends_at: ApiTimestamp::from(ends_at),
                 created_by: row.created_by.as_uuid(),
                 created_at: ApiTimestamp::from(row.created_at),
+                updated_at: Some(row.updated_at.unwrap_or(row.created_at).into()),
                 revision: row.revision,
             };
             let extras = KindSpecificFields {
@@ -313,59 +157,155 @@ impl<V: SuppressionView> CrudResource for V {
         Ok(rows.into_iter().map(to_response).collect())
     }
 
-    fn etag(&self) -> HeaderValue {
-        let types::Suppression { revision, state, unknown_monitors, source, .. } =
-            self.common_fields();
-        let state = self
-            .next_starts_at()
-            .map_or(state.to_string(), |next_start| format!("{state}-{}", next_start.0));
-        let tag = if unknown_monitors.is_empty() {
-            etag_with_state(*revision, &state)
-        } else {
-            etag_with_state(*revision, &format!("{state}-{}", short_hash(unknown_monitors)))
-        };
-        etag_with_source(tag, source.as_ref())
+    async fn delete(ctx: &mut Context<'_>, mut row: Self::Row) -> Result<bool, Problem> {
+        if row.expires_at() <= ctx.now {
+            return Ok(false);
+        }
+        row.expire(ctx.now);
+        row.bump_revision(ctx.now);
+        table_for(V::SUPPRESSION_KIND).update(ctx.tx, ctx.organisation, &row).await?;
+        Ok(true)
     }
 }
 
-pub(super) async fn list<V: SuppressionView>(
-    api: &Api,
-    caller: Caller,
-    query: SuppressionsQuery,
-) -> Result<Paged<V>, Problem> {
-    let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    resource::list(api, caller, &page, |now| params![query.active, now]).await
-}
+impl<V: SuppressionView + Writable<Row = StoredSuppression>> TableResource for V {
+    const TABLE: &'static Table<Self::Row> = table_for(V::SUPPRESSION_KIND);
+    const LIMIT: i64 = match V::SUPPRESSION_KIND {
+        SuppressionKind::Silence => limits::MAX_SILENCES,
+        SuppressionKind::Maintenance => limits::MAX_MAINTENANCE_WINDOWS,
+    };
 
-/// Expires a suppression immediately. Does nothing if it has already expired.
-pub(super) async fn expire<V: SuppressionView>(
-    api: &Api,
-    caller: Caller,
-    id: SuppressionId,
-    preconditions: &IfMatch,
-) -> Result<StatusCode, Problem> {
-    let mut tx = api.shared.store.begin().await?;
-    let row = resource::lock::<V>(&mut tx, caller, id, preconditions).await?;
-    if expire_locked_row::<V>(&mut tx, caller, row).await? {
-        tx.commit().await?;
-        api.shared.wake_signals.correlator.notify_one();
+    async fn validate(
+        ctx: &mut Context<'_>,
+        _: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        let suppression = &row.suppression;
+        let Some(repeats) = &row.recurrence else { return Ok(suppression.validate(ctx.now)) };
+        // A recurring window's first occurrence is allowed to be in the past.
+        let mut problems = suppression.validate(ctx.now.min(suppression.starts_at));
+        problems.extend(repeats.validate(&(suppression.starts_at..suppression.ends_at)));
+        if row.expires_at() <= ctx.now {
+            problems.push(FieldProblem::new("repeats.until", "must be in the future"));
+        }
+        Ok(problems)
     }
-    Ok(StatusCode::NO_CONTENT)
+
+    fn count_filter(now: Timestamp) -> Vec<Value> {
+        params![now]
+    }
 }
 
-/// Expires a suppression that the caller has locked. Returns `false` if it had already expired.
-pub(super) async fn expire_locked_row<V: SuppressionView>(
-    tx: &mut Tx,
-    caller: Caller,
-    mut row: StoredSuppression,
-) -> Result<bool, Problem> {
-    let now = tx.now().await?;
+/// Creates a suppression, or updates the text and end of `old_row`.
+pub(super) async fn store<V: SuppressionView + Writable<Row = StoredSuppression>>(
+    ctx: &mut Context<'_>,
+    old_row: Option<StoredSuppression>,
+    draft: Draft<NewSuppression>,
+) -> Result<Stored<StoredSuppression>, Problem> {
+    let Draft { value: mut request, problems } = draft;
+    resolve_monitor_ids(ctx, &mut request.matchers.monitors).await?;
+    let draft = match old_row.clone() {
+        Some(row) => update_row(row, request, problems, ctx.now)?,
+        None => Draft { value: new_row(ctx, V::SUPPRESSION_KIND, request).await?, problems },
+    };
+    table::store::<V>(ctx, old_row, draft).await
+}
+
+/// Replaces any monitor IDs with the monitors' names.
+pub(super) async fn resolve_monitor_ids(
+    ctx: &mut Context<'_>,
+    names_or_ids: &mut [String],
+) -> Result<(), StoreError> {
+    for entry in names_or_ids.iter_mut().take(MAX_SUPPRESSION_MONITORS) {
+        if let Ok(id) = entry.parse()
+            && let Some(monitor) = monitors::get(ctx.tx, ctx.organisation, id).await?
+        {
+            *entry = monitor.spec.name;
+        }
+    }
+    Ok(())
+}
+
+/// Expired suppressions are immutable, because the `explain` endpoints rely on them as a historical
+/// record.
+pub(super) fn ensure_unfinished(row: &StoredSuppression, now: Timestamp) -> Result<(), Problem> {
     if row.expires_at() <= now {
-        return Ok(false);
+        return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
     }
-    row.expire(now);
-    row.revision += 1;
-    V::TABLE.update(tx, caller.organisation, &row).await?;
-    resource::audit_deletion::<V>(tx, caller, row).await?;
-    Ok(true)
+    Ok(())
+}
+
+async fn new_row(
+    ctx: &mut Context<'_>,
+    kind: SuppressionKind,
+    request: NewSuppression,
+) -> Result<StoredSuppression, Problem> {
+    let caller = ctx.caller;
+    let now = ctx.now;
+    let recurrence = request.repeats.clone().map(Recurrence::from);
+    let period = first_period(&request, recurrence.as_ref(), now);
+
+    let mut matchers = matchers_from_request(request.matchers);
+    if let Some(id) = request.incident_id {
+        let unknown_incident =
+            || Problem::invalid_field("incident_id", "must be the id of an incident");
+        let incident =
+            incidents::get(ctx.tx, caller.organisation, id).await?.ok_or_else(unknown_incident)?;
+        // Match the incident's monitor too, because a warning that escalates to an outage opens
+        // a new incident.
+        if let Some(id) = incident.monitor_id()
+            && matchers.is_empty()
+        {
+            let monitor = monitors::get(ctx.tx, caller.organisation, id).await?;
+            matchers.monitors.extend(monitor.map(|monitor| monitor.spec.name));
+        }
+    }
+
+    let suppression = Suppression {
+        id: hyperverge_control_base::clock::new_id(),
+        kind: kind,
+        text: request.text,
+        matchers,
+        incident_id: request.incident_id,
+        starts_at: period.start,
+        ends_at: period.end,
+    };
+    let created_by = caller.user;
+    Ok(StoredSuppression {
+        suppression,
+        recurrence,
+        name_changes: NameChanges::default(),
+        revision: 1,
+        created_by,
+        created_at: now,
+        updated_at: None,
+    })
+}
+
+/// Updates the text and the final end of `row`, and reports a change to any other field as an error.
+pub(super) fn update_row(
+    mut row: StoredSuppression,
+    request: NewSuppression,
+    problems: Vec<FieldProblem>,
+    now: Timestamp,
+) -> Result<Draft<StoredSuppression>, Problem> {
+    ensure_unfinished(&row, now)?;
+    let recurrence = request.repeats.map(Recurrence::from);
+    row.suppression.text = request.text;
+    match (&mut row.recurrence, &recurrence) {
+        (Some(current), Some(new)) => current.until = new.until,
+        (Some(_), None) => {}
+        (None, _) => row.suppression.ends_at = request.ends_at.into(),
+    }
+
+    let current = &row.suppression;
+    let immutable_fields = [
+        ("matchers", matchers_from_request(request.matchers) != current.matchers),
+        ("incident_id", request.incident_id.is_some_and(|id| Some(id) != current.incident_id)),
+        ("starts_at", request.starts_at.is_some_and(|start| current.starts_at != start.into())),
+        ("ends_at", current.ends_at != request.ends_at.into()),
+        ("repeats", recurrence != row.recurrence),
+    ];
+    let problems = merge_problems(problems, resource::immutable_field_errors(&immutable_fields));
+    Ok(Draft { value: row, problems })
 }

@@ -95,7 +95,7 @@ async fn if_match_accepts_unquoted_revision_and_explains_errors() {
     patch_if_match("W/\"2\"", "40s").await.assert_status(200);
     assert_eq!(
         patch_if_match("1", "50s").await.assert_status(412).json()["detail"],
-        "the present revision is 3"
+        "the current revision is 3; fetch the resource again"
     );
     let problem = patch_if_match("abc", "50s").await.assert_status(412).json();
     let detail = problem["detail"].as_str().unwrap();

@@ -261,6 +261,7 @@ pub(crate) async fn add_silence(env: &MultiRegionFixture, monitor: &str) -> Stor
         },
         recurrence: None,
         name_changes: Default::default(),
+        updated_at: None,
         revision: 1,
         created_by: clock::new_id(),
         created_at: now,

@@ -74,6 +74,7 @@ async fn suppressions_are_retained_as_long_as_related_data() {
                     suppression,
                     recurrence: None,
                     name_changes: Default::default(),
+                    updated_at: None,
                     revision,
                     created_by,
                     created_at,

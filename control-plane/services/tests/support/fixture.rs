@@ -155,6 +155,7 @@ impl Fixture {
             failing_since: None,
             revision: 1,
             created_at: Timestamp::UNIX_EPOCH,
+            updated_at: None,
             remind_every: None,
             time_zone: None,
         };

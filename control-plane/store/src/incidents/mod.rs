@@ -10,6 +10,7 @@ mod change;
 mod failing;
 mod open;
 mod scopes;
+mod search;
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -36,6 +37,7 @@ pub use failing::{
 pub use hyperverge_control_core::incident::Incident;
 pub use open::{load_open_by_category, lock_open, lock_open_many};
 pub use scopes::newly_reached_scopes;
+pub use search::{SearchPage, search};
 
 /// An event in an incident's timeline.
 #[derive(Debug, Clone, PartialEq)]

@@ -78,6 +78,7 @@ pub(crate) fn channel(organisation_id: OrganisationId, name: &str) -> Channel {
         failing_since: None,
         revision: 1,
         created_at: at(1),
+        updated_at: None,
         remind_every: None,
         time_zone: None,
     }

@@ -1,8 +1,7 @@
 //! `GET /agents`.
 
 use crate::caller::Viewer;
-use crate::input::Params;
-use crate::page::{Page, PageQuery, Paged};
+use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::v1::named;
 use crate::{Api, Problem};
 use axum::extract::State;
@@ -16,11 +15,6 @@ use strum::VariantArray;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct AgentQuery {
-    /// The number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit it to get the first page.
-    cursor: Option<String>,
     /// Filters by a comma-separated list of states: `enrolled`, `quarantined` or `revoked`.
     #[param(example = "enrolled,quarantined")]
     state: Option<String>,
@@ -30,13 +24,12 @@ pub(super) struct AgentQuery {
 
 /// Lists agents, ordered by ID. Revoked agents are included unless you filter by state.
 #[utoipa::path(get, path = "/agents", tag = "fleet", operation_id = "list_agents",
-    params(AgentQuery), responses((status = 200, body = Page<types::Agent>)))]
+    params(PageQuery, AgentQuery), responses((status = 200, body = Page<types::Agent>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Params(AgentQuery { limit, cursor, state, region }): Params<AgentQuery>,
+    ListQuery { page: query, filter: AgentQuery { state, region } }: ListQuery<AgentQuery>,
 ) -> Result<Paged<types::Agent>, Problem> {
-    let query = PageQuery { limit, cursor };
     let after_id = query.decode_cursor()?;
     let mut tx = api.shared.store.read().await?;
     let organisation = caller.organisation;

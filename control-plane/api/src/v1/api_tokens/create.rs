@@ -1,17 +1,19 @@
 //! `POST /api-tokens`.
 
 use crate::caller::Admin;
-use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
+use crate::idempotency::PostRequest;
 use crate::input::JsonBody;
 use crate::limits::MAX_API_TOKENS;
 use crate::v1::people::VerifiedAdmin;
 use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
+use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::api_tokens::{self, ApiToken};
+use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 
 /// Number of leading characters of a token shown in lists, to help identify a leaked token.
 const PREFIX_CHARS: usize = 11;
@@ -19,12 +21,11 @@ const MAX_NAME_CHARS: usize = 100;
 
 /// Creates an API token. Its permissions are limited by both its own role and yours.
 #[utoipa::path(post, path = "/api-tokens", tag = "people", operation_id = "create_api_token",
-    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewApiToken, responses((status = 201, body = types::CreatedApiToken)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Admin(caller): Admin,
-    request: CreateRequest,
+    request: PostRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let types::NewApiToken { name, role, expires_at } = body.parse()?;
@@ -37,19 +38,15 @@ pub(super) async fn create(
         return Err(Problem::invalid_field("name", message));
     }
 
-    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(operation) => operation,
-        BeginOutcome::Replayed(response) => return Ok(response),
-    };
-    let tx = &mut operation.tx;
-    let now = operation.now;
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
 
-    let grantor = VerifiedAdmin::lock(tx, &caller).await?;
+    let grantor = VerifiedAdmin::lock(&mut tx, &caller).await?;
     grantor.ensure_can_grant(role)?;
     if expires_at.is_some_and(|expiry| Timestamp::from(expiry) <= now) {
         return Err(Problem::invalid_field("expires_at", "must be in the future"));
     }
-    if api_tokens::list(tx, caller.organisation).await?.len() >= MAX_API_TOKENS {
+    if api_tokens::list(&mut tx, caller.organisation).await?.len() >= MAX_API_TOKENS {
         let detail = format!("an organisation may have at most {MAX_API_TOKENS} API tokens");
         return Err(Problem::conflict(detail));
     }
@@ -67,7 +64,7 @@ pub(super) async fn create(
         expires_at: expires_at.map(Timestamp::from),
         used_at: None,
     };
-    api_tokens::insert(tx, caller.organisation, &token, hash).await?;
+    api_tokens::insert(&mut tx, caller.organisation, &token, hash).await?;
 
     let response = types::CreatedApiToken {
         id: token.id.as_uuid(),
@@ -76,5 +73,13 @@ pub(super) async fn create(
         token: secret,
         expires_at,
     };
-    operation.finish(&api, &response).await
+    let event = AuditEvent {
+        action: "created",
+        kind: super::KIND.audit_kind,
+        id: response.id.to_string(),
+        name: &response.name,
+        changes: Diff::added(&response),
+    };
+    audit::record(&mut tx, &caller, event).await?;
+    request.commit(&api, tx, StatusCode::CREATED, &response).await
 }

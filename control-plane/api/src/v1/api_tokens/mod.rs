@@ -4,36 +4,83 @@ mod create;
 mod take_over;
 
 use crate::caller::Admin;
-use crate::input::Id;
+use crate::input::Params;
+use crate::page::{Page, PageQuery, Paged};
+use crate::resource::{Access, Context, Endpoints, Identity, Kind, Resource, Writable};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
-use axum::Json;
 use axum::extract::State;
-use http::StatusCode;
+use axum::response::Response;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
+use hyperverge_control_core::people::Role;
 use hyperverge_control_store::api_tokens::{self, ApiToken};
-use hyperverge_control_store::{Tx, audit, users};
+use hyperverge_control_store::{Tx, users};
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+pub(super) const KIND: Kind = Kind {
+    audit_kind: "api-token",
+    delete_action: "revoked",
+    read_role: Role::Admin,
+    create_role: Role::Admin,
+    ..Kind::new("/api-tokens", "API token", "people")
+};
+
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default()
+    Endpoints::<types::ApiToken>::new()
+        .get("get_api_token", "Returns an API token, without its secret.")
+        .delete("revoke_api_token", "Revokes an API token with immediate effect.")
+        .into_router()
         .routes(routes!(list, create::create))
-        .routes(routes!(revoke))
         .routes(routes!(take_over::take_over))
 }
 
-/// Lists API tokens that have not been revoked, most recent first.
+impl Resource for types::ApiToken {
+    type Id = ApiTokenId;
+    type Row = ApiToken;
+
+    const KIND: &'static Kind = &KIND;
+
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.name, revision: 1 }
+    }
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        _: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        Ok(api_tokens::get(ctx.tx, ctx.organisation, id).await?)
+    }
+
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+        to_responses(ctx.tx, ctx.organisation, rows).await
+    }
+
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        Ok(api_tokens::revoke(ctx.tx, ctx.organisation, row.id, ctx.now).await?.is_some())
+    }
+}
+
+/// Lists API tokens that have not been revoked, most recent first. Without `limit` or `cursor`, the
+/// response contains all of them.
 #[utoipa::path(get, path = "/api-tokens", tag = "people", operation_id = "list_api_tokens",
-    responses((status = 200, body = types::ApiTokens)))]
+    params(PageQuery), responses((status = 200, body = types::ApiTokens)))]
 async fn list(
     State(api): State<Api>,
     Admin(caller): Admin,
-) -> Result<Json<types::ApiTokens>, Problem> {
+    Params(query): Params<PageQuery>,
+) -> Result<Response, Problem> {
+    let before_id = query.cursor_id()?.unwrap_or(ApiTokenId::max());
     let mut tx = api.shared.store.read().await?;
-    let tokens = api_tokens::list(&mut tx, caller.organisation).await?;
-    Ok(Json(types::ApiTokens { items: to_responses(&mut tx, caller.organisation, tokens).await? }))
+    let mut tokens = api_tokens::list(&mut tx, caller.organisation).await?;
+    tokens.retain(|token| token.id < before_id);
+
+    let tokens = to_responses(&mut tx, caller.organisation, tokens).await?;
+    let page = Paged::if_requested(tokens, &query, |token| token.id.to_string())?;
+    Ok(page
+        .into_response_with(|Page { items, next_cursor }| types::ApiTokens { items, next_cursor }))
 }
 
 /// Converts stored tokens to responses, looking up the email addresses of their creators and
@@ -60,21 +107,4 @@ pub(super) async fn to_responses(
         prefix: token.prefix,
     };
     Ok(tokens.into_iter().map(to_response).collect())
-}
-
-/// Revokes an API token with immediate effect.
-#[utoipa::path(delete, path = "/api-tokens/{id}", tag = "people", operation_id = "revoke_api_token",
-    params(("id" = Uuid, Path, description = "The token")), responses((status = 204)))]
-async fn revoke(
-    State(api): State<Api>,
-    Admin(caller): Admin,
-    Id(id): Id<ApiTokenId>,
-) -> Result<StatusCode, Problem> {
-    let mut tx = api.shared.store.begin().await?;
-    let now = tx.now().await?;
-    let name = api_tokens::revoke(&mut tx, caller.organisation, id, now).await?;
-    let name = name.ok_or_else(|| Problem::not_found("API token"))?;
-    audit::record_action(&mut tx, &caller, "revoked", ("api-token", id, &name)).await?;
-    tx.commit().await?;
-    Ok(StatusCode::NO_CONTENT)
 }

@@ -4,21 +4,21 @@
 //! Most monitors in a large request are new or unchanged, and these are handled with a few bulk
 //! statements. All other resources are applied individually by `one.rs`.
 
-use super::one::{self, ApplyContext};
+use super::one::{self, ApplyRun};
 use super::request::RawResource;
-use super::{ResourceKind, UpsertOutcome, unchanged};
+use super::{AppliedIds, ResourceKind, UpsertOutcome, unchanged};
 use crate::Problem;
 use crate::limits::MAX_APPLY_BATCH_BYTES;
-use crate::v1::monitors::{MonitorBatch, Monitors};
+use crate::resource::{Context, ListFilter};
+use crate::v1::monitors::{KIND, MonitorBatch};
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_store::audit::Changes;
+use hyperverge_control_store::monitors;
 use hyperverge_control_store::sources::{self, Owner};
-use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::names::to_slug;
 use std::collections::BTreeMap;
 
 pub(super) struct ApplyBatch<'a> {
-    ctx: ApplyContext<'a>,
+    run: ApplyRun<'a>,
     /// Maps a name to the ID and revision of the monitor last applied from the same files, or to
     /// `None` if the name is unused.
     prefetched_revisions: BTreeMap<String, Option<(MonitorId, i64)>>,
@@ -28,9 +28,9 @@ pub(super) struct ApplyBatch<'a> {
 }
 
 impl<'a> ApplyBatch<'a> {
-    pub(super) fn new(ctx: ApplyContext<'a>) -> Self {
+    pub(super) fn new(run: ApplyRun<'a>) -> Self {
         Self {
-            ctx,
+            run,
             prefetched_revisions: BTreeMap::new(),
             pending_monitors: MonitorBatch::default(),
             pending_bytes: 0,
@@ -40,7 +40,7 @@ impl<'a> ApplyBatch<'a> {
     /// Prefetches the stored monitors that have the same names as `upcoming_resources`.
     pub(super) async fn prefetch(
         &mut self,
-        tx: &mut Tx,
+        ctx: &mut Context<'_>,
         kind: ResourceKind,
         upcoming_resources: Vec<&RawResource>,
     ) -> Result<(), Problem> {
@@ -52,23 +52,23 @@ impl<'a> ApplyBatch<'a> {
             return Ok(());
         }
 
-        let ApplyContext { caller, options, .. } = self.ctx;
+        let options = self.run.options;
         let names = unchanged::valid_slugs(upcoming_resources.into_iter());
-        let ids = monitors::ids_by_name(tx, caller.organisation, names.clone()).await?;
+        let ids = monitors::ids_by_name(ctx.tx, ctx.organisation, names.clone()).await?;
         let unused_names = names.into_iter().filter(|name| !ids.contains_key(name));
         self.prefetched_revisions.extend(unused_names.map(|name| (name, None)));
 
         let owner = self.owner();
         let owned_ids = sources::find_unchanged(
-            tx,
-            caller.organisation,
+            ctx.tx,
+            ctx.organisation,
             kind.as_ref(),
             ids.into_values().collect(),
             &owner,
             &options.paths,
         )
         .await?;
-        let revisions = monitors::revisions_by_name(tx, caller.organisation, owned_ids).await?;
+        let revisions = monitors::revisions_by_name(ctx.tx, ctx.organisation, owned_ids).await?;
         self.prefetched_revisions
             .extend(revisions.into_iter().map(|(name, revision)| (name, Some(revision))));
         Ok(())
@@ -77,39 +77,37 @@ impl<'a> ApplyBatch<'a> {
     /// Creates or updates a resource. New monitors are buffered until [`Self::flush`].
     pub(super) async fn upsert(
         &mut self,
-        tx: &mut Tx,
+        ctx: &mut Context<'_>,
         kind: ResourceKind,
         index: usize,
         resource: &RawResource,
+        applied: &AppliedIds,
     ) -> Result<UpsertOutcome, Problem> {
-        let ApplyContext { api, caller, unchanged_monitors, .. } = self.ctx;
+        let ApplyRun { options, unchanged_monitors, .. } = self.run;
         let name = to_slug(resource.name.clone());
         match self.prefetched_revisions.remove(&name) {
+            // Only the individual path checks revisions.
+            _ if options.strict && resource.has_revision => {}
             Some(None) => {
-                let draft = Monitors::parse_draft(&resource.to_request_body()?)?;
+                let draft = resource.parse(&KIND)?;
                 if self.pending_bytes > MAX_APPLY_BATCH_BYTES
                     || self.pending_monitors.contains_dependency_of(&draft.value)
                 {
-                    self.flush(tx).await?;
+                    self.flush(ctx).await?;
                 }
                 self.pending_bytes += resource.json_len();
-                return self.pending_monitors.add(tx, api, caller, draft).await;
+                return self.pending_monitors.add(ctx.tx, ctx.api, ctx.caller, draft).await;
             }
             Some(Some(stored_revision @ (id, _)))
                 if unchanged_monitors.get(&index) == Some(&stored_revision) =>
             {
-                return Ok(UpsertOutcome {
-                    id: Some(id.as_uuid()),
-                    name,
-                    is_new: false,
-                    changes: Changes::new(),
-                });
+                return Ok(UpsertOutcome::unchanged(Some(id.as_uuid()), name));
             }
             _ => {}
         }
 
-        self.flush(tx).await?;
-        let outcome = one::upsert(tx, self.ctx, kind, resource).await?;
+        self.flush(ctx).await?;
+        let outcome = one::upsert(ctx, self.run, kind, resource, applied).await?;
         if outcome.is_new {
             // Reset the buffer, because its cached monitor count does not include the monitor just
             // created.
@@ -119,14 +117,14 @@ impl<'a> ApplyBatch<'a> {
     }
 
     /// Inserts the buffered monitors.
-    pub(super) async fn flush(&mut self, tx: &mut Tx) -> Result<(), Problem> {
-        let ApplyContext { api, caller, options, .. } = self.ctx;
-        let ids = self.pending_monitors.flush(tx, api, caller).await?;
+    pub(super) async fn flush(&mut self, ctx: &mut Context<'_>) -> Result<(), Problem> {
+        let options = self.run.options;
+        let ids = self.pending_monitors.flush(ctx.tx, ctx.api, ctx.caller).await?;
         self.pending_bytes = 0;
         let owner = self.owner();
         Ok(sources::set_owner(
-            tx,
-            caller.organisation,
+            ctx.tx,
+            ctx.organisation,
             ResourceKind::Monitor.as_ref(),
             &ids,
             &owner,
@@ -136,7 +134,7 @@ impl<'a> ApplyBatch<'a> {
     }
 
     fn owner(&self) -> Owner {
-        let options = self.ctx.options;
+        let options = self.run.options;
         Owner { source: options.source.clone(), repository: options.repository.clone() }
     }
 }

@@ -2,25 +2,25 @@
 
 use super::ResourceKind;
 use super::batch::ApplyBatch;
-use super::one::ApplyContext;
+use super::one::ApplyRun;
 use super::order::dependency_order;
 use super::prune::prune;
 use super::request::RawResource;
 use super::response::ResponseBuilder;
 use crate::Problem;
 use crate::limits::APPLY_BATCH_SIZE;
+use crate::resource::Context;
 use crate::v1::monitors::unknown_dependency_error;
 use crate::v1::secrets::propagate_changes;
 use hyperverge_control_core::ids::SecretId;
-use hyperverge_control_store::Tx;
 use hyperverge_protocol::limits::MAX_DEPENDENCIES;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 use strum::VariantArray;
 
 pub(super) async fn apply_all(
-    tx: &mut Tx,
-    ctx: ApplyContext<'_>,
+    ctx: &mut Context<'_>,
+    run: ApplyRun<'_>,
     resources: &[RawResource],
     response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
@@ -28,21 +28,21 @@ pub(super) async fn apply_all(
     for (index, resource) in resources.iter().enumerate() {
         if !kinds.contains(&resource.kind.as_str()) {
             let message = format!("must be one of {}", kinds.join(", "));
-            response.add_rejected(index, resource, vec![FieldProblem::new("kind", message)])?;
+            response.add_rejected(index, resource, Problem::invalid_field("kind", message))?;
         }
     }
 
     let mut applied_resources = BTreeSet::new();
     let mut updated_secrets = Vec::new();
-    let mut batch = ApplyBatch::new(ctx);
+    let mut batch = ApplyBatch::new(run);
     for (kind, indices) in plan_batches(resources) {
-        batch.prefetch(tx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;
+        batch.prefetch(ctx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;
         for index in indices {
             if response.is_at_error_limit() {
                 return Ok(());
             }
             let resource = &resources[index];
-            match batch.upsert(tx, kind, index, resource).await {
+            match batch.upsert(ctx, kind, index, resource, &applied_resources).await {
                 Ok(outcome) if outcome.id.is_none_or(|id| applied_resources.insert((kind, id))) => {
                     if kind == ResourceKind::Secret && !outcome.is_new {
                         updated_secrets
@@ -55,38 +55,29 @@ pub(super) async fn apply_all(
                     response.add_rejected(
                         index,
                         resource,
-                        vec![FieldProblem::new("name", message)],
+                        Problem::invalid_field("name", message),
                     )?;
                 }
-                Err(problem) => {
-                    let mut errors = problem.into_field_errors()?;
-                    clarify_parent_errors(&mut errors, resource, resources);
-                    response.add_rejected(index, resource, errors)?;
+                Err(mut problem) => {
+                    clarify_parent_errors(problem.field_errors_mut(), resource, resources);
+                    response.add_rejected(index, resource, problem)?;
                 }
             }
             // Yield explicitly, because applying a resource does not always await a query.
             tokio::task::yield_now().await;
         }
-        batch.flush(tx).await?;
+        batch.flush(ctx).await?;
     }
 
-    if ctx.options.prune && !response.has_errors() {
-        prune(tx, ctx.caller, ctx.options, &applied_resources, response).await?;
+    if run.options.prune && !response.has_errors() {
+        prune(ctx, run.options, &applied_resources, response).await?;
     }
 
     // Propagate secret changes last, so that a secret and its monitors can move to a new host in
     // the same request.
     for (index, id, changes) in updated_secrets {
-        if let Err(problem) = propagate_changes(
-            tx,
-            ctx.api,
-            ctx.caller.organisation,
-            SecretId::from_uuid(id),
-            &changes,
-        )
-        .await
-        {
-            response.add_rejected(index, &resources[index], problem.into_field_errors()?)?;
+        if let Err(problem) = propagate_changes(ctx, SecretId::from_uuid(id), &changes).await {
+            response.add_rejected(index, &resources[index], problem)?;
         }
     }
     Ok(())

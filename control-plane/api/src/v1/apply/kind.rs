@@ -1,26 +1,13 @@
 //! The kinds of resources that can be managed as code.
 
-use super::one::ApplyContext;
-use super::{ManagedResource, UpsertOutcome};
 use crate::Problem;
-use crate::input::JsonBody;
 use crate::limits::{
     MAX_CHANNELS, MAX_MAINTENANCE_WINDOWS, MAX_OBJECTIVES, MAX_REPORT_SCHEDULES, MAX_ROUTES,
     MAX_SECRETS, MAX_STATUS_PAGES,
 };
-use crate::v1::channels::Channels;
-use crate::v1::definitions;
-use crate::v1::maintenance_windows::MaintenanceWindows;
-use crate::v1::monitors::Monitors;
-use crate::v1::routes::Routes;
-use crate::v1::secrets::Secrets;
-use crate::v1::status_pages::StatusPages;
-use hyperverge_api_types::{Objective, ReportSchedule};
+use crate::resource::{self, Access, Context, Kind, Resource};
 use hyperverge_control_base::settings::LimitsSettings;
-use hyperverge_control_core::ids::{Id, OrganisationId, SuppressionId};
-use hyperverge_control_core::people::Caller;
-use hyperverge_control_store::names::{self, Names};
-use hyperverge_control_store::{Tx, suppressions};
+use serde_json::{Value, json};
 use strum::{AsRefStr, EnumString, VariantArray};
 use uuid::Uuid;
 
@@ -38,6 +25,23 @@ pub(super) enum ResourceKind {
     Objective,
     ReportSchedule,
 }
+
+/// Evaluates `$body` with `$type` as an alias for the kind's resource type.
+macro_rules! with_resource_type {
+    ($kind:expr, $type:ident => $body:expr) => {
+        with_resource_type!($kind, $type => $body;
+            Secret Channel Monitor Route MaintenanceWindow StatusPage Objective ReportSchedule)
+    };
+    ($kind:expr, $type:ident => $body:expr; $($variant:ident)*) => {
+        match $kind {
+            $(ResourceKind::$variant => {
+                type $type = hyperverge_api_types::$variant;
+                $body
+            })*
+        }
+    };
+}
+pub(super) use with_resource_type;
 
 impl ResourceKind {
     /// Returns the maximum number of resources of this kind per request, which is the
@@ -64,126 +68,31 @@ impl ResourceKind {
         Self::VARIANTS.iter().copied().find(|kind| kind.as_ref().eq_ignore_ascii_case(&normalised))
     }
 
-    pub(super) fn audit_name(self) -> &'static str {
-        match self {
-            Self::Secret => "secret",
-            Self::Channel => "channel",
-            Self::Monitor => "monitor",
-            Self::Route => "route",
-            Self::MaintenanceWindow => "maintenance-window",
-            Self::StatusPage => "status-page",
-            Self::Objective => "objective",
-            Self::ReportSchedule => "report-schedule",
-        }
+    pub(super) fn info(self) -> &'static Kind {
+        with_resource_type!(self, R => R::KIND)
     }
 
-    pub(super) fn name_index(self) -> &'static Names {
-        match self {
-            Self::Secret => &names::SECRETS,
-            Self::Channel => &names::CHANNELS,
-            Self::Monitor => &names::MONITORS,
-            Self::Route => &names::ROUTES,
-            Self::MaintenanceWindow => &names::MAINTENANCE_WINDOWS,
-            Self::StatusPage => &names::STATUS_PAGES,
-            Self::Objective => &names::OBJECTIVES,
-            Self::ReportSchedule => &names::REPORT_SCHEDULES,
-        }
-    }
-
-    /// Returns the ID of the resource with this name. Maintenance windows that have ended are
-    /// ignored, so their names can be reused.
-    pub(super) async fn find_by_name(
+    /// Returns the resource as `GET` would, or `None` if it does not exist.
+    pub(super) async fn load_json(
         self,
-        tx: &mut Tx,
-        organisation: OrganisationId,
-        name: &str,
-    ) -> Result<Option<Uuid>, Problem> {
-        let id = self.name_index().find_id(tx, organisation, name).await?;
-        if self != Self::MaintenanceWindow {
-            return Ok(id);
-        }
-
-        let window = suppressions::MAINTENANCE_WINDOWS
-            .lock_optional(tx, organisation, id.map(SuppressionId::from_uuid))
-            .await?;
-        let now = tx.now().await?;
-        let is_current = window.is_some_and(|window| window.expires_at() > now);
-        Ok(if is_current { id } else { None })
+        ctx: &mut Context<'_>,
+        id: Uuid,
+    ) -> Result<Option<Value>, Problem> {
+        with_resource_type!(self, R => {
+            let loaded = resource::load::<R>(ctx, id, Access::Read).await?;
+            Ok(loaded.map(|loaded| json!(loaded.view)))
+        })
     }
 
-    pub(super) async fn upsert(
-        self,
-        tx: &mut Tx,
-        ctx: ApplyContext<'_>,
-        body: JsonBody,
-        existing_id: Option<Uuid>,
-    ) -> Result<UpsertOutcome, Problem> {
-        let ApplyContext { api, caller, secret_values, .. } = ctx;
-        match self {
-            Self::Secret => {
-                Secrets::upsert(
-                    tx,
-                    api,
-                    caller,
-                    body,
-                    existing_id.map(Id::from_uuid),
-                    secret_values,
-                )
-                .await
-            }
-            Self::Channel => {
-                Channels::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
-            }
-            Self::Monitor => {
-                Monitors::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
-            }
-            Self::Route => {
-                Routes::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
-            }
-            Self::MaintenanceWindow => {
-                MaintenanceWindows::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid))
-                    .await
-            }
-            Self::Objective => {
-                definitions::put::<_, Objective>(tx, caller, body, existing_id.map(Id::from_uuid))
-                    .await
-            }
-            Self::ReportSchedule => {
-                definitions::put::<_, ReportSchedule>(
-                    tx,
-                    caller,
-                    body,
-                    existing_id.map(Id::from_uuid),
-                )
-                .await
-            }
-            Self::StatusPage => {
-                StatusPages::upsert(tx, api, caller, body, existing_id.map(Id::from_uuid)).await
-            }
-        }
-    }
-
+    /// Deletes a resource. Returns its name, or `None` if it does not exist.
     pub(super) async fn delete(
         self,
-        tx: &mut Tx,
-        caller: Caller,
+        ctx: &mut Context<'_>,
         id: Uuid,
     ) -> Result<Option<String>, Problem> {
-        match self {
-            Self::Secret => Secrets::delete(tx, caller, Id::from_uuid(id)).await,
-            Self::Channel => Channels::delete(tx, caller, Id::from_uuid(id)).await,
-            Self::Monitor => Monitors::delete(tx, caller, Id::from_uuid(id)).await,
-            Self::Route => Routes::delete(tx, caller, Id::from_uuid(id)).await,
-            Self::MaintenanceWindow => {
-                MaintenanceWindows::delete(tx, caller, Id::from_uuid(id)).await
-            }
-            Self::Objective => {
-                definitions::delete_by_id::<_, Objective>(tx, caller, Id::from_uuid(id)).await
-            }
-            Self::ReportSchedule => {
-                definitions::delete_by_id::<_, ReportSchedule>(tx, caller, Id::from_uuid(id)).await
-            }
-            Self::StatusPage => StatusPages::delete(tx, caller, Id::from_uuid(id)).await,
-        }
+        with_resource_type!(self, R => match resource::load::<R>(ctx, id, Access::LOCK).await? {
+            Some(loaded) => resource::delete(ctx, loaded).await,
+            None => Ok(None),
+        })
     }
 }

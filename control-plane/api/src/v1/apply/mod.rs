@@ -1,6 +1,6 @@
 //! `POST /apply`, which atomically updates resources to match configuration files.
 //!
-//! To support a new kind of resource, implement [`ManagedResource`] for it and add it to `kind.rs`.
+//! To support a new kind of resource, add it to `kind.rs`.
 
 mod batch;
 mod execute;
@@ -11,21 +11,24 @@ mod prune;
 mod request;
 mod response;
 mod unchanged;
+mod windows;
 
 use crate::admission::RequestMemory;
+use crate::body;
 use crate::caller::Viewer;
-use crate::input::JsonBody;
 use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
-use crate::{Api, Problem, body};
+use crate::resource::{Context, IssuedSecret, ListFilter, Writable};
+use crate::{Api, Problem};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::{Caller, Role};
-use hyperverge_control_store::Tx;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_store::audit::Changes;
 use kind::ResourceKind;
 use response::ResponseBuilder;
 use serde::de::IgnoredAny;
+use std::collections::BTreeSet;
+use strum::VariantArray;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use uuid::Uuid;
@@ -46,29 +49,23 @@ pub(crate) struct UpsertOutcome {
     pub(crate) is_new: bool,
     /// The changed fields. Empty if the resource was already up to date.
     pub(crate) changes: Changes,
+    pub(crate) issued: Option<IssuedSecret>,
 }
 
-/// A kind of resource that can be managed as code, and is identified by name.
-pub(super) trait ManagedResource {
-    type Id;
-
-    /// Updates the resource `existing_id`, or creates a new resource if that is `None`.
-    async fn upsert(
-        tx: &mut Tx,
-        api: &Api,
-        caller: Caller,
-        body: JsonBody,
-        existing_id: Option<Self::Id>,
-    ) -> Result<UpsertOutcome, Problem>;
-
-    /// Deletes a resource. Returns its name, or `None` if it does not exist.
-    async fn delete(tx: &mut Tx, caller: Caller, id: Self::Id) -> Result<Option<String>, Problem>;
+impl UpsertOutcome {
+    fn unchanged(id: Option<Uuid>, name: String) -> Self {
+        Self { id, name, is_new: false, changes: Changes::new(), issued: None }
+    }
 }
+
+/// The resources that a request has applied so far.
+type AppliedIds = BTreeSet<(ResourceKind, Uuid)>;
 
 /// Creates and updates resources to match your configuration files. Either all changes are applied
-/// or none are.
+/// or none are. Set `strict` to get an HTTP error if a resource is rejected.
 #[utoipa::path(post, path = "/apply", tag = "monitors", operation_id = "apply",
-    request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult)))]
+    request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult),
+        (status = 412, description = "In strict mode, a resource's `revision` is outdated")))]
 async fn apply(
     State(api): State<Api>,
     Viewer(caller): Viewer,
@@ -114,26 +111,22 @@ async fn apply(
     let unchanged_monitors = &unchanged::find(&api, caller, &resources).await?;
 
     let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let ctx = one::ApplyContext {
-        api: &api,
-        caller,
-        options: &options,
-        secret_values: &secret_values,
-        unchanged_monitors,
-    };
-    execute::apply_all(&mut tx, ctx, &resources, &mut response).await?;
+    let mut ctx = Context::new(&api, &mut tx, caller).await?;
+    let run =
+        one::ApplyRun { options: &options, secret_values: &secret_values, unchanged_monitors };
+    execute::apply_all(&mut ctx, run, &resources, &mut response).await?;
+    if options.strict && response.has_errors() {
+        return Err(response.into_problem());
+    }
 
     let should_commit = !options.dry_run && !response.has_errors();
     if should_commit {
+        if options.return_resources.unwrap_or(options.strict) {
+            response.load_resources(&mut ctx).await?;
+        }
         tx.commit().await?;
-        api.shared.status_pages.invalidate();
-        api.shared.wake_signals.objectives.notify_one();
-        for wake in [
-            &api.shared.wake_signals.planner,
-            &api.shared.wake_signals.correlator,
-            &api.shared.wake_signals.delivery,
-        ] {
-            wake.notify_one();
+        for kind in ResourceKind::VARIANTS {
+            (kind.info().after_commit)(&api);
         }
     }
     response.finish(should_commit)

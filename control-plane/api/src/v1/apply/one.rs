@@ -1,21 +1,28 @@
 //! Applies a single resource, checking whether another source manages it.
 
+use super::kind::with_resource_type;
 use super::request::RawResource;
 use super::unchanged::UnchangedMonitors;
+use super::{AppliedIds, windows};
 use super::{ApplyOptions, ResourceKind, UpsertOutcome};
-use crate::{Api, Problem};
+use crate::Problem;
+use crate::input::JsonBody;
+use crate::resource::ParsedBody;
+use crate::resource::{self, Access, Context, Identity, Input, ListFilter, Resource, Writable};
+use crate::v1::maintenance_windows::has_expired;
+use http::StatusCode;
+use hyperverge_api_types::Secret;
 use hyperverge_control_core::audit::secret_change;
-use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::people::Role;
 use hyperverge_control_services::secrets::SourceValues;
-use hyperverge_control_store::Tx;
 use hyperverge_control_store::audit::{self, AuditEvent, Changes, Diff, Field};
 use hyperverge_control_store::sources::{self, Owner};
+use serde_json::json;
+use uuid::Uuid;
 
 /// State shared by all resources in an apply request.
 #[derive(Clone, Copy)]
-pub(super) struct ApplyContext<'a> {
-    pub(super) api: &'a Api,
-    pub(super) caller: Caller,
+pub(super) struct ApplyRun<'a> {
     pub(super) options: &'a ApplyOptions,
     /// Secret values fetched from secret managers.
     pub(super) secret_values: &'a SourceValues,
@@ -24,33 +31,46 @@ pub(super) struct ApplyContext<'a> {
 
 /// Creates or updates a resource, and assigns it to the request's source.
 pub(super) async fn upsert(
-    tx: &mut Tx,
-    ctx: ApplyContext<'_>,
+    ctx: &mut Context<'_>,
+    run: ApplyRun<'_>,
     kind: ResourceKind,
     resource: &RawResource,
+    applied: &AppliedIds,
 ) -> Result<UpsertOutcome, Problem> {
-    let ApplyContext { caller, options, .. } = ctx;
-    let body = resource.to_request_body()?;
-    let mut existing_id = kind.find_by_name(tx, caller.organisation, &resource.name).await?;
-    if let (None, Some(old_name)) = (existing_id, &resource.renamed_from) {
-        existing_id = kind.find_by_name(tx, caller.organisation, old_name).await?;
+    let Context { caller, organisation, .. } = *ctx;
+    let options = run.options;
+    let window =
+        (kind == ResourceKind::MaintenanceWindow).then(|| windows::parse(resource)).transpose()?;
+
+    let mut existing_id = None;
+    for name in [&resource.name].into_iter().chain(&resource.renamed_from) {
+        existing_id = match (existing_id, &window, kind.info().names) {
+            (None, Some(window), _) => windows::find(ctx, options, name, window, applied).await?,
+            (None, None, Some(names)) => names.find_id(ctx.tx, organisation, name).await?,
+            _ => existing_id,
+        };
     }
 
     let owner = match existing_id {
-        Some(id) => sources::find_owner(tx, caller.organisation, kind.as_ref(), id).await?,
+        Some(id) => sources::find_owner(ctx.tx, organisation, kind.as_ref(), id).await?,
         None => None,
     };
     let conflict = owner.as_ref().and_then(|owner| ownership_conflict(owner, options));
-    if let Some((noun, current_owner, _)) = conflict
-        && options.take_over == Some(false)
-    {
-        let message = format!(
-            "belongs to the {noun} {current_owner}; choose another name, or take it with --take-over"
-        );
-        return Err(Problem::invalid_field("name", message));
+    if existing_id.is_some() {
+        ensure_may_overwrite(owner.as_ref(), options)?;
     }
 
-    let mut outcome = kind.upsert(tx, ctx, body, existing_id).await?;
+    let mut outcome = match (kind, window) {
+        (_, Some(window)) if has_expired(&window, ctx.now) => {
+            windows::end(ctx, window.text, existing_id).await?
+        }
+        (ResourceKind::Secret, _) => {
+            save::<Secret>(ctx, options, resource, existing_id, Some(run.secret_values)).await?
+        }
+        _ => with_resource_type!(kind, R => {
+            Box::pin(save::<R>(ctx, options, resource, existing_id, None)).await?
+        }),
+    };
     if caller.role < Role::Editor {
         outcome.changes.retain(|_, change| *change != secret_change());
     }
@@ -63,7 +83,7 @@ pub(super) async fn upsert(
         source: options.source.clone(),
         repository: options.repository.clone().or(existing_repository),
     };
-    sources::set_owner(tx, caller.organisation, kind.as_ref(), &[id], &new_owner, &options.paths)
+    sources::set_owner(ctx.tx, organisation, kind.as_ref(), &[id], &new_owner, &options.paths)
         .await?;
 
     if existing_id.is_some() && (owner.is_none() || conflict.is_some()) {
@@ -72,10 +92,10 @@ pub(super) async fn upsert(
             None => Diff::added(&Field::AppliedBy(&options.source)),
         };
         outcome.changes.extend(Changes::from(changes.clone()));
-        let kind = kind.audit_name();
+        let kind = kind.info().audit_kind;
         let id = id.to_string();
         audit::record(
-            tx,
+            ctx.tx,
             &caller,
             AuditEvent { action: "changed", kind, id, name: &outcome.name, changes },
         )
@@ -84,9 +104,68 @@ pub(super) async fn upsert(
     Ok(outcome)
 }
 
+async fn save<R: Writable>(
+    ctx: &mut Context<'_>,
+    options: &ApplyOptions,
+    resource: &RawResource,
+    existing_id: Option<Uuid>,
+    prepared: Option<&R::Prepared>,
+) -> Result<UpsertOutcome, Problem> {
+    let access = Access::Write { new_name: Some(&resource.name) };
+    let current = match existing_id {
+        Some(id) => resource::load::<R>(ctx, id, access).await?,
+        None => None,
+    };
+
+    let mut body = resource.to_json()?;
+    if let Some(current) = &current {
+        for field in R::KIND.kept_by_apply {
+            if body[field].is_null() {
+                body[field] = json!(current.view)[field].take();
+            }
+        }
+    }
+    let ParsedBody { revision, draft, .. } = R::KIND.parse(&JsonBody(body.to_string().into()))?;
+
+    let current_revision = current.as_ref().map(|current| current.view.identity().revision);
+    if options.strict && revision.is_some() && revision != current_revision {
+        let message = current_revision
+            .map_or("is set, but the resource does not exist".to_owned(), |current| {
+                format!("is outdated; the current revision is {current}")
+            });
+        return Err(Problem::invalid_field("revision", message)
+            .with_status(StatusCode::PRECONDITION_FAILED));
+    }
+
+    let saved = resource::save(ctx, current, Input { draft, is_patch: false, prepared }).await?;
+    let Identity { id, name, .. } = saved.view.identity();
+    Ok(UpsertOutcome {
+        id: Some(id),
+        name: name.to_owned(),
+        is_new: current_revision.is_none(),
+        changes: saved.changes.into(),
+        issued: saved.issued,
+    })
+}
+
+/// Fails if the request may not change an existing resource that has this owner.
+fn ensure_may_overwrite(owner: Option<&Owner>, options: &ApplyOptions) -> Result<(), Problem> {
+    let message = match owner.map(|owner| ownership_conflict(owner, options)) {
+        Some(Some((noun, name, _))) if !options.take_over.unwrap_or(!options.strict) => {
+            format!("belongs to the {noun} {name}; choose another name, or take it with --take-over")
+        }
+        None if !options.adopt.unwrap_or(!options.strict) => {
+            "belongs to a resource that was created manually; choose another name, or adopt it with \
+             --take-over (`adopt` in the API)".to_owned()
+        }
+        _ => return Ok(()),
+    };
+    Err(Problem::field_conflict("name", message))
+}
+
 /// Checks whether `owner` differs from the request's source or repository. If so, returns the name
 /// of the field, its stored value and its requested value.
-fn ownership_conflict<'a>(
+pub(super) fn ownership_conflict<'a>(
     owner: &'a Owner,
     options: &'a ApplyOptions,
 ) -> Option<(&'static str, &'a str, &'a str)> {

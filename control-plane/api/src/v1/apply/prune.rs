@@ -2,29 +2,29 @@
 
 use super::one::repository_conflict;
 use super::response::ResponseBuilder;
-use super::{ApplyOptions, ResourceKind};
+use super::{AppliedIds, ApplyOptions, ResourceKind};
 use crate::Problem;
+use crate::resource::{Context, ListFilter, Resource};
 use crate::v1::monitors::{self, PruneOutcome, Referrers};
 use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::{Tx, sources};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 use uuid::Uuid;
 
 /// Deletes the source's resources that are not in `applied_resources`. A resource that is still
 /// referenced is retried after the others.
 pub(super) async fn prune(
-    tx: &mut Tx,
-    caller: Caller,
+    ctx: &mut Context<'_>,
     options: &ApplyOptions,
-    applied_resources: &BTreeSet<(ResourceKind, Uuid)>,
+    applied_resources: &AppliedIds,
     response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
-    let organisation = caller.organisation;
+    let organisation = ctx.organisation;
     let managed_resources =
-        sources::list_resources(tx, organisation, &options.source).await?.into_iter();
+        sources::list_resources(ctx.tx, organisation, &options.source).await?.into_iter();
     let managed_resources = managed_resources
         .filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
     let managed_resources = managed_resources
@@ -57,14 +57,14 @@ pub(super) async fn prune(
                 .chain([(id, paths)])
                 .map(|(id, paths)| (MonitorId::from_uuid(id), paths))
                 .collect();
-            prune_monitors(tx, caller, options, paths_by_monitor, response).await?;
+            prune_monitors(ctx.tx, ctx.caller, options, paths_by_monitor, response).await?;
             consecutive_failures = 0;
             continue;
         }
 
-        match kind.delete(tx, caller, id).await {
+        match kind.delete(ctx, id).await {
             Ok(name) => {
-                sources::delete(tx, organisation, kind.as_ref(), vec![id]).await?;
+                sources::delete(ctx.tx, organisation, kind.as_ref(), vec![id]).await?;
                 if let Some(name) = name {
                     let warnings = Vec::from_iter(unread_path_warning(&paths, &options.paths));
                     response.add_pruned(kind, name, warnings)?;
@@ -72,12 +72,11 @@ pub(super) async fn prune(
                 consecutive_failures = 0;
             }
             Err(problem) if consecutive_failures > queue.len() => {
-                let name = kind.name_index().find_name(tx, organisation, id).await?;
-                response.add_prune_failure(
-                    kind,
-                    name.unwrap_or_default(),
-                    problem.into_field_errors()?,
-                )?;
+                let name = match kind.info().names {
+                    Some(names) => names.find_name(ctx.tx, organisation, id).await?,
+                    None => None,
+                };
+                response.add_prune_failure(kind, name.unwrap_or_default(), problem)?;
             }
             Err(_) => {
                 consecutive_failures += 1;
@@ -101,7 +100,7 @@ async fn prune_monitors(
     let referrers = Referrers::load(tx, caller.organisation, None).await?;
     for PruneOutcome { id, name, error } in monitors::prune(tx, caller, ids.clone()).await? {
         if let Some(problem) = error {
-            response.add_prune_failure(kind, name, problem.into_field_errors()?)?;
+            response.add_prune_failure(kind, name, problem)?;
             continue;
         }
 

@@ -10,13 +10,15 @@ use crate::admission::RequestMemory;
 use crate::input::JsonBody;
 use crate::limits::MAX_APPLY_RESOURCE_BYTES;
 use crate::problem::truncate_name;
+use crate::resource::Kind;
 use crate::weight::{self, BYTE_ORDER_MARK};
 use bytes::Bytes;
 use hyperverge_control_base::settings::LimitsSettings;
 use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_TEXT_CHARS;
+use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::limits::MAX_DEPENDENCIES;
 use serde::Deserialize;
-use serde::de::{Deserializer, Error, SeqAccess, Visitor};
+use serde::de::{DeserializeOwned, Deserializer, Error, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -31,6 +33,7 @@ pub(super) struct RawResource {
     pub(super) depends_on: Vec<String>,
     /// For a secret, its `source` field.
     pub(super) secret_source: Option<String>,
+    pub(super) has_revision: bool,
     json: Bytes,
 }
 
@@ -164,7 +167,16 @@ impl RawResource {
         let source =
             if kind == ResourceKind::Secret.as_ref() { fields.get("source") } else { None };
         let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
-        Ok(Self { kind, name, renamed_from, depends_on, secret_source, json: json.clone() })
+        let has_revision = fields.contains_key("revision");
+        Ok(Self {
+            kind,
+            name,
+            renamed_from,
+            depends_on,
+            secret_source,
+            has_revision,
+            json: json.clone(),
+        })
     }
 
     /// Returns the length of the resource's JSON in bytes.
@@ -182,9 +194,13 @@ impl RawResource {
         size_of::<Self>() + strings.map(|text| size_of::<String>() + text.len()).sum::<usize>()
     }
 
+    pub(super) fn parse<T: DeserializeOwned>(&self, kind: &Kind) -> Result<Draft<T>, Problem> {
+        Ok(kind.parse(&JsonBody(self.to_json()?.to_string().into()))?.draft)
+    }
+
     /// Converts the resource into the body of its kind's `POST` request, in which `type` is called
     /// `kind`.
-    pub(super) fn to_request_body(&self) -> Result<JsonBody, Problem> {
+    pub(super) fn to_json(&self) -> Result<Value, Problem> {
         let mut body: Map<String, Value> =
             serde_json::from_slice(&self.json).map_err(|error| invalid_json_error(&error))?;
         body.remove("kind");
@@ -204,7 +220,7 @@ impl RawResource {
                 *value = value.to_string().into();
             }
         }
-        Ok(JsonBody(body.to_string().into()))
+        Ok(body)
     }
 }
 

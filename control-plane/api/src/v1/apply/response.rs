@@ -4,37 +4,66 @@ use super::request::RawResource;
 use super::{ResourceKind, UpsertOutcome};
 use crate::Problem;
 use crate::admission::RequestMemory;
-use crate::limits::{MAX_APPLY_DIFF_BYTES, MAX_BULK_ERRORS};
+use crate::limits::{APPLY_BATCH_SIZE, MAX_APPLY_DIFF_BYTES, MAX_BULK_ERRORS};
 use crate::problem::truncate_name;
+use crate::resource::{Context, IssuedSecret, Resource};
+use crate::v1::monitors;
 use axum::response::{IntoResponse, Response};
+use http::StatusCode;
 use http::header::CONTENT_TYPE;
-use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyResult};
+use hyperverge_api_types::{AppliedChange, AppliedResource, ApplyAction, ApplyResult, Monitor};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
+use serde::Serialize;
+use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
+use uuid::Uuid;
 
 /// Accumulates the response. Items are kept as serialised JSON, which uses a tenth of the memory.
 pub(super) struct ResponseBuilder {
     unchanged_count: u32,
     items: Vec<Box<RawValue>>,
-    error_count: usize,
     items_bytes: usize,
     memory: RequestMemory,
+    /// The status of the first rejection.
+    error_status: Option<StatusCode>,
+    /// All errors, with field paths that start at the request's root.
+    errors: Vec<FieldProblem>,
+    upserted: Vec<Upserted>,
+    resources: Option<Vec<Box<RawValue>>>,
+}
+
+/// A resource of the request that is now stored.
+struct Upserted {
+    index: usize,
+    kind: ResourceKind,
+    id: Uuid,
+    issued: Option<IssuedSecret>,
 }
 
 impl ResponseBuilder {
     pub(super) fn new(memory: RequestMemory) -> Self {
-        Self { unchanged_count: 0, items: Vec::new(), error_count: 0, items_bytes: 0, memory }
+        Self {
+            unchanged_count: 0,
+            items: Vec::new(),
+            items_bytes: 0,
+            memory,
+            error_status: None,
+            errors: Vec::new(),
+            upserted: Vec::new(),
+            resources: None,
+        }
     }
 
     pub(super) fn has_errors(&self) -> bool {
-        self.error_count > 0
+        !self.errors.is_empty()
     }
 
     /// Returns `true` if the error limit has been reached, so there is no point in processing more
     /// resources.
     pub(super) fn is_at_error_limit(&self) -> bool {
-        self.error_count >= MAX_BULK_ERRORS
+        self.errors.len() >= MAX_BULK_ERRORS
     }
 
     pub(super) fn add_upserted(
@@ -43,6 +72,12 @@ impl ResponseBuilder {
         kind: ResourceKind,
         outcome: UpsertOutcome,
     ) -> Result<(), Problem> {
+        self.upserted.extend(outcome.id.map(|id| Upserted {
+            index,
+            kind,
+            id,
+            issued: outcome.issued,
+        }));
         if !outcome.is_new && outcome.changes.is_empty() {
             self.unchanged_count += 1;
             return Ok(());
@@ -61,7 +96,7 @@ impl ResponseBuilder {
         &mut self,
         index: usize,
         resource: &RawResource,
-        errors: Vec<FieldProblem>,
+        problem: Problem,
     ) -> Result<(), Problem> {
         let item = new_item(
             Some(index),
@@ -69,7 +104,7 @@ impl ResponseBuilder {
             truncate_name(&resource.name),
             ApplyAction::Refused,
         );
-        self.push_item(AppliedChange { errors, ..item })
+        self.push_rejected(item, problem)
     }
 
     /// Records a resource that was deleted by `prune`.
@@ -91,36 +126,101 @@ impl ResponseBuilder {
         &mut self,
         kind: ResourceKind,
         name: String,
-        errors: Vec<FieldProblem>,
+        problem: Problem,
     ) -> Result<(), Problem> {
-        self.push_item(AppliedChange {
-            errors,
-            ..new_item(None, kind.as_ref(), name, ApplyAction::Refused)
-        })
+        self.push_rejected(new_item(None, kind.as_ref(), name, ApplyAction::Refused), problem)
     }
 
-    fn push_item(&mut self, mut item: AppliedChange) -> Result<(), Problem> {
-        if self.is_at_error_limit() {
-            return Ok(());
-        }
-        item.errors.truncate(MAX_BULK_ERRORS - self.error_count);
-        self.error_count += item.errors.len();
+    fn push_rejected(&mut self, item: AppliedChange, problem: Problem) -> Result<(), Problem> {
+        self.error_status.get_or_insert(problem.status());
+        let mut errors = problem.into_field_errors()?;
+        errors.truncate(MAX_BULK_ERRORS - self.errors.len());
 
-        let json = to_raw_value(&item).map_err(Problem::internal)?;
-        // Reserve twice the size, because the item is later copied into the response body.
-        self.memory.reserve(2 * json.get().len())?;
-        self.items_bytes += json.get().len() + ",".len();
-        self.items.push(json);
+        let qualify = |FieldProblem { field, rule }: &FieldProblem| match item.index {
+            Some(index) => {
+                FieldProblem::new(format!("resources[{index}].{field}").trim_end_matches('.'), rule)
+            }
+            None => FieldProblem::new(
+                "prune",
+                format!("cannot delete {} {}: {rule}", item.kind, item.name),
+            ),
+        };
+        let qualified_errors = Vec::from_iter(errors.iter().map(qualify));
+        self.push_item(AppliedChange { errors, ..item })?;
+        self.errors.extend(qualified_errors);
         Ok(())
     }
 
+    fn push_item(&mut self, item: AppliedChange) -> Result<(), Problem> {
+        if !self.is_at_error_limit() {
+            let json = self.serialise(&item)?;
+            self.items.push(json);
+        }
+        Ok(())
+    }
+
+    fn serialise(&mut self, item: &impl Serialize) -> Result<Box<RawValue>, Problem> {
+        let json = to_raw_value(item).map_err(Problem::internal)?;
+        // Reserve twice the size, because the item is later copied into the response body.
+        self.memory.reserve(2 * json.get().len())?;
+        self.items_bytes += json.get().len() + ",".len();
+        Ok(json)
+    }
+
+    /// Adds the stored resources. Call this last, because applying one resource can change others.
+    pub(super) async fn load_resources(&mut self, ctx: &mut Context<'_>) -> Result<(), Problem> {
+        let mut upserted = std::mem::take(&mut self.upserted);
+        upserted.sort_by_key(|entry| entry.index);
+
+        let mut resources = Vec::new();
+        for batch in upserted.chunks(APPLY_BATCH_SIZE) {
+            let entries = batch.iter().filter(|entry| entry.kind == ResourceKind::Monitor);
+            let ids = entries.map(|entry| MonitorId::from_uuid(entry.id)).collect();
+            let rows = monitors::load_for_display(ctx, ids).await?;
+            let monitors = Monitor::from_rows(ctx, rows).await?;
+
+            for &Upserted { index, kind, id, ref issued } in batch {
+                let resource = match monitors.iter().find(|monitor| monitor.id == id) {
+                    Some(monitor) => Some(json!(monitor)),
+                    None => kind.load_json(ctx, id).await?,
+                };
+                let Some(mut resource) = resource else { continue };
+                if let Some(IssuedSecret { secret: Some(secret) }) = issued {
+                    resource["secret"] = secret.as_str().into();
+                }
+                let kind = kind.as_ref().to_owned();
+                resources.push(self.serialise(&AppliedResource { index, kind, resource })?);
+            }
+        }
+        self.resources = Some(resources);
+        Ok(())
+    }
+
+    /// Converts the rejections into the error that strict mode returns.
+    pub(super) fn into_problem(self) -> Problem {
+        let problem = Problem::invalid_with_limit(&self.errors, MAX_BULK_ERRORS);
+        match self.error_status {
+            Some(
+                status @ (StatusCode::FORBIDDEN
+                | StatusCode::CONFLICT
+                | StatusCode::PRECONDITION_FAILED),
+            ) => problem.with_status(status),
+            _ => problem,
+        }
+    }
+
     pub(super) fn finish(self, applied: bool) -> Result<Response, Problem> {
-        /// Upper bound on the size of the JSON surrounding `items`.
+        /// Upper bound on the size of the JSON surrounding the lists.
         const ENVELOPE_BYTES: usize = 128;
 
         let truncated = self.is_at_error_limit();
-        let result =
-            ApplyResult { applied, unchanged: self.unchanged_count, items: self.items, truncated };
+        let result = ApplyResult {
+            applied,
+            unchanged: self.unchanged_count,
+            items: self.items,
+            truncated,
+            resources: self.resources,
+        };
         let mut json = Vec::with_capacity(self.items_bytes + ENVELOPE_BYTES);
         serde_json::to_writer(&mut json, &result).map_err(Problem::internal)?;
         Ok(([(CONTENT_TYPE, "application/json")], self.memory.hold_until_sent(json))

@@ -6,7 +6,7 @@
 use super::ResourceKind;
 use super::request::RawResource;
 use crate::limits::APPLY_BATCH_SIZE;
-use crate::v1::monitors::Monitors;
+use crate::v1::monitors::{KIND, is_unchanged};
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
@@ -44,8 +44,8 @@ pub(super) async fn find(
             let Some(monitor) = stored_monitors.remove(&to_slug(resource.name.clone())) else {
                 continue;
             };
-            let draft = resource.to_request_body().and_then(|body| Monitors::parse_draft(&body));
-            if draft.is_ok_and(|draft| Monitors::is_unchanged(api, caller, &monitor, draft)) {
+            let draft = resource.parse(&KIND);
+            if draft.is_ok_and(|draft| is_unchanged(api, caller.organisation, &monitor, draft)) {
                 unchanged_monitors.insert(*index, (monitor.id, monitor.revision));
             }
             // Yield explicitly, because this loop has no other await points.

@@ -4,7 +4,7 @@ use super::views::to_response;
 use crate::caller::Viewer;
 use crate::input::JsonBody;
 use crate::limits;
-use crate::v1::monitors::merge_patch;
+use crate::resource::merge_patch;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;

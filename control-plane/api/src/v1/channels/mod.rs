@@ -1,51 +1,118 @@
 //! Endpoints for managing notification channels.
 
-mod applied;
 mod coverage;
-mod create;
-mod delete;
-mod get;
-mod list;
-mod patch;
 mod preview;
 mod references;
 mod rotate_secret;
 mod secrets;
 mod test;
+mod write;
 
-pub(super) use applied::Channels;
-
-use crate::from_stored::FromStored;
-use crate::precondition::{etag, etag_with_source, etag_with_state};
+use crate::page::{ListQuery, Paged};
+use crate::resource::{
+    Access, Context, Endpoints, Identity, Kind, ListFilter, Listed, NoFilter, PatchStyle, Resource,
+    Schemas, SourceFilter,
+};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
-use http::HeaderValue;
 use hyperverge_api_types as types;
-use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_control_core::notification::escalation::validate_reminder_interval;
-use hyperverge_control_core::notification::validate_time_zone;
+use hyperverge_control_core::ids::ChannelId;
+use hyperverge_control_services::evaluation::resolve_deleted_channel;
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::{StoreError, Tx, sources};
-use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::names::{NAME_RULE, is_slug};
-use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_control_store::deliveries;
+use hyperverge_control_store::named_secrets::uses;
+use hyperverge_control_store::names;
+use hyperverge_control_store::sources;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+pub(super) const KIND: Kind = Kind {
+    schemas: Some(Schemas { response: "Channel", request: "NewChannel", patch: "ChannelChange" }),
+    file_kind: "Channel",
+    names: Some(&names::CHANNELS),
+    post_paths: &["preview"],
+    get_paths: &["coverage"],
+    read_only_fields: &[
+        "source",
+        "disabled_reason",
+        "failing_since",
+        "old_secret_until",
+        "public_key",
+    ],
+    // A channel that was disabled because its receiver is gone stays disabled unless a file enables it.
+    kept_by_apply: &["kind", "config", "enabled"],
+    patch_style: PatchStyle::ReplaceIgnoringNull { except: &["remind_every", "time_zone"] },
+    after_commit: |api| {
+        api.shared.wake_signals.delivery.notify_one();
+        api.shared.wake_signals.planner.notify_one();
+    },
+    ..Kind::new("/channels", "channel", "notification")
+};
+
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default()
-        .routes(routes!(list::list, create::create))
-        .routes(routes!(get::get, patch::patch, delete::delete))
+    Endpoints::<types::Channel>::new()
+        .list("list_channels", "Lists channels, oldest first.")
+        .create_with::<types::CreatedChannel, NoFilter>(
+            "create_channel",
+            "Creates a channel. For webhooks, the response includes the signing secret, which \
+             cannot be retrieved later.",
+        )
+        .get("get_channel", "Returns a channel.")
+        .put(
+            "replace_channel",
+            "Replaces a channel. Omitted fields are reset to their defaults. Pass \
+             `__redacted__` to keep an existing secret, provided that the host is unchanged.",
+        )
+        .patch(
+            "change_channel",
+            "Updates a channel. Its kind cannot change. If it is renamed, the monitors, routes \
+             and SLOs that reference it are updated.",
+        )
+        .delete(
+            "delete_channel",
+            "Deletes a channel, along with its pending notifications and dead letters. Fails if \
+             a monitor, route or SLO references the channel.",
+        )
+        .into_router()
         .routes(routes!(test::test))
         .routes(routes!(preview::preview))
         .routes(routes!(coverage::coverage))
         .routes(routes!(rotate_secret::rotate_secret))
 }
 
-impl FromStored<Channel> for types::Channel {
-    fn from_stored(channel: Channel) -> Self {
-        Self {
+impl Resource for types::Channel {
+    type Id = ChannelId;
+    type Row = Channel;
+
+    const KIND: &'static Kind = &KIND;
+
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.name, revision: self.revision }
+    }
+
+    fn has_live_state(&self) -> bool {
+        self.source.is_some() || self.failing_since.is_some()
+    }
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        Ok(match access {
+            Access::Read => channels::get(ctx.tx, ctx.organisation, id).await?,
+            Access::Write { new_name } => {
+                references::lock_for_update(ctx.tx, ctx.organisation, id, new_name).await?
+            }
+        })
+    }
+
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+        let ids = rows.iter().map(|row| row.id).collect();
+        let mut owners =
+            sources::load_source_names(ctx.tx, ctx.organisation, KIND.file_kind, ids).await?;
+        let to_response = |channel: Channel| Self {
             id: channel.id.as_uuid(),
-            source: None,
+            source: owners.remove(&channel.id),
             name: channel.name,
             kind: channel.config.kind().into(),
             config: channel.config.into(),
@@ -60,66 +127,30 @@ impl FromStored<Channel> for types::Channel {
             failing_since: channel.failing_since.map(ApiTimestamp::from),
             revision: channel.revision,
             created_at: ApiTimestamp::from(channel.created_at),
-        }
+            updated_at: Some(channel.updated_at.unwrap_or(channel.created_at).into()),
+        };
+        Ok(rows.into_iter().map(to_response).collect())
+    }
+
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        references::ensure_unreferenced(ctx.tx, &row).await?;
+        resolve_deleted_channel(ctx.tx, &row, ctx.now).await?;
+        deliveries::discard_for_channel(ctx.tx, ctx.organisation, row.id, ctx.now).await?;
+        uses::replace(ctx.tx, ctx.organisation, row.id, &[]).await?;
+        Ok(channels::delete(ctx.tx, ctx.organisation, row.id).await?)
     }
 }
 
-/// Returns the channel's ETag, which is based on its revision.
-///
-/// A failing channel's ETag also includes `failing_since`, because that field changes without a new
-/// revision.
-fn channel_etag(channel: &types::Channel) -> HeaderValue {
-    let tag = match channel.failing_since {
-        None => etag(channel.revision),
-        Some(since) => etag_with_state(channel.revision, &format!("failing-{}", since.0)),
-    };
-    etag_with_source(tag, channel.source.as_ref())
-}
+impl Listed for types::Channel {
+    type Filter = SourceFilter;
 
-/// Converts stored channels to API responses, including the source that manages each channel.
-async fn build_responses(
-    tx: &mut Tx,
-    organisation: OrganisationId,
-    rows: Vec<Channel>,
-) -> Result<Vec<types::Channel>, StoreError> {
-    let ids = rows.iter().map(|row| row.id).collect();
-    let mut owners = sources::load_source_names(tx, organisation, "Channel", ids).await?;
-    let to_response = |row: Channel| types::Channel {
-        source: owners.remove(&row.id),
-        ..FromStored::from_stored(row)
-    };
-    Ok(rows.into_iter().map(to_response).collect())
-}
-
-/// Returns a validation error if `name` is not a valid slug.
-fn validate_name(name: &str) -> Option<FieldProblem> {
-    (!is_slug(name)).then(|| FieldProblem::new("name", NAME_RULE))
-}
-
-/// Returns the validation errors for `remind_every` and `time_zone`.
-fn validate_time_settings(
-    remind_every: Option<Span>,
-    time_zone: Option<&str>,
-) -> impl Iterator<Item = FieldProblem> + use<> {
-    remind_every
-        .and_then(validate_reminder_interval)
-        .into_iter()
-        .chain(time_zone.and_then(validate_time_zone))
-}
-
-/// Maps a unique constraint violation to an error on the `name` field.
-fn map_name_conflict(error: StoreError) -> Problem {
-    match error {
-        StoreError::Conflict => Problem::field_conflict("name", "is the name of another channel"),
-        other => other.into(),
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        let page = &query.page;
+        let rows = channels::list(ctx.tx, ctx.organisation, page.cursor_id()?, page.fetch_limit()?)
+            .await?;
+        Paged::new(rows, page, |channel| channel.id.to_string())
     }
-}
-
-/// Loads a channel and locks it for the rest of the transaction.
-async fn lock_channel(
-    tx: &mut Tx,
-    organisation: OrganisationId,
-    id: ChannelId,
-) -> Result<Channel, Problem> {
-    channels::lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("channel"))
 }

@@ -5,10 +5,10 @@
 //! them.
 
 use crate::Problem;
-use crate::resource::{self, Context};
+use crate::resource::table::{self, TableResource};
+use crate::resource::{Context, Resource};
 use crate::v1::monitors::{NameListField, rename_in_monitors};
 use hyperverge_api_types as types;
-use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::Field;
 use hyperverge_control_core::ids::{ChannelId, MonitorId, ObjectiveId, OrganisationId, RouteId};
 use hyperverge_control_core::notification::name_changes::replace_name;
@@ -77,7 +77,7 @@ pub(super) async fn lock_for_update(
     organisation: OrganisationId,
     id: ChannelId,
     name: Option<&str>,
-) -> Result<Channel, Problem> {
+) -> Result<Option<Channel>, StoreError> {
     let existing_channel = channels::get(tx, organisation, id).await?;
     if let Some(existing_channel) =
         existing_channel.filter(|channel| name.is_some_and(|name| name != channel.name))
@@ -92,7 +92,7 @@ pub(super) async fn lock_for_update(
             ObjectiveSpec::TABLE.lock(tx, organisation, id).await?;
         }
     }
-    super::lock_channel(tx, organisation, id).await
+    channels::lock(tx, organisation, id).await
 }
 
 /// Replaces all references to `old_name` with the new name of `channel`, which must be locked.
@@ -101,14 +101,13 @@ pub(super) async fn lock_for_update(
 /// code is unchanged.
 pub(super) async fn propagate_rename(
     ctx: &mut Context<'_>,
-    keys: &Keys,
     old_name: &str,
     channel: &Channel,
 ) -> Result<(), Problem> {
     let organisation = channel.organisation_id;
     let new_name = channel.name.as_str();
     let referrers = ChannelReferences::load(ctx.tx, organisation, old_name).await?;
-    rename_in_monitors(ctx, keys, &referrers.monitors, NOTIFY_FIELD, old_name, new_name).await?;
+    rename_in_monitors(ctx, &referrers.monitors, NOTIFY_FIELD, old_name, new_name).await?;
 
     for (id, _) in referrers.routes {
         let Some(old_row) = ROUTES.lock(ctx.tx, organisation, id).await? else { continue };
@@ -117,7 +116,7 @@ pub(super) async fn propagate_rename(
         for step in &mut row.route.escalate {
             replace_name(&mut step.channels, old_name, new_name);
         }
-        resource::save_revision::<types::Route>(ctx, old_row, row).await?;
+        table::save_revision::<types::Route>(ctx, old_row, row).await?;
     }
 
     for (id, _) in referrers.objectives {
@@ -126,7 +125,7 @@ pub(super) async fn propagate_rename(
         };
         let mut row = old_row.clone();
         replace_name(&mut row.spec.notify, old_name, new_name);
-        resource::save_revision::<types::Objective>(ctx, old_row, row).await?;
+        table::save_revision::<types::Objective>(ctx, old_row, row).await?;
     }
 
     Ok(references::rename_subject(ctx.tx, organisation, SubjectKind::Channel, channel.id, new_name)

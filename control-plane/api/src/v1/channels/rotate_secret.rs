@@ -1,12 +1,14 @@
 //! `POST /channels/{id}/rotate-secret`.
 
-use super::lock_channel;
+use super::KIND;
 use crate::caller::Editor;
+use crate::idempotency::PostRequest;
 use crate::input::{Id, Params};
 use crate::limits;
 use crate::{Api, Problem};
-use axum::Json;
 use axum::extract::State;
+use axum::response::Response;
+use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::time::TimeDelta;
@@ -37,7 +39,8 @@ pub(super) async fn rotate_secret(
     Editor(caller): Editor,
     Id(id): Id<ChannelId>,
     Params(query): Params<RotateSecretQuery>,
-) -> Result<Json<types::NewSecret>, Problem> {
+    request: PostRequest,
+) -> Result<Response, Problem> {
     let grace_period = query.keep_old.map(|span| TimeDelta::from_std(span.0));
     if grace_period.is_some_and(|period| period > limits::MAX_SECRET_OVERLAP) {
         let problem = FieldProblem::new("keep_old", "must be at most 30 days");
@@ -46,7 +49,8 @@ pub(super) async fn rotate_secret(
 
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let mut channel = lock_channel(&mut tx, organisation, id).await?;
+    let mut channel =
+        channels::lock(&mut tx, organisation, id).await?.ok_or_else(|| KIND.not_found())?;
     if !channel.kind().info().is_signed {
         return Err(Problem::conflict("only a webhook has a signing secret"));
     }
@@ -65,9 +69,9 @@ pub(super) async fn rotate_secret(
 
     let previous_revision = channel.revision;
     channel.revision += 1;
+    channel.updated_at = Some(now);
     channels::update(&mut tx, &channel, previous_revision).await?;
     audit::record_action(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name))
         .await?;
-    tx.commit().await?;
-    Ok(Json(types::NewSecret { secret: secret.reveal() }))
+    request.commit(&api, tx, StatusCode::OK, &types::NewSecret { secret: secret.reveal() }).await
 }

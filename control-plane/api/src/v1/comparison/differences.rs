@@ -1,11 +1,10 @@
 //! `GET /region-differences`.
 
 use crate::caller::Viewer;
-use crate::input::Params;
 use crate::limits::{
     DIFFERENCE_CACHE_THRESHOLD, MAX_DIFFERING_MONITORS, MAX_MONITORS_PER_DIFFERENCE,
 };
-use crate::page::{Page, PageQuery, Paged};
+use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::v1::monitors::filter::parse_label_filters;
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
@@ -23,16 +22,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use tokio::sync::Mutex;
 
-/// Pagination and filter parameters.
+/// Filter parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct DifferencesQuery {
-    /// Maximum number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit to get the first page.
-    cursor: Option<String>,
     /// Only include differences in this region, and slowdowns that affect it along with all other
     /// regions.
     region: Option<String>,
@@ -46,13 +40,12 @@ pub(super) struct DifferencesQuery {
 /// Lists current differences between regions: failures first, then latency anomalies, then outdated
 /// certificates. Monitors with the same region and cause are grouped into one item.
 #[utoipa::path(get, path = "/region-differences", tag = "fleet", operation_id = "list_region_differences",
-    params(DifferencesQuery), responses((status = 200, body = Page<types::RegionDifference>)))]
+    params(PageQuery, DifferencesQuery), responses((status = 200, body = Page<types::RegionDifference>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Params(query): Params<DifferencesQuery>,
+    ListQuery { page, filter: query }: ListQuery<DifferencesQuery>,
 ) -> Result<Paged<types::RegionDifference>, Problem> {
-    let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let offset = page.cursor_number()?;
     let fetch_limit = page.fetch_limit()? as usize;
     let label_filter =

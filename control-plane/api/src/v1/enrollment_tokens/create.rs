@@ -2,7 +2,7 @@
 
 use super::issue::{TokenOptions, issue_token};
 use crate::caller::Admin;
-use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
+use crate::idempotency::PostRequest;
 use crate::input::JsonBody;
 use crate::install::Installer;
 use crate::limits;
@@ -10,10 +10,12 @@ use crate::v1::people::VerifiedAdmin;
 use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
+use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::Tx;
+use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::tokens;
 use hyperverge_protocol::json::Draft;
@@ -23,12 +25,11 @@ use std::time::Duration;
 
 /// Creates an enrolment token. The token enrols a single agent unless `uses` specifies more.
 #[utoipa::path(post, path = "/enrollment-tokens", tag = "fleet", operation_id = "create_enrollment_token",
-    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewEnrollmentToken, responses((status = 201, body = types::CreatedEnrollmentToken)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Admin(caller): Admin,
-    request: CreateRequest,
+    request: PostRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let draft: Draft<types::NewEnrollmentToken> = body.parse_draft()?;
@@ -38,21 +39,17 @@ pub(super) async fn create(
 
     let settings = api.shared.settings();
     let installer = Installer::load(&api).await;
-    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(operation) => operation,
-        BeginOutcome::Replayed(response) => return Ok(response),
-    };
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
 
-    let tx = &mut operation.tx;
-    let now = operation.now;
-    VerifiedAdmin::lock(tx, &caller).await?;
-    if tokens::count_usable(tx, caller.organisation, now).await?
+    VerifiedAdmin::lock(&mut tx, &caller).await?;
+    if tokens::count_usable(&mut tx, caller.organisation, now).await?
         >= limits::MAX_ACTIVE_ENROLLMENT_TOKENS
     {
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
     }
 
-    let region = get_or_create_region(tx, caller.organisation, &new_token, now).await?;
+    let region = get_or_create_region(&mut tx, caller.organisation, &new_token, now).await?;
     let options = TokenOptions {
         organisation: caller.organisation,
         created_by: caller.user,
@@ -64,10 +61,18 @@ pub(super) async fn create(
         url: Some(settings.server.public_url.clone()),
     };
 
-    let mut created_token = issue_token(tx, &api.shared.keys, options, now).await?;
+    let mut created_token = issue_token(&mut tx, &api.shared.keys, options, now).await?;
     (created_token.install_line, created_token.install_note) =
         (installer.install_command(&created_token.token), installer.warning());
-    operation.finish(&api, &created_token).await
+    let event = AuditEvent {
+        action: "created",
+        kind: super::KIND.audit_kind,
+        id: created_token.id.to_string(),
+        name: &created_token.region,
+        changes: Diff::added(&created_token),
+    };
+    audit::record(&mut tx, &caller, event).await?;
+    request.commit(&api, tx, StatusCode::CREATED, &created_token).await
 }
 
 fn validate(request: &types::NewEnrollmentToken, ttl: Duration) -> Vec<FieldProblem> {

@@ -2,40 +2,33 @@
 
 use super::{GroupView, build_responses};
 use crate::caller::Viewer;
-use crate::input::Params;
 use crate::limits;
-use crate::page::{Page, PageQuery, Paged};
+use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::v1::named;
 use crate::{Api, Problem};
 use axum::extract::State;
 use hyperverge_control_store::groups;
 use serde::Deserialize;
 
-/// Pagination and filter parameters.
+/// Filter parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct GroupsQuery {
-    /// Maximum number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit to get the first page.
-    cursor: Option<String>,
     /// Filter by state: `open` or `resolved`.
     state: Option<String>,
 }
 
 /// Lists incident groups, newest first.
 #[utoipa::path(get, path = "/groups", tag = "incidents", operation_id = "list_groups",
-    params(GroupsQuery), responses((status = 200, body = Page<GroupView>)))]
+    params(PageQuery, GroupsQuery), responses((status = 200, body = Page<GroupView>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Params(query): Params<GroupsQuery>,
+    ListQuery { page, filter: query }: ListQuery<GroupsQuery>,
 ) -> Result<Paged<GroupView>, Problem> {
     let states = [("open", true), ("resolved", false)];
     let is_open = named::parse_choice("state", query.state.as_deref(), &states)?;
-    let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let before_id = page.cursor_id()?;
     let fetch_limit = page.fetch_limit()?;
     let organisation = caller.organisation;

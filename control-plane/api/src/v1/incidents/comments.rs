@@ -2,16 +2,18 @@
 
 use super::participants::UserEmails;
 use crate::caller::{Editor, Viewer};
-use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
+use crate::idempotency::PostRequest;
 use crate::input::{Id, JsonBody, Params};
 use crate::limits;
 use crate::page::{Page, PageQuery, Paged};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use axum::response::Response;
+use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::auditable;
 use hyperverge_control_core::ids::IncidentId;
+use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 use hyperverge_control_store::comments::{self, Comment};
 use hyperverge_control_store::incidents;
 use serde::Serialize;
@@ -32,37 +34,41 @@ auditable!(CommentView { number, author, at, text });
 /// Adds a comment to an open or resolved incident. Comments appear in the timeline and the
 /// post-mortem.
 #[utoipa::path(post, path = "/incidents/{id}/comments", tag = "incidents", operation_id = "comment_on_incident",
-    params(("id" = Uuid, Path, description = "The incident"),
-        ("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    params(("id" = Uuid, Path, description = "The incident")),
     request_body = types::NewComment, responses((status = 201, body = CommentView)))]
 pub(super) async fn comment(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id<IncidentId>,
-    request: CreateRequest,
+    request: PostRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let types::NewComment { text } = body.parse()?;
     validate_comment_text(&text)?;
 
-    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
-        BeginOutcome::Started(operation) => operation,
-        BeginOutcome::Replayed(response) => return Ok(response),
-    };
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
 
     let organisation = caller.organisation;
-    let now = operation.now;
-    let new_comment =
-        comments::insert(&mut operation.tx, organisation, id, caller.user, &text, now)
-            .await?
-            .ok_or_else(|| Problem::not_found("incident"))?;
-    if comments::count(&mut operation.tx, organisation, id).await? > limits::MAX_COMMENTS {
+    let new_comment = comments::insert(&mut tx, organisation, id, caller.user, &text, now)
+        .await?
+        .ok_or_else(|| Problem::not_found("incident"))?;
+    if comments::count(&mut tx, organisation, id).await? > limits::MAX_COMMENTS {
         let limit = limits::MAX_COMMENTS;
         return Err(Problem::conflict(format!("an incident may have at most {limit} comments")));
     }
 
-    let users = UserEmails::load(&mut operation.tx, organisation, [caller.user]).await?;
-    operation.finish(&api, &CommentView::new(new_comment, &users)).await
+    let users = UserEmails::load(&mut tx, organisation, [caller.user]).await?;
+    let view = CommentView::new(new_comment, &users);
+    let event = AuditEvent {
+        action: "created",
+        kind: "comment",
+        id: String::new(),
+        name: &text,
+        changes: Diff::added(&view),
+    };
+    audit::record(&mut tx, &caller, event).await?;
+    request.commit(&api, tx, StatusCode::CREATED, &view).await
 }
 
 /// Lists the comments on an incident, oldest first.

@@ -2,8 +2,8 @@
 
 use super::build_responses;
 use crate::caller::Viewer;
-use crate::input::Params;
-use crate::page::{Page, PageQuery, Paged};
+use crate::page::{ListQuery, Page, PageQuery, Paged};
+use crate::v1::monitors::filter::parse_label_filters;
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
@@ -17,22 +17,21 @@ use serde::Deserialize;
 use std::str::FromStr;
 use uuid::Uuid;
 
-/// Pagination and filter parameters. An incident must match all filters.
+/// Filter parameters. An incident must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct IncidentsQuery {
-    /// Maximum number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit to get the first page.
-    cursor: Option<String>,
     /// Filter by state: `open`, `acknowledged`, `resolved` or `unresolved` (open or acknowledged).
     state: Option<String>,
     /// Filter by monitor name or ID.
     monitor: Option<String>,
-    /// Filter by subject type: `monitor`, `agent`, `region`, `database`, `channel`, `secret` or
-    /// `latency`.
+    /// Filter by a comma-separated list of labels, all of which must match. Use `team:payments` to
+    /// match a value, or `team` to match any value. A resolved incident matches the labels that its
+    /// monitor had when it was resolved. A page may be short or empty even if it isn't the last.
+    label: Option<String>,
+    /// Filter by subject type: `monitor`, `agent`, `region`, `database`, `channel`, `secret`,
+    /// `latency` or `objective`.
     subject: Option<String>,
     /// Filter by scope: `local`, `regional` or `global`.
     scope: Option<String>,
@@ -48,26 +47,25 @@ pub(super) struct IncidentsQuery {
 
 /// Lists incidents, newest first.
 #[utoipa::path(get, path = "/incidents", tag = "incidents", operation_id = "list_incidents",
-    params(IncidentsQuery), responses((status = 200, body = Page<types::Incident>)))]
+    params(PageQuery, IncidentsQuery), responses((status = 200, body = Page<types::Incident>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Params(query): Params<IncidentsQuery>,
+    ListQuery { page, filter: query }: ListQuery<IncidentsQuery>,
 ) -> Result<Paged<types::Incident>, Problem> {
     let mut filter = parse_filter(&query)?;
-    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    let labels = query.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
     let before_id = page.cursor_id()?;
-    let fetch_limit = page.fetch_limit()?;
+    let limit = page.limit()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let monitor =
         named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
-    let matches =
-        incidents::list_page(&mut tx, organisation, &filter, before_id, fetch_limit).await?;
-    let Page { items, next_cursor } =
-        Paged::new(matches, &page, |incident| incident.id.to_string())?.0;
-    Ok(Paged(Page { items: build_responses(&mut tx, organisation, items).await?, next_cursor }))
+    let found =
+        incidents::search(&mut tx, organisation, &filter, &labels, before_id, limit).await?;
+    let items = build_responses(&mut tx, organisation, found.incidents).await?;
+    Ok(Paged::with_next_key(items, found.next_before_id.map(|id| id.to_string())))
 }
 
 fn parse_filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
@@ -85,7 +83,7 @@ fn parse_filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
         subject_kind: parse_enum_param(
             "subject",
             query.subject.as_deref(),
-            "must be monitor, agent, region, database, channel or secret",
+            "must be monitor, agent, region, database, channel, secret, latency or objective",
         )?,
         scope: parse_enum_param(
             "scope",

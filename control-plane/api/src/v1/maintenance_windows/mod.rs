@@ -1,39 +1,74 @@
 //! Endpoints for maintenance windows, which suppress notifications during scheduled maintenance.
 
-mod applied;
 mod replace;
 
-pub(super) use applied::MaintenanceWindows;
+pub(super) use replace::{has_expired, has_same_schedule};
 
-use super::suppressions::{
-    self, KindSpecificFields, NewSuppression, SuppressionChange, SuppressionView, SuppressionsQuery,
+use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionView};
+use crate::page::{ListQuery, Paged};
+use crate::resource::table::TableResource;
+use crate::resource::{
+    Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, PatchStyle, Resource, Saved,
+    Schemas, Stored, Writable,
 };
-use crate::caller::{Editor, Viewer};
-use crate::create::CreateRequest;
-use crate::input::{Id, JsonBody, Params};
-use crate::page::{Page, Paged};
-use crate::precondition::IfMatch;
-use crate::{Api, Problem, Timestamp as ApiTimestamp, resource, returned};
-use axum::extract::State;
-use axum::response::Response;
-use http::StatusCode;
+use crate::{Api, Problem};
 use hyperverge_api_types as types;
-use hyperverge_api_types::inputs;
-use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
+use hyperverge_control_store::names;
+use hyperverge_control_store::params;
+use hyperverge_control_store::suppressions::find_unfinished_windows;
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
+
+pub(super) const KIND: Kind = Kind {
+    audit_kind: "maintenance-window",
+    schemas: Some(Schemas {
+        response: "MaintenanceWindow",
+        request: "NewMaintenanceWindow",
+        patch: "MaintenanceWindowChange",
+    }),
+    file_kind: "MaintenanceWindow",
+    names: Some(&names::MAINTENANCE_WINDOWS),
+    read_only_fields: &["source", "created_by", "state", "unknown_monitors", "next_starts_at"],
+    patch_style: PatchStyle::ReplaceIgnoringNull { except: &[] },
+    after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
+    ..Kind::new("/maintenance-windows", "maintenance window", "notification")
+};
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default()
-        .routes(routes!(list, create))
-        .routes(routes!(get, patch, delete))
-        .routes(routes!(replace::replace))
+    Endpoints::<types::MaintenanceWindow>::new()
+        .list(
+            "list_maintenance_windows",
+            "Lists maintenance windows, newest first. Expired windows have the same retention \
+             period as check results.",
+        )
+        .create(
+            "create_maintenance_window",
+            "Creates a maintenance window. The window also applies immediately to notifications \
+             that are already pending.",
+        )
+        .get("get_maintenance_window", "Returns a maintenance window.")
+        .put(
+            "put_maintenance_window",
+            "Replaces a maintenance window. To preserve history, changing the start time, \
+             labels or days ends the existing window and returns a new one with another ID.",
+        )
+        .post_replace("replace_maintenance_window", "Replaces a window in the same way as `PUT`.")
+        .patch(
+            "change_maintenance_window",
+            "Updates the end time or name of a maintenance window that has not yet ended.",
+        )
+        .delete(
+            "end_maintenance_window",
+            "Ends a maintenance window immediately. The window remains listed as a record of \
+             why notifications were suppressed.",
+        )
+        .into_router()
 }
 
 impl SuppressionView for types::MaintenanceWindow {
-    const KIND: SuppressionKind = SuppressionKind::Maintenance;
+    const RESOURCE_KIND: &'static Kind = &KIND;
+    const SUPPRESSION_KIND: SuppressionKind = SuppressionKind::Maintenance;
 
     fn new(name: String, common_fields: types::Suppression, extras: KindSpecificFields) -> Self {
         let KindSpecificFields { repeats, next_starts_at, .. } = extras;
@@ -44,31 +79,15 @@ impl SuppressionView for types::MaintenanceWindow {
         &self.shared
     }
 
-    fn next_starts_at(&self) -> Option<ApiTimestamp> {
-        self.next_starts_at
+    fn text(&self) -> &str {
+        &self.name
     }
-}
-
-/// The maintenance window fields to update. Omitted fields are left unchanged.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-struct MaintenanceWindowChange {
-    /// The new end time, which must be in the future. To end the window immediately, use `DELETE`.
-    ends_at: Option<ApiTimestamp>,
-    #[schema(value_type = Option<inputs::Line>)]
-    name: Option<String>,
-    /// The monitors that the window applies to. Optional, and cannot be changed.
-    matchers: Option<types::Matchers>,
-    /// The start time. Optional, and cannot be changed.
-    starts_at: Option<ApiTimestamp>,
-    /// The recurrence schedule. Only `until` can be changed.
-    repeats: Option<types::Repeats>,
 }
 
 impl From<types::NewMaintenanceWindow> for NewSuppression {
     fn from(request: types::NewMaintenanceWindow) -> Self {
         Self {
-            text: request.name,
+            text: request.name.trim().to_owned(),
             matchers: request.matchers,
             incident_id: None,
             starts_at: request.starts_at,
@@ -78,96 +97,57 @@ impl From<types::NewMaintenanceWindow> for NewSuppression {
     }
 }
 
-impl From<MaintenanceWindowChange> for SuppressionChange {
-    fn from(change: MaintenanceWindowChange) -> Self {
-        Self {
-            text: change.name,
-            matchers: change.matchers,
-            incident_id: None,
-            is_from_file: false,
-            starts_at: change.starts_at,
-            ends_at: change.ends_at,
-            repeats: change.repeats,
-        }
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct WindowFilter {
+    /// Set to `true` to list only active windows, or `false` to list only inactive windows. A
+    /// recurring window counts as active from the start of its first occurrence to the end of its last.
+    active: Option<bool>,
+    /// Only include windows that this source manages as code.
+    source: Option<String>,
+}
+
+impl ListFilter for WindowFilter {
+    fn source(&self) -> Option<&str> {
+        self.source.as_deref()
     }
 }
 
-/// Lists maintenance windows, newest first. Expired windows have the same retention period as check
-/// results.
-#[utoipa::path(get, path = "/maintenance-windows", tag = "notification", operation_id = "list_maintenance_windows",
-    params(SuppressionsQuery), responses((status = 200, body = Page<types::MaintenanceWindow>)))]
-async fn list(
-    State(api): State<Api>,
-    Viewer(caller): Viewer,
-    Params(query): Params<SuppressionsQuery>,
-) -> Result<Paged<types::MaintenanceWindow>, Problem> {
-    suppressions::list(&api, caller, query).await
+impl Listed for types::MaintenanceWindow {
+    type Filter = WindowFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        let filter = params![query.filter.active, ctx.now];
+        ctx.load_rows(Self::TABLE, &query.page, filter).await
+    }
 }
 
-/// Creates a maintenance window. The window also applies immediately to notifications that are
-/// already pending.
-#[utoipa::path(post, path = "/maintenance-windows", tag = "notification", operation_id = "create_maintenance_window",
-    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = types::NewMaintenanceWindow, responses((status = 201, body = types::MaintenanceWindow)))]
-async fn create(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    request: CreateRequest,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let draft =
-        body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
-    resource::create::<types::MaintenanceWindow>(&api, caller, request, &body.0, draft).await
-}
+impl Writable for types::MaintenanceWindow {
+    type Request = types::NewMaintenanceWindow;
+    type Prepared = ();
 
-/// Returns a maintenance window.
-#[utoipa::path(get, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "get_maintenance_window",
-    params(("id" = Uuid, Path, description = "The maintenance window")),
-    responses((status = 200, body = types::MaintenanceWindow, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
-async fn get(
-    State(api): State<Api>,
-    Viewer(caller): Viewer,
-    Id(id): Id<SuppressionId>,
-) -> Result<Response, Problem> {
-    resource::get::<types::MaintenanceWindow>(&api, caller, id).await
-}
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        let draft = input.draft.map(NewSuppression::from);
+        match old_row {
+            Some(old_row) if !input.is_patch => replace::replace(ctx, old_row, draft).await,
+            _ => suppressions::store::<Self>(ctx, old_row, draft).await,
+        }
+    }
 
-/// Updates the end time or name of a maintenance window that has not yet ended.
-#[utoipa::path(patch, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "change_maintenance_window",
-    params(("id" = Uuid, Path, description = "The maintenance window"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = MaintenanceWindowChange,
-    responses((status = 200, body = types::MaintenanceWindow), (status = 409, description = "It has ended already")))]
-async fn patch(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<SuppressionId>,
-    preconditions: IfMatch,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let (body_revision, change) = body.parse_update(&returned::MAINTENANCE_WINDOW, id)?;
-    let change = change.map(MaintenanceWindowChange::into);
-    resource::update::<types::MaintenanceWindow>(
-        &api,
-        caller,
-        id,
-        &preconditions,
-        (body_revision, change),
-    )
-    .await
-}
-
-/// Ends a maintenance window immediately. The window remains listed as a record of why
-/// notifications were suppressed.
-#[utoipa::path(delete, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "end_maintenance_window",
-    params(("id" = Uuid, Path, description = "The maintenance window"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    responses((status = 204)))]
-async fn delete(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<SuppressionId>,
-    preconditions: IfMatch,
-) -> Result<StatusCode, Problem> {
-    suppressions::expire::<types::MaintenanceWindow>(&api, caller, id, &preconditions).await
+    async fn finish(
+        ctx: &mut Context<'_>,
+        saved: &mut Saved<Self>,
+    ) -> Result<Vec<String>, Problem> {
+        let Identity { id, name, .. } = saved.view.identity();
+        let namesakes = find_unfinished_windows(ctx.tx, ctx.organisation, name, ctx.now).await?;
+        let warning = || format!("another window has the same name; use the ID {id} in API paths");
+        Ok(Vec::from_iter((namesakes.len() > 1).then(warning)))
+    }
 }

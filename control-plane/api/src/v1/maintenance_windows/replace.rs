@@ -1,53 +1,101 @@
-//! `POST /maintenance-windows/{id}/replace`: updates any field, following the same rules as
-//! applying a configuration file.
+//! Replaces a maintenance window, for `PUT` and `apply`.
+//!
+//! A window with the same start time, labels and days is updated in place. Any other change ends
+//! the window and creates a new one, to preserve history.
 
-use super::applied::{MaintenanceWindows, has_expired};
-use crate::caller::Editor;
-use crate::input::{Id, JsonBody};
-use crate::precondition::IfMatch;
-use crate::v1::apply::ManagedResource;
-use crate::v1::suppressions::NewSuppression;
-use crate::{Api, Problem, resource, returned};
-use axum::extract::State;
-use axum::response::Response;
-use hyperverge_api_types::{MaintenanceWindow, NewMaintenanceWindow};
-use hyperverge_control_core::ids::SuppressionId;
+use crate::Problem;
+use crate::resource::table::{self};
+use crate::resource::{self, Context, Loaded, Stored};
+use crate::v1::suppressions::{self, NewSuppression, first_period};
+use hyperverge_api_types::{MaintenanceWindow, Matchers};
+use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
+use hyperverge_control_core::notification::name_changes::replace_name;
+use hyperverge_control_core::notification::repeat::{NEVER, Recurrence};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::sources;
+use hyperverge_control_store::suppressions::StoredSuppression;
+use hyperverge_control_store::{Record, monitors};
+use hyperverge_protocol::json::Draft;
 
-/// Updates any field of a maintenance window. To preserve history, changing the start time, labels
-/// or days ends the existing window and returns a new one.
-#[utoipa::path(post, path = "/maintenance-windows/{id}/replace", tag = "notification", operation_id = "replace_maintenance_window",
-    params(("id" = Uuid, Path, description = "The maintenance window"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = NewMaintenanceWindow,
-    responses((status = 200, body = MaintenanceWindow), (status = 409, description = "It has ended already")))]
 pub(super) async fn replace(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<SuppressionId>,
-    preconditions: IfMatch,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let (body_revision, draft) =
-        body.parse_update::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
-    let new_window = NewSuppression::from(draft.into_result(Vec::new()).map_err(Problem::invalid)?);
-    let mut tx = api.shared.store.begin().await?;
-    let row = resource::lock::<MaintenanceWindow>(&mut tx, caller, id, &preconditions).await?;
-    body_revision.require(row.revision)?;
-
-    let now = tx.now().await?;
-    if row.expires_at() <= now {
-        return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
-    }
-    if has_expired(&new_window, now) {
-        let field = if new_window.repeats.is_some() { "repeats.until" } else { "ends_at" };
+    ctx: &mut Context<'_>,
+    old_row: StoredSuppression,
+    draft: Draft<NewSuppression>,
+) -> Result<Stored<StoredSuppression>, Problem> {
+    let mut window = draft.into_result(Vec::new()).map_err(Problem::invalid)?;
+    suppressions::ensure_unfinished(&old_row, ctx.now)?;
+    if has_expired(&window, ctx.now) {
+        let field = if window.repeats.is_some() { "repeats.until" } else { "ends_at" };
         return Err(Problem::invalid_field(field, "must be in the future"));
     }
 
-    let outcome = MaintenanceWindows::upsert(&mut tx, &api, caller, body, Some(id)).await?;
-    let new_id = outcome.id.map_or(id, SuppressionId::from_uuid);
-    sources::transfer(&mut tx, caller.organisation, id, new_id).await?;
-    tx.commit().await?;
-    api.shared.wake_signals.correlator.notify_one();
-    resource::get::<MaintenanceWindow>(&api, caller, new_id).await
+    if !has_same_schedule(&old_row, &window) {
+        let old_id = old_row.id();
+        let superseded = Loaded::<MaintenanceWindow>::new(ctx, old_row).await?;
+        resource::delete(ctx, superseded).await?;
+        let draft = Draft { value: window, problems: Vec::new() };
+        let stored = suppressions::store::<MaintenanceWindow>(ctx, None, draft).await?;
+        sources::transfer(ctx.tx, ctx.organisation, old_id, stored.row.id()).await?;
+        return Ok(stored);
+    }
+
+    // Keep the stored times. They are derived from the requested times, but may be later.
+    window.starts_at = None;
+    if old_row.recurrence.is_some() {
+        window.ends_at = old_row.suppression.ends_at.into();
+    }
+
+    let mut row = old_row.clone();
+    suppressions::resolve_monitor_ids(ctx, &mut window.matchers.monitors).await?;
+    follow_renames(ctx, &row, &mut window.matchers).await?;
+    row.set_monitors(window.matchers.monitors.clone(), ctx.now);
+    let draft = suppressions::update_row(row, window, Vec::new(), ctx.now)?;
+    table::store::<MaintenanceWindow>(ctx, Some(old_row), draft).await
+}
+
+/// Returns `true` if the window has already ended.
+///
+/// Returns `false` for a window that ends before it starts, so that validation can reject it later.
+pub(in crate::v1) fn has_expired(window: &NewSuppression, now: Timestamp) -> bool {
+    let final_end = window.repeats.as_ref().map_or(Some(window.ends_at), |repeats| repeats.until);
+    final_end.is_some_and(|end| Timestamp::from(end) <= now)
+        && window.starts_at.is_none_or(|start| start.0 < window.ends_at.0)
+}
+
+/// Returns `true` if applying `new_window` at the time `row` was created would have produced the
+/// same schedule and labels.
+pub(in crate::v1) fn has_same_schedule(
+    row: &StoredSuppression,
+    new_window: &NewSuppression,
+) -> bool {
+    let without_end = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
+    let repeats = new_window.repeats.clone().map(Recurrence::from).map(without_end);
+    let stored_window = &row.suppression;
+    let first_occurrence = first_period(new_window, repeats.as_ref(), row.created_at);
+    first_occurrence.start == stored_window.starts_at
+        && (repeats.is_none() || first_occurrence.end == stored_window.ends_at)
+        && repeats == row.recurrence.clone().map(without_end)
+        && new_window.matchers.labels == stored_window.matchers.labels
+}
+
+/// Replaces the former names of the window's monitors with their current names, unless another
+/// monitor now has the former name.
+async fn follow_renames(
+    ctx: &mut Context<'_>,
+    row: &StoredSuppression,
+    matchers: &mut Matchers,
+) -> Result<(), Problem> {
+    let stored_names = &row.suppression.matchers.monitors;
+    let requested_names = matchers.monitors.iter().take(MAX_SUPPRESSION_MONITORS);
+    let added_names: Vec<String> =
+        requested_names.filter(|name| !stored_names.contains(name)).cloned().collect();
+    let existing_monitors =
+        monitors::ids_by_name(ctx.tx, ctx.organisation, added_names.clone()).await?;
+    for name in added_names.iter().filter(|name| !existing_monitors.contains_key(*name)) {
+        let current_name = row.name_changes.current_name(name);
+        if stored_names.iter().any(|stored_name| stored_name == current_name) {
+            replace_name(&mut matchers.monitors, name, current_name);
+        }
+    }
+    Ok(())
 }

@@ -2,7 +2,8 @@
 
 use crate::Problem;
 use crate::limits::{MAX_LABEL_FILTERS, MAX_SEARCH_CHARS};
-use crate::page::PageQuery;
+use crate::page::{PageQuery, Paged};
+use crate::resource::ListFilter;
 use crate::v1::named;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::Tx;
@@ -11,16 +12,11 @@ use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 
-/// Pagination and filter parameters. A monitor must match all filters.
+/// Filter parameters. A monitor must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(super) struct MonitorsQuery {
-    /// Maximum number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit to get the first page.
-    cursor: Option<String>,
+pub(crate) struct MonitorFilter {
     /// Case-insensitive substring to search for in the name, title, target and label values.
     text: Option<String>,
     /// Filter by a comma-separated list of labels, all of which must match. Use `team:payments` to
@@ -34,26 +30,29 @@ pub(super) struct MonitorsQuery {
     state: Option<String>,
     /// Only include monitors checked from this region.
     region: Option<String>,
+    /// Only include monitors that this source manages as code.
+    source: Option<String>,
 }
 
-impl MonitorsQuery {
-    /// Returns the pagination parameters and the matching monitors. One extra monitor is included
-    /// if there is a next page.
+impl ListFilter for MonitorFilter {}
+
+impl MonitorFilter {
     pub(super) async fn load_page(
-        self,
+        &self,
         tx: &mut Tx,
         organisation: OrganisationId,
-    ) -> Result<(PageQuery, Vec<Monitor>), Problem> {
-        let page = PageQuery { limit: self.limit, cursor: self.cursor };
+        page: &PageQuery,
+    ) -> Result<Paged<Monitor>, Problem> {
         let after_name = page.decode_cursor()?.unwrap_or_default();
         let fetch_limit = page.fetch_limit()?;
         let kinds = Kind::ALL.map(|kind| (kind.as_str(), kind));
         let filter = Filter {
-            text: validate_search_text(self.text)?,
+            text: validate_search_text(self.text.clone())?,
             labels: self.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default(),
             kind: named::parse_choice("kind", self.kind.as_deref(), &kinds)?,
             state: named::parse_choice("state", self.state.as_deref(), &State::ALL)?,
             region: named::resolve_region(tx, organisation, self.region.as_deref()).await?,
+            source: self.source.as_ref().map(|source| source.trim().to_owned()),
         };
 
         let mut matches = if filter.is_empty() {
@@ -63,7 +62,7 @@ impl MonitorsQuery {
         };
         hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut matches)
             .await?;
-        Ok((page, matches))
+        Paged::new(matches, page, |monitor| monitor.spec.name.clone())
     }
 }
 

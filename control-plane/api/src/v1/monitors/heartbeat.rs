@@ -2,10 +2,13 @@
 //! key.
 
 use crate::caller::{Editor, Viewer};
+use crate::idempotency::PostRequest;
 use crate::input::Id;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
+use axum::response::Response;
+use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::heartbeat::job_status;
@@ -59,7 +62,8 @@ pub(super) async fn rotate_key(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id<MonitorId>,
-) -> Result<Json<types::NewHeartbeatUrl>, Problem> {
+    request: PostRequest,
+) -> Result<Response, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let monitor =
         require_heartbeat_monitor(monitors::lock(&mut tx, caller.organisation, id).await?)?;
@@ -72,8 +76,8 @@ pub(super) async fn rotate_key(
         ("monitor", id, &monitor.spec.name),
     )
     .await?;
-    tx.commit().await?;
-    Ok(Json(types::NewHeartbeatUrl { url: ping_url(&api, &key) }))
+    let body = types::NewHeartbeatUrl { url: ping_url(&api, &key) };
+    request.commit(&api, tx, StatusCode::OK, &body).await
 }
 
 fn require_heartbeat_monitor(monitor: Option<Monitor>) -> Result<Monitor, Problem> {

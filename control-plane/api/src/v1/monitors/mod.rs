@@ -1,6 +1,5 @@
 //! Endpoints for managing monitors, reading their states and results, and running on-demand checks.
 
-mod applied;
 mod capabilities;
 mod check;
 mod create;
@@ -8,9 +7,7 @@ mod delete;
 mod egress;
 pub(super) mod filter;
 mod gate;
-mod get;
 mod heartbeat;
-mod list;
 mod measurements;
 mod new_monitors;
 mod overview;
@@ -32,35 +29,76 @@ mod series;
 mod trace;
 mod trial;
 
-use crate::from_stored::FromStored;
-use crate::precondition::{etag, etag_with_source, etag_with_state};
+use crate::input::JsonBody;
+use crate::page::{ListQuery, Paged};
+use crate::resource::{
+    self, Access, Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, Resource,
+    ResourceRequest, Saved, Schemas, Stored, Writable,
+};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
-use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_api_types::OpenEnum;
 use hyperverge_control_base::spec_validation;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets::named::validate_monitor;
 use hyperverge_control_core::secrets::restore;
 use hyperverge_control_store::StoreError;
-use hyperverge_control_store::monitors::Monitor;
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::names;
+use hyperverge_control_store::states;
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::{Map, Value};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-pub(super) use applied::Monitors;
 pub(super) use new_monitors::MonitorBatch;
-pub(super) use patch::merge_patch;
 pub(super) use prune::{PruneOutcome, prune};
 pub(super) use references::unknown_dependency_error;
 pub(super) use referrers::Referrers;
 pub(super) use renamed_entry::{NameListField, rename_in_monitors};
 
+pub(super) const KIND: Kind = Kind {
+    schemas: Some(Schemas { response: "Monitor", request: "MonitorSpec", patch: "MonitorChange" }),
+    file_kind: "Monitor",
+    names: Some(&names::MONITORS),
+    read_only_fields: &["source", "state"],
+    normalise: hyperverge_protocol::monitor::normalise,
+    after_commit: |api| {
+        api.shared.wake_signals.planner.notify_one();
+        api.shared.wake_signals.correlator.notify_one();
+        api.shared.status_pages.invalidate();
+    },
+    ..Kind::new("/monitors", "monitor", "monitors")
+};
+
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default()
-        .routes(routes!(list::list, create::create))
-        .routes(routes!(get::get, put::put, patch::patch, delete::delete))
+    Endpoints::<types::Monitor>::new()
+        .list("list_monitors", "Lists monitors, sorted by name.")
+        .create_with::<types::Monitor, create::CreateQuery>(
+            "create_monitor",
+            "Creates a monitor. Only the name and target are required.",
+        )
+        .get("get_monitor", "Returns a monitor.")
+        .put(
+            "replace_monitor",
+            "Replaces a monitor. Omitted fields are reset to their defaults. Pass \
+             `__redacted__` to keep an existing secret, provided that its destination is \
+             unchanged.",
+        )
+        .patch(
+            "change_monitor",
+            "Updates the given fields of a monitor. Set a field to `null` to restore its \
+             default.",
+        )
+        .delete(
+            "delete_monitor",
+            "Deletes a monitor. Any open incident is resolved and a notification is sent. Past \
+             results and incidents are kept. Fails if other monitors depend on this monitor. \
+             Use `GET /monitors/{id}/references` to list the resources that reference it.",
+        )
+        .into_router()
         .routes(routes!(regions::regions))
         .routes(routes!(results::results))
 }
@@ -81,9 +119,35 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
         .routes(routes!(patch_many::patch_many))
 }
 
-impl FromStored<Monitor> for types::Monitor {
-    fn from_stored(monitor: Monitor) -> Self {
-        Self {
+impl Resource for types::Monitor {
+    type Id = MonitorId;
+    type Row = Monitor;
+
+    const KIND: &'static Kind = &KIND;
+
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.spec.name, revision: self.revision }
+    }
+
+    fn has_live_state(&self) -> bool {
+        self.source.is_some()
+            || self.state.scope.is_some()
+            || !self.state.verdict.is(Verdict::Unknown)
+    }
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        match access {
+            Access::Read => Ok(load_for_display(ctx, vec![id]).await?.pop()),
+            Access::Write { .. } => Ok(monitors::lock(ctx.tx, ctx.organisation, id).await?),
+        }
+    }
+
+    async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+        let to_response = |monitor: Monitor| Self {
             id: monitor.id.as_uuid(),
             spec: monitor.spec,
             revision: monitor.revision,
@@ -96,21 +160,89 @@ impl FromStored<Monitor> for types::Monitor {
             },
             warnings: Vec::new(),
             source: monitor.source,
-        }
+        };
+        Ok(rows.into_iter().map(to_response).collect())
+    }
+
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        delete::delete_one(ctx, row).await.map(|()| true)
     }
 }
 
-/// Returns the monitor's ETag, built from its revision and any known verdict. The verdict is
-/// included because it changes without a new revision.
-fn monitor_etag(monitor: &types::Monitor) -> HeaderValue {
-    let types::MonitorState { verdict, scope, failing_unconfirmed } = &monitor.state;
-    let suffix = if *failing_unconfirmed { "-failing" } else { "" };
-    let tag = match scope {
-        None if verdict.is(Verdict::Unknown) => etag(monitor.revision),
-        None => etag_with_state(monitor.revision, &format!("{verdict}{suffix}")),
-        Some(scope) => etag_with_state(monitor.revision, &format!("{verdict}-{scope}{suffix}")),
-    };
-    etag_with_source(tag, monitor.source.as_ref())
+impl Listed for types::Monitor {
+    type Filter = filter::MonitorFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        query.filter.load_page(ctx.tx, ctx.organisation, &query.page).await
+    }
+}
+
+impl Writable for types::Monitor {
+    type Request = MonitorSpec;
+    /// The monitor being cloned, including its secrets.
+    type Prepared = MonitorSpec;
+
+    async fn prepare(
+        request: &ResourceRequest,
+        _: &JsonBody,
+    ) -> Result<Option<Self::Prepared>, Problem> {
+        create::load_clone_source(request).await
+    }
+
+    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
+        patch::adjust(target, patch, merge);
+    }
+
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        match old_row {
+            Some(monitor) => put::update(ctx, monitor, input.draft).await,
+            None => create::insert(ctx, validate_draft(input.draft, input.prepared))
+                .await
+                .map(Stored::from),
+        }
+    }
+
+    async fn finish(
+        ctx: &mut Context<'_>,
+        saved: &mut Saved<Self>,
+    ) -> Result<Vec<String>, Problem> {
+        // Writes skip the extra queries for the displayed verdict, which only this response needs.
+        saved.view = resource::require::<Self>(ctx, saved.view.id, Access::Read).await?.view;
+        if !saved.is_changed {
+            return Ok(Vec::new());
+        }
+        Ok(capabilities::collect_warnings(ctx.tx, ctx.organisation, &saved.view.spec).await?)
+    }
+}
+
+/// Loads monitors with the verdicts that responses show.
+pub(super) async fn load_for_display(
+    ctx: &mut Context<'_>,
+    ids: Vec<MonitorId>,
+) -> Result<Vec<Monitor>, StoreError> {
+    let mut rows = monitors::get_many(ctx.tx, ctx.organisation, ids).await?;
+    states::apply_display_verdicts(ctx.tx, ctx.organisation, &mut rows).await?;
+    Ok(rows)
+}
+
+/// Returns `true` if the stored monitor already matches `draft`.
+pub(super) fn is_unchanged(
+    api: &Api,
+    organisation: OrganisationId,
+    monitor: &Monitor,
+    draft: Draft<MonitorSpec>,
+) -> bool {
+    monitor.decrypt_spec(&api.shared.keys, organisation).is_ok_and(|current_spec| {
+        let draft = validate_draft(draft, Some(&current_spec));
+        draft.problems.is_empty() && draft.value == current_spec
+    })
 }
 
 /// Replaces `__redacted__` placeholders with the secrets from `stored_spec`, then validates all
@@ -127,19 +259,4 @@ fn validate_draft(
     let problems = validate_monitor(&value, stored_spec, problems);
     let problems = merge_problems(problems, spec_validation::validate(&value, stored_spec));
     Draft { problems, value }
-}
-
-/// Maps a unique constraint violation to an error on the `name` field.
-fn map_name_conflict(error: StoreError) -> Problem {
-    match error {
-        StoreError::Conflict => Problem::field_conflict("name", "is the name of another monitor"),
-        other => other.into(),
-    }
-}
-
-/// Wakes the background tasks that react to monitor changes. Must be called after the transaction
-/// commits.
-fn wake_background_tasks(api: &Api) {
-    api.shared.wake_signals.planner.notify_one();
-    api.shared.wake_signals.correlator.notify_one();
 }

@@ -40,7 +40,13 @@ impl MonitorBatch {
         let name = spec.name.clone();
         let changes = Diff::added(&spec);
         self.pending_monitors.push((id, spec, changes.clone()));
-        Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: true, changes: changes.into() })
+        Ok(UpsertOutcome {
+            id: Some(id.as_uuid()),
+            name,
+            is_new: true,
+            changes: changes.into(),
+            issued: None,
+        })
     }
 
     /// Inserts the pending monitors and returns their IDs.

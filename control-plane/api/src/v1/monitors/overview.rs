@@ -1,10 +1,9 @@
 //! `GET /overview`: lists monitors with their state in each region.
 
-use super::filter::MonitorsQuery;
+use super::filter::MonitorFilter;
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
-use crate::input::Params;
-use crate::page::{Page, Paged};
+use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::{Api, Problem};
 use axum::extract::State;
 use hyperverge_api_types as types;
@@ -29,17 +28,16 @@ pub(super) struct MonitorOverviewView {
 
 /// Lists monitors with their state in each region, sorted by name.
 #[utoipa::path(get, path = "/overview", tag = "monitors", operation_id = "overview",
-    params(MonitorsQuery), responses((status = 200, body = Page<MonitorOverviewView>)))]
+    params(PageQuery, MonitorFilter), responses((status = 200, body = Page<MonitorOverviewView>)))]
 pub(super) async fn overview(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Params(query): Params<MonitorsQuery>,
+    ListQuery { page, filter }: ListQuery<MonitorFilter>,
 ) -> Result<Paged<MonitorOverviewView>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let (query, rows) = query.load_page(&mut tx, caller.organisation).await?;
     let Page { items, next_cursor } =
-        Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?.0;
+        filter.load_page(&mut tx, caller.organisation, &page).await?.0;
 
     let ids: Vec<MonitorId> = items.iter().map(|monitor| monitor.id).collect();
     let overviews = states::load_overviews(&mut tx, caller.organisation, &ids, now).await?;

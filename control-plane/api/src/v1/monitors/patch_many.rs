@@ -1,17 +1,16 @@
 //! `PATCH /monitors`: applies the same update to multiple monitors.
 
-use super::patch::apply_patch;
-use super::put::update_locked_monitor;
-use super::wake_background_tasks;
 use crate::caller::Editor;
 use crate::input::JsonBody;
 use crate::limits::{BULK_UPDATE_BATCH_SIZE, MAX_BULK_ERRORS, MAX_BULK_UPDATE_MONITORS};
+use crate::resource::{self, Access, Context, Input, Loaded, Saved, Writable};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types::Monitor;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_store::monitor_search::{self, Filter};
-use hyperverge_control_store::monitors;
+use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -87,8 +86,11 @@ pub(super) async fn patch_many(
     // Commit in batches to avoid blocking other writers for long.
     for batch in ids.chunks(BULK_UPDATE_BATCH_SIZE) {
         let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+        let mut ctx = Context::new(&api, &mut tx, caller).await?;
         for id in batch {
-            let Some(monitor) = monitors::lock(&mut tx, caller.organisation, *id).await? else {
+            let Some(monitor) =
+                resource::load::<Monitor>(&mut ctx, id.as_uuid(), Access::LOCK).await?
+            else {
                 let errors = vec![FieldProblem::new("", "there is no such monitor")];
                 response.refused.push(RejectedMonitor {
                     id: id.as_uuid(),
@@ -98,10 +100,9 @@ pub(super) async fn patch_many(
                 continue;
             };
 
-            let name = monitor.spec.name.clone();
-            let update = |current_spec: &_| apply_patch(current_spec, change.clone());
-            match update_locked_monitor(&mut tx, &api, caller, monitor, update).await {
-                Ok(outcome) => response.changed += u32::from(outcome.is_changed),
+            let name = monitor.row.spec.name.clone();
+            match patch_one(&mut ctx, monitor, change.clone()).await {
+                Ok(saved) => response.changed += u32::from(saved.is_changed),
                 Err(problem) => {
                     let mut errors = problem.into_field_errors()?;
                     errors.truncate(MAX_BULK_ERRORS.saturating_sub(error_count).max(1));
@@ -117,9 +118,19 @@ pub(super) async fn patch_many(
     }
 
     if response.changed > 0 && !dry_run {
-        wake_background_tasks(&api);
+        (super::KIND.after_commit)(&api);
     }
     Ok(Json(response))
+}
+
+async fn patch_one(
+    ctx: &mut Context<'_>,
+    monitor: Loaded<Monitor>,
+    patch: Map<String, Value>,
+) -> Result<Saved<Monitor>, Problem> {
+    let draft =
+        resource::apply_patch(&monitor.view, Draft { value: patch, problems: Vec::new() }, false)?;
+    resource::save(ctx, Some(monitor), Input { draft, is_patch: true, prepared: None }).await
 }
 
 impl MonitorSelector {

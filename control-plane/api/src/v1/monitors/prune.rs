@@ -5,6 +5,7 @@ use crate::Problem;
 use crate::limits::APPLY_BATCH_SIZE;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 use hyperverge_control_store::{Tx, monitors, references};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,6 +45,13 @@ pub(in crate::v1) async fn prune(
             .collect();
         let batch = monitors::get_many(tx, caller.organisation, ids).await?;
         delete_many(tx, &caller, &batch).await?;
+
+        let entries = batch.iter().map(|monitor| {
+            let id = monitor.id.to_string();
+            let name = &*monitor.spec.name;
+            AuditEvent { action: "deleted", kind: "monitor", id, name, changes: Diff::default() }
+        });
+        audit::record_all(tx, &caller, entries.collect()).await?;
     }
     Ok(outcomes)
 }

@@ -4,10 +4,10 @@
 //! old name: resolved incidents, sent notifications, and expired silences and maintenance windows.
 
 use crate::Problem;
-use crate::resource::{self, Context};
+use crate::resource::Context;
+use crate::resource::table::{self};
 use crate::v1::definitions::propagate_rename;
 use hyperverge_api_types as types;
-use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::notification::name_changes::replace_name;
@@ -66,15 +66,11 @@ impl PendingRename {
 
     /// Updates all references to the monitor. `ctx.now` must be the timestamp of the monitor's new
     /// revision.
-    pub(super) async fn update_references(
-        self,
-        ctx: &mut Context<'_>,
-        keys: &Keys,
-    ) -> Result<(), Problem> {
-        let organisation = ctx.caller.organisation;
+    pub(super) async fn update_references(self, ctx: &mut Context<'_>) -> Result<(), Problem> {
+        let organisation = ctx.organisation;
         let names = (&*self.old_name, &*self.new_name);
         for dependent in &self.dependents {
-            self.update_dependent(ctx, keys, dependent).await?;
+            self.update_dependent(ctx, dependent).await?;
         }
         let candidates =
             references::find_candidates(ctx.tx, organisation, Some(&self.old_name), ctx.now)
@@ -93,10 +89,10 @@ impl PendingRename {
     async fn update_dependent(
         &self,
         ctx: &mut Context<'_>,
-        keys: &Keys,
         dependent: &Monitor,
     ) -> Result<(), Problem> {
-        let organisation = ctx.caller.organisation;
+        let organisation = ctx.organisation;
+        let keys = &ctx.api.shared.keys;
         let id = dependent.id;
         let name = &dependent.spec.name;
         let mut spec = dependent.decrypt_spec(keys, organisation).map_err(|_| {
@@ -127,8 +123,7 @@ impl PendingRename {
     ) -> Result<(), Problem> {
         let is_silence = candidate.suppression.kind == SuppressionKind::Silence;
         let table = if is_silence { &SILENCES } else { &MAINTENANCE_WINDOWS };
-        let Some(old_row) = table.lock(ctx.tx, ctx.caller.organisation, candidate.id()).await?
-        else {
+        let Some(old_row) = table.lock(ctx.tx, ctx.organisation, candidate.id()).await? else {
             return Ok(());
         };
 
@@ -140,9 +135,9 @@ impl PendingRename {
             return Ok(());
         }
         if is_silence {
-            resource::save_revision::<types::Silence>(ctx, old_row, row).await.map(drop)
+            table::save_revision::<types::Silence>(ctx, old_row, row).await.map(drop)
         } else {
-            resource::save_revision::<types::MaintenanceWindow>(ctx, old_row, row).await.map(drop)
+            table::save_revision::<types::MaintenanceWindow>(ctx, old_row, row).await.map(drop)
         }
     }
 
@@ -151,7 +146,7 @@ impl PendingRename {
         ctx: &mut Context<'_>,
         id: StatusPageId,
     ) -> Result<(), Problem> {
-        let Some(old_row) = STATUS_PAGES.lock(ctx.tx, ctx.caller.organisation, id).await? else {
+        let Some(old_row) = STATUS_PAGES.lock(ctx.tx, ctx.organisation, id).await? else {
             return Ok(());
         };
         let mut row = old_row.clone();
@@ -159,7 +154,7 @@ impl PendingRename {
             replace_name(&mut component.monitors, &self.old_name, &self.new_name);
         }
         if row != old_row {
-            resource::save_revision::<types::StatusPage>(ctx, old_row, row).await?;
+            table::save_revision::<types::StatusPage>(ctx, old_row, row).await?;
         }
         Ok(())
     }

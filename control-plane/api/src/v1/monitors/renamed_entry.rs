@@ -2,7 +2,6 @@
 
 use crate::Problem;
 use crate::resource::Context;
-use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::name_changes::replace_name;
@@ -19,13 +18,13 @@ pub(in crate::v1) type NameListField =
 /// a new revision of each monitor.
 pub(in crate::v1) async fn rename_in_monitors(
     ctx: &mut Context<'_>,
-    keys: &Keys,
     referrers: &[(MonitorId, String)],
     (audit_field, names_mut): NameListField,
     old_name: &str,
     to: &str,
 ) -> Result<(), Problem> {
-    let organisation = ctx.caller.organisation;
+    let organisation = ctx.organisation;
+    let keys = &ctx.api.shared.keys;
     let ids: Vec<MonitorId> = referrers.iter().map(|(id, _)| *id).collect();
     let locked_monitors = monitors::lock_all(ctx.tx, organisation, ids.clone()).await?;
     // Lock the monitor states, so that incident evaluation never sees a mix of old and new names.

@@ -3,8 +3,8 @@
 use super::egress::blocked_destination;
 use super::region_states::{decode_details, phases_in_millis};
 use crate::caller::Viewer;
-use crate::input::{Id, Params};
-use crate::page::{Page, PageQuery, Paged};
+use crate::input::Id;
+use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
@@ -19,16 +19,11 @@ use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::Outcome;
 use serde::Deserialize;
 
-/// Pagination and filter parameters.
+/// Filter parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ResultsQuery {
-    /// Maximum number of items per page, from 1 to 200.
-    #[param(default = 50, minimum = 1, maximum = 200)]
-    limit: Option<i64>,
-    /// The `next_cursor` from the previous page. Omit to get the first page.
-    cursor: Option<String>,
     /// Filter by region name.
     region: Option<String>,
     /// Filter by a comma-separated list of outcomes, such as `fail` or `fail,degraded`.
@@ -78,15 +73,14 @@ fn parse_outcomes(list: &str) -> Result<OutcomeSet, Problem> {
 /// until they expire. When filtering by `outcome`, a page may be short or empty even though older
 /// results match, so keep following `next_cursor` until it is null.
 #[utoipa::path(get, path = "/monitors/{id}/results", tag = "monitors", operation_id = "list_monitor_results",
-    params(("id" = Uuid, Path, description = "The monitor"), ResultsQuery),
+    params(("id" = Uuid, Path, description = "The monitor"), PageQuery, ResultsQuery),
     responses((status = 200, body = Page<types::CheckResult>)))]
 pub(super) async fn results(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id<MonitorId>,
-    Params(query): Params<ResultsQuery>,
+    ListQuery { page, filter: query }: ListQuery<ResultsQuery>,
 ) -> Result<Paged<types::CheckResult>, Problem> {
-    let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
     let before_position = page.decode_cursor()?.map(|key| decode_cursor(&key)).transpose()?;
     let organisation = caller.organisation;
     let filter = query.to_filter()?;

@@ -9,7 +9,8 @@ use super::{references, secrets, validate_draft};
 use crate::caller::Editor;
 use crate::input::{JsonBody, Params};
 use crate::limits::{MAX_TEST_RUNS_PER_MINUTE, TEST_RUN_GRACE_PERIOD};
-use crate::{Api, Problem, returned};
+use crate::resource::ParsedBody;
+use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
@@ -48,7 +49,7 @@ pub(super) async fn check(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (source_id, draft) = body.parse_create_with_id::<MonitorSpec>(&returned::MONITOR)?;
+    let ParsedBody { id: source_id, draft, .. } = super::KIND.parse::<MonitorSpec>(&body)?;
     let source_monitor_id = source_id.map(MonitorId::from_uuid);
     let organisation = caller.organisation;
     let keys = &api.shared.keys;

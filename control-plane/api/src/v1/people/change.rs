@@ -3,6 +3,7 @@
 use super::{ensure_not_last_owner, load_managed_user};
 use crate::caller::Admin;
 use crate::input::{Id, JsonBody};
+use crate::precondition::{IfMatch, content_revision};
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
@@ -14,17 +15,23 @@ use hyperverge_control_store::{access, audit, identities};
 /// Changes a user's role and signs them out. Their API tokens are capped at the new role, and any
 /// credentials that the new role could not have issued are revoked.
 #[utoipa::path(patch, path = "/people/{id}", tag = "people", operation_id = "change_person",
-    params(("id" = Uuid, Path, description = "The person")),
+    params(("id" = Uuid, Path, description = "The person"), IfMatch),
     request_body = types::PersonChange, responses((status = 204)))]
 pub(super) async fn change(
     State(api): State<Api>,
     Admin(caller): Admin,
     Id(id): Id<UserId>,
+    if_match: IfMatch,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let types::PersonChange { role } = body.parse()?;
+    let draft = super::KIND.parse(&body)?.draft;
+    let types::PersonChange { role } = draft.into_result(Vec::new()).map_err(Problem::invalid)?;
     let mut tx = api.shared.store.begin().await?;
     let (admin, user) = load_managed_user(&mut tx, &caller, id).await?;
+    if_match.require(content_revision(user.role.as_str()))?;
+    if body.string_field("email").is_some_and(|email| !email.eq_ignore_ascii_case(&user.email)) {
+        return Err(Problem::invalid_field("email", "cannot change; invite the new address"));
+    }
     admin.ensure_can_grant(role)?;
     if user.role == role {
         return Ok(StatusCode::NO_CONTENT);

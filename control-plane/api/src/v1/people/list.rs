@@ -1,11 +1,15 @@
-//! `GET /people`.
+//! `GET /people` and `GET /people/{id}`.
 
 use crate::caller::Admin;
 use crate::from_stored::FromStored;
+use crate::input::{Id, Params};
 use crate::limits::SSO_CONFIRMATION_TTL;
+use crate::page::{Page, PageQuery, Paged};
+use crate::precondition::{content_revision, versioned_response};
+use crate::resource::{Context, Writable};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
-use axum::Json;
 use axum::extract::State;
+use axum::response::Response;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::UserId;
 use hyperverge_control_services::auth::methods;
@@ -14,19 +18,61 @@ use hyperverge_control_store::identities::{self, Identity};
 use hyperverge_control_store::links::{self, Link};
 use std::collections::BTreeMap;
 
-/// Lists the organisation's users, sorted by email address, and its pending invitations.
+/// Lists the organisation's users, sorted by email address, and its pending invitations. Without
+/// `limit` or `cursor`, the response contains all users.
 #[utoipa::path(get, path = "/people", tag = "people", operation_id = "list_people",
-    responses((status = 200, body = types::People)))]
+    params(PageQuery), responses((status = 200, body = types::People)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Admin(caller): Admin,
-) -> Result<Json<types::People>, Problem> {
-    let organisation = caller.organisation;
-    let oidc = &api.shared.settings().oidc;
+    Params(query): Params<PageQuery>,
+) -> Result<Response, Problem> {
+    let after_email = query.decode_cursor()?.unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
-    let now = tx.now().await?;
-    let has_provider = methods::has_sso_provider(&mut tx, oidc, organisation).await?;
-    let sso_identities = identities::list(&mut tx, &oidc.issuer, organisation).await?;
+    let mut ctx = Context::new(&api, &mut tx, caller).await?;
+    let mut accounts = accounts::list(ctx.tx, ctx.organisation).await?;
+    // Sort here, so that the order matches the cursor whatever the database's collation is.
+    accounts.sort_by(|a, b| a.user.email.cmp(&b.user.email));
+    accounts.retain(|account| account.user.email > after_email);
+
+    let mut invited = Vec::new();
+    if query.cursor.is_none() {
+        let invitations = links::list_invitations(ctx.tx, ctx.organisation, ctx.now).await?;
+        invited.extend(invitations.into_iter().map(types::OpenInvitation::from_stored));
+    }
+    let members = to_members(&mut ctx, accounts).await?;
+    let page = Paged::if_requested(members, &query, |member| member.email.clone())?;
+    Ok(page.into_response_with(|Page { items, next_cursor }| types::People {
+        items,
+        invited,
+        next_cursor,
+    }))
+}
+
+/// Returns a user.
+#[utoipa::path(get, path = "/people/{id}", tag = "people", operation_id = "get_person",
+    params(("id" = Uuid, Path, description = "The user")), responses((status = 200, body = types::Member)))]
+pub(super) async fn get(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id<UserId>,
+) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let mut ctx = Context::new(&api, &mut tx, caller).await?;
+    let account = accounts::get(ctx.tx, (ctx.organisation, id)).await?;
+    let account = account.ok_or_else(|| super::KIND.not_found())?;
+    let revision = content_revision(account.user.role.as_str());
+    versioned_response(&to_members(&mut ctx, vec![account]).await?.pop(), revision, true)
+}
+
+async fn to_members(
+    ctx: &mut Context<'_>,
+    accounts: Vec<Account>,
+) -> Result<Vec<types::Member>, Problem> {
+    let Context { api, organisation, now, .. } = *ctx;
+    let oidc = &api.shared.settings().oidc;
+    let has_provider = methods::has_sso_provider(ctx.tx, oidc, organisation).await?;
+    let sso_identities = identities::list(ctx.tx, &oidc.issuer, organisation).await?;
     let mut identity_by_user: BTreeMap<UserId, Identity> =
         sso_identities.into_iter().map(|identity| (identity.user_id, identity)).collect();
 
@@ -53,12 +99,7 @@ pub(super) async fn list(
         }
     };
 
-    let items = accounts::list(&mut tx, organisation).await?.into_iter().map(to_member).collect();
-    let invitations = links::list_invitations(&mut tx, organisation, now).await?;
-    Ok(Json(types::People {
-        items,
-        invited: invitations.into_iter().map(types::OpenInvitation::from_stored).collect(),
-    }))
+    Ok(accounts.into_iter().map(to_member).collect())
 }
 
 impl FromStored<Link> for types::OpenInvitation {

@@ -10,18 +10,26 @@ mod second_factor;
 
 pub(super) use provider::require_provider;
 
+use crate::resource::Kind;
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::{ApiTokenId, UserId};
 use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_store::names;
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, api_tokens, organisations};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+pub(super) const KIND: Kind = Kind {
+    names: Some(&names::USERS),
+    read_only_fields: &["second_factor", "seen_at", "standing", "subject", "confirmed_at", "email"],
+    ..Kind::new("/people", "person", "people")
+};
+
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
         .routes(routes!(list::list, invite::invite))
-        .routes(routes!(change::change, remove::remove))
+        .routes(routes!(list::get, change::change, remove::remove))
         .routes(routes!(invite::withdraw))
         .routes(routes!(access::access))
         .routes(routes!(second_factor::reset))

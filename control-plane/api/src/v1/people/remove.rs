@@ -3,6 +3,7 @@
 use super::{ensure_not_last_owner, load_managed_user};
 use crate::caller::Admin;
 use crate::input::Id;
+use crate::precondition::{IfMatch, content_revision};
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
@@ -12,14 +13,16 @@ use hyperverge_control_store::{access, audit};
 /// Removes a user. All credentials listed by `GET /people/{id}/access` are revoked immediately,
 /// because the user may have kept copies.
 #[utoipa::path(delete, path = "/people/{id}", tag = "people", operation_id = "remove_person",
-    params(("id" = Uuid, Path, description = "The person")), responses((status = 204)))]
+    params(("id" = Uuid, Path, description = "The person"), IfMatch), responses((status = 204)))]
 pub(super) async fn remove(
     State(api): State<Api>,
     Admin(caller): Admin,
     Id(id): Id<UserId>,
+    if_match: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let (_, user) = load_managed_user(&mut tx, &caller, id).await?;
+    if_match.require(content_revision(user.role.as_str()))?;
     ensure_not_last_owner(&mut tx, &user).await?;
     audit::record_action(&mut tx, &caller, "removed", ("person", id, &user.email)).await?;
     access::remove(&mut tx, &user).await?;

@@ -3,42 +3,61 @@
 
 mod test;
 
-use super::apply::{ManagedResource, UpsertOutcome};
-use crate::caller::{Editor, Viewer};
-use crate::create::CreateRequest;
-use crate::input::{Id, JsonBody, Params, null_as_default};
-use crate::limits;
-use crate::page::{Page, PageQuery, Paged};
-use crate::precondition::{IfMatch, etag, etag_with_source};
-use crate::resource::{self, Context, CrudResource};
-use crate::{Api, Problem, Timestamp as ApiTimestamp, returned};
-use axum::extract::State;
-use axum::response::Response;
-use http::{HeaderValue, StatusCode};
+use crate::page::{ListQuery, Paged};
+use crate::resource::table::{self, TableResource};
+use crate::resource::{
+    Access, Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, PatchStyle, Resource,
+    Schemas, SourceFilter, Stored, Writable,
+};
+use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::RouteId;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
 use hyperverge_control_core::notification::limits::MAX_ESCALATION_STEPS;
 use hyperverge_control_core::notification::route::{Route, RouteMatcher};
-use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_store::names;
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
-use hyperverge_control_store::{StoreError, Table, Tx, channels};
+use hyperverge_control_store::{Table, channels};
 use hyperverge_protocol::json::merge_problems;
-use hyperverge_protocol::names::{slugs, to_slug};
+use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
-use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+pub(super) const KIND: Kind = Kind {
+    schemas: Some(Schemas { response: "Route", request: "NewRoute", patch: "RouteChange" }),
+    file_kind: "Route",
+    names: Some(&names::ROUTES),
+    post_paths: &["test"],
+    read_only_fields: &["source"],
+    kept_by_apply: &["channels"],
+    patch_style: PatchStyle::ReplaceIgnoringNull { except: &["match", "escalate", "hours"] },
+    after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
+    ..Kind::new("/routes", "route", "notification")
+};
+
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default()
-        .routes(routes!(list, create))
+    Endpoints::<types::Route>::new()
+        .list("list_routes", "Lists routes, oldest first. Route order does not affect matching.")
+        .create(
+            "create_route",
+            "Creates a route. The route also applies immediately to notifications that are \
+             already pending.",
+        )
+        .get("get_route", "Returns a route.")
+        .put("replace_route", "Replaces a route. Omitted fields are reset to their defaults.")
+        .patch("change_route", "Updates a route.")
+        .delete(
+            "delete_route",
+            "Deletes a route. Channels that were notified of an incident through the route \
+             still receive its recovery notification.",
+        )
+        .into_router()
         .routes(routes!(test::test))
-        .routes(routes!(get, put, patch, delete))
 }
 
 /// A new route.
@@ -66,91 +85,30 @@ pub(crate) struct RouteBody {
     hours: Vec<Hours>,
 }
 
-/// The route fields to update. Omitted fields are left unchanged.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct RouteChange {
-    #[schema(value_type = Option<inputs::Slug>)]
-    #[serde(default, deserialize_with = "slugs")]
-    name: Option<String>,
-    /// Replaces all match conditions.
-    #[serde(rename = "match", default, deserialize_with = "null_as_default")]
-    matches: Option<types::RouteMatch>,
-    /// Replaces the list of channels.
-    #[schema(value_type = Option<Vec<inputs::Slug>>, min_items = 1, max_items = 32)]
-    #[serde(default, deserialize_with = "slugs")]
-    channels: Option<Vec<String>>,
-    /// Replaces the escalation steps.
-    #[schema(max_items = 10)]
-    #[serde(default, deserialize_with = "null_as_default")]
-    escalate: Option<Vec<EscalationStep>>,
-    /// Replaces the route's active hours.
-    #[schema(max_items = 32)]
-    #[serde(default, deserialize_with = "null_as_default")]
-    hours: Option<Vec<Hours>>,
-}
-
-fn convert_match(body: types::RouteMatch) -> RouteMatcher {
-    let types::RouteMatch { labels, severity, scope, subject } = body;
-    RouteMatcher { labels, severity, scope, subject }
-}
-
-impl CrudResource for types::Route {
+impl Resource for types::Route {
+    type Id = RouteId;
     type Row = StoredRoute;
-    type New = RouteBody;
-    type Update = RouteChange;
 
-    const TABLE: &'static Table<StoredRoute> = &ROUTES;
-    const NAME: &'static str = "route";
-    const LIMIT: (i64, &'static str) = (limits::MAX_ROUTES, "routes");
+    const KIND: &'static Kind = &KIND;
 
-    async fn build_row(ctx: &mut Context<'_>, request: RouteBody) -> Result<StoredRoute, Problem> {
-        let RouteBody { name, matches, channels, escalate, hours } = request;
-        let route = Route { name, matcher: convert_match(matches), channels, escalate, hours };
-        let id = hyperverge_control_base::clock::new_id();
-        let now = ctx.now;
-        Ok(StoredRoute { id, route, revision: 1, created_at: now, updated_at: now })
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.name, revision: self.revision }
     }
 
-    fn apply_update(
-        row: &mut StoredRoute,
-        change: RouteChange,
-        _: Timestamp,
-    ) -> Result<Vec<FieldProblem>, Problem> {
-        let route = row.route.clone();
-        row.route = Route {
-            name: change.name.unwrap_or(route.name),
-            matcher: change.matches.map_or(route.matcher, convert_match),
-            channels: change.channels.unwrap_or(route.channels),
-            escalate: change.escalate.unwrap_or(route.escalate),
-            hours: change.hours.unwrap_or(route.hours),
-        };
-        Ok(Vec::new())
+    fn has_live_state(&self) -> bool {
+        self.source.is_some()
     }
 
-    /// Validates the route, locking its channels so that they can't be deleted before the
-    /// transaction commits.
-    async fn validate(
+    async fn load(
         ctx: &mut Context<'_>,
-        row: &StoredRoute,
-    ) -> Result<Vec<FieldProblem>, StoreError> {
-        let mut reference_errors = Vec::new();
-        let lists: Vec<_> = row.route.channel_lists().take(MAX_ESCALATION_STEPS + 1).collect();
-        for (field, names) in lists {
-            for index in channels::lock_by_names(ctx.tx, ctx.caller.organisation, names).await? {
-                let field = format!("{field}[{index}]");
-                reference_errors
-                    .push(FieldProblem::new(field, "names a channel that does not exist"));
-            }
-        }
-        Ok(merge_problems(row.route.validate(), reference_errors))
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        ctx.load_row(Self::TABLE, id, access).await
     }
 
-    async fn from_rows(
-        ctx: &mut Context<'_>,
-        rows: Vec<StoredRoute>,
-    ) -> Result<Vec<Self>, StoreError> {
-        let owners = ctx.load_sources("Route", &rows).await?;
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+        let owners = ctx.load_sources(Self::KIND, &rows).await?;
         let to_response = |row: StoredRoute| Self {
             id: row.id.as_uuid(),
             source: owners.get(&row.id).cloned(),
@@ -166,150 +124,69 @@ impl CrudResource for types::Route {
         Ok(rows.into_iter().map(to_response).collect())
     }
 
-    fn etag(&self) -> HeaderValue {
-        etag_with_source(etag(self.revision), self.source.as_ref())
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        Ok(routes::delete(ctx.tx, ctx.organisation, row.id).await?)
     }
 }
 
-/// Lists routes, oldest first. Route order does not affect matching.
-#[utoipa::path(get, path = "/routes", tag = "notification", operation_id = "list_routes",
-    params(PageQuery), responses((status = 200, body = Page<types::Route>)))]
-async fn list(
-    State(api): State<Api>,
-    Viewer(caller): Viewer,
-    Params(query): Params<PageQuery>,
-) -> Result<Paged<types::Route>, Problem> {
-    resource::list(&api, caller, &query, |_| Vec::new()).await
+impl Listed for types::Route {
+    type Filter = SourceFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
+    }
 }
 
-/// Creates a route. The route also applies immediately to notifications that are already pending.
-#[utoipa::path(post, path = "/routes", tag = "notification", operation_id = "create_route",
-    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = RouteBody, responses((status = 201, body = types::Route)))]
-async fn create(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    request: CreateRequest,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let draft = body.parse_create(&returned::ROUTE)?;
-    resource::create::<types::Route>(&api, caller, request, &body.0, draft).await
+impl Writable for types::Route {
+    type Request = RouteBody;
+    type Prepared = ();
+
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        let draft = input.draft.map(|RouteBody { name, matches, channels, escalate, hours }| {
+            let types::RouteMatch { labels, severity, scope, subject } = matches;
+            let matcher = RouteMatcher { labels, severity, scope, subject };
+            let route = Route { name, matcher, channels, escalate, hours };
+            match &old_row {
+                Some(old_row) => StoredRoute { route, ..*old_row },
+                None => StoredRoute {
+                    id: clock::new_id(),
+                    route,
+                    revision: 1,
+                    created_at: ctx.now,
+                    updated_at: ctx.now,
+                },
+            }
+        });
+        table::store::<Self>(ctx, old_row, draft).await
+    }
 }
 
-/// Returns a route.
-#[utoipa::path(get, path = "/routes/{id}", tag = "notification", operation_id = "get_route",
-    params(("id" = Uuid, Path, description = "The route")),
-    responses((status = 200, body = types::Route, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
-async fn get(
-    State(api): State<Api>,
-    Viewer(caller): Viewer,
-    Id(id): Id<RouteId>,
-) -> Result<Response, Problem> {
-    resource::get::<types::Route>(&api, caller, id).await
-}
+impl TableResource for types::Route {
+    const TABLE: &'static Table<Self::Row> = &ROUTES;
+    const LIMIT: i64 = limits::MAX_ROUTES;
 
-/// Replaces a route. Omitted fields are reset to their defaults.
-#[utoipa::path(put, path = "/routes/{id}", tag = "notification", operation_id = "replace_route",
-    params(("id" = Uuid, Path, description = "The route"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = RouteBody, responses((status = 200, body = types::Route)))]
-async fn put(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<RouteId>,
-    preconditions: IfMatch,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let (body_revision, route) = body.parse_update(&returned::ROUTE, id)?;
-    let change = route.map(|route: RouteBody| RouteChange {
-        name: Some(route.name),
-        matches: Some(route.matches),
-        channels: Some(route.channels),
-        escalate: Some(route.escalate),
-        hours: Some(route.hours),
-    });
-    resource::update::<types::Route>(&api, caller, id, &preconditions, (body_revision, change))
-        .await
-}
-
-/// Updates a route.
-#[utoipa::path(patch, path = "/routes/{id}", tag = "notification", operation_id = "change_route",
-    params(("id" = Uuid, Path, description = "The route"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = RouteChange, responses((status = 200, body = types::Route)))]
-async fn patch(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<RouteId>,
-    preconditions: IfMatch,
-    body: JsonBody,
-) -> Result<Response, Problem> {
-    let change = body.parse_update(&returned::ROUTE, id)?;
-    resource::update::<types::Route>(&api, caller, id, &preconditions, change).await
-}
-
-/// Deletes a route. Channels that were notified of an incident through the route still receive its
-/// recovery notification.
-#[utoipa::path(delete, path = "/routes/{id}", tag = "notification", operation_id = "delete_route",
-    params(("id" = Uuid, Path, description = "The route"),
-        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    responses((status = 204)))]
-async fn delete(
-    State(api): State<Api>,
-    Editor(caller): Editor,
-    Id(id): Id<RouteId>,
-    preconditions: IfMatch,
-) -> Result<StatusCode, Problem> {
-    let mut tx = api.shared.store.begin().await?;
-    let row = resource::lock::<types::Route>(&mut tx, caller, id, &preconditions).await?;
-    delete_locked_route(&mut tx, caller, row).await?;
-    tx.commit().await?;
-    api.shared.wake_signals.correlator.notify_one();
-    Ok(StatusCode::NO_CONTENT)
-}
-
-async fn delete_locked_route(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Problem> {
-    let id = row.id;
-    resource::audit_deletion::<types::Route>(tx, caller, row).await?;
-    routes::delete(tx, caller.organisation, id).await?;
-    Ok(())
-}
-
-/// Applies routes defined in configuration files.
-pub(super) struct Routes;
-
-impl ManagedResource for Routes {
-    type Id = RouteId;
-
-    async fn upsert(
-        tx: &mut Tx,
-        _: &Api,
-        caller: Caller,
-        body: JsonBody,
-        existing_id: Option<RouteId>,
-    ) -> Result<UpsertOutcome, Problem> {
-        let mut desired_route: Value = body.parse()?;
-        let name = to_slug(desired_route["name"].as_str().unwrap_or_default().to_owned());
-        let existing_row = ROUTES.lock_optional(tx, caller.organisation, existing_id).await?;
-
-        // Reset fields that the file omits to their defaults.
-        for field in ["match", "escalate", "hours"] {
-            if desired_route.get(field).is_none() {
-                desired_route[field] = Value::Null;
+    /// Also locks the route's channels, so that they can't be deleted before the transaction commits.
+    async fn validate(
+        ctx: &mut Context<'_>,
+        _: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        let mut reference_errors = Vec::new();
+        let lists: Vec<_> = row.route.channel_lists().take(MAX_ESCALATION_STEPS + 1).collect();
+        for (field, names) in lists {
+            for index in channels::lock_by_names(ctx.tx, ctx.organisation, names).await? {
+                let field = format!("{field}[{index}]");
+                reference_errors
+                    .push(FieldProblem::new(field, "names a channel that does not exist"));
             }
         }
-
-        let change_body = JsonBody(desired_route.to_string().into());
-        let parse_new = || body.parse_create(&returned::ROUTE);
-        let parse_change = |id| Ok(change_body.parse_update(&returned::ROUTE, id)?.1);
-        resource::upsert::<types::Route>(tx, caller, name, existing_row, (parse_new, parse_change))
-            .await
-    }
-
-    async fn delete(tx: &mut Tx, caller: Caller, id: RouteId) -> Result<Option<String>, Problem> {
-        let Some(row) = ROUTES.lock(tx, caller.organisation, id).await? else { return Ok(None) };
-        let name = row.route.name.clone();
-        delete_locked_route(tx, caller, row).await?;
-        Ok(Some(name))
+        Ok(merge_problems(row.route.validate(), reference_errors))
     }
 }

@@ -1,43 +1,131 @@
 //! Endpoints for named secrets, which can be shared between monitors and channels.
 
-mod applied;
-mod change;
-mod create;
-mod delete;
 mod ephemeral;
-mod read;
 mod references;
-mod revision;
+mod write;
 
-pub(super) use applied::Secrets;
 pub(super) use ephemeral::resolve_ephemeral_secrets;
 pub(super) use references::{ResolvedSecrets, load_referenced_secrets};
-pub(super) use revision::propagate_changes;
+pub(super) use write::propagate_changes;
 
+use crate::caller::require_role;
 use crate::limits::MAX_LISTED_SECRET_USES;
-use crate::precondition::{etag_with_state, short_hash};
+use crate::page::{ListQuery, Paged};
+use crate::resource::table::TableResource;
+use crate::resource::{
+    Access, Context, Endpoints, Identity, Kind, ListFilter, Listed, PatchStyle, Resource, Schemas,
+    SourceFilter,
+};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
-use axum::Json;
-use axum::response::{IntoResponse, Response};
-use http::header::ETAG;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_services::secrets::{SecretManagers, SourceValues};
-use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret, uses};
+use hyperverge_control_store::named_secrets::{self, StoredSecret, uses};
+use hyperverge_control_store::names;
 use hyperverge_control_store::{StoreError, Tx};
-use serde_json::json;
 use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
+
+pub(super) const KIND: Kind = Kind {
+    schemas: Some(Schemas { response: "Secret", request: "NewNamedSecret", patch: "SecretChange" }),
+    file_kind: "Secret",
+    names: Some(&names::SECRETS),
+    create_role: Role::Admin,
+    read_only_fields: &[
+        "uses",
+        "used_by",
+        "value_changed_at",
+        "refreshed_at",
+        "failing_since",
+        "failure",
+    ],
+    patch_style: PatchStyle::ReplaceIgnoringNull { except: &["source"] },
+    has_bulk_updates: true,
+    after_commit: |api| {
+        api.shared.wake_signals.planner.notify_one();
+        api.shared.wake_signals.delivery.notify_one();
+    },
+    ..Kind::new("/secrets", "secret", "monitors")
+};
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default().routes(routes!(read::list, create::create)).routes(routes!(
-        read::get,
-        change::put,
-        change::patch,
-        delete::delete
-    ))
+    Endpoints::<types::Secret>::new()
+        .list(
+            "list_secrets",
+            "Lists named secrets, oldest first. Secret values are never returned.",
+        )
+        .create(
+            "create_secret",
+            "Creates a named secret. If `source` is set, the value is fetched immediately, and \
+             the request fails if it cannot be read.",
+        )
+        .get(
+            "get_secret",
+            "Returns a named secret's metadata and the resources that use it. The value is \
+             never returned.",
+        )
+        .put(
+            "replace_secret",
+            "Replaces a named secret. If both `value` and `source` are omitted, the current \
+             value is kept.",
+        )
+        .patch(
+            "change_secret",
+            "Updates a named secret. Editors can only change `value`, which takes effect within \
+             seconds for all monitors and channels that use the secret.",
+        )
+        .delete(
+            "delete_secret",
+            "Deletes a named secret. Fails if any monitor or channel uses the secret.",
+        )
+        .into_router()
+}
+
+impl Resource for types::Secret {
+    type Id = SecretId;
+    type Row = StoredSecret;
+
+    const KIND: &'static Kind = &KIND;
+
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.name, revision: self.revision }
+    }
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        ctx.load_row(Self::TABLE, id, access).await
+    }
+
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+        let mut secrets = Vec::new();
+        for row in rows {
+            secrets.push(load_secret_view(ctx.tx, ctx.organisation, row).await?);
+        }
+        Ok(secrets)
+    }
+
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        // Editors can reach this through `apply`.
+        require_role(ctx.caller, KIND.create_role)?;
+        require_unused(ctx.tx, ctx.organisation, row.id, "deleted").await?;
+        named_secrets::delete(ctx.tx, ctx.organisation, row.id).await?;
+        Ok(true)
+    }
+}
+
+impl Listed for types::Secret {
+    type Filter = SourceFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
+    }
 }
 
 async fn load_secret_view(
@@ -63,22 +151,6 @@ async fn load_secret_view(
         created_at: ApiTimestamp::from(row.created_at),
         updated_at: ApiTimestamp::from(row.updated_at),
     })
-}
-
-/// Builds the HTTP response for a secret. The ETag covers the whole body, because usage and refresh
-/// status change without a new revision.
-fn response_with_etag(secret: &types::Secret) -> Response {
-    let tag = etag_with_state(secret.revision, &short_hash(&[json!(secret).to_string()]));
-    ([(ETAG, tag)], Json(secret)).into_response()
-}
-
-/// Loads a secret and locks it for the rest of the transaction.
-async fn lock_secret(
-    tx: &mut Tx,
-    organisation: OrganisationId,
-    id: SecretId,
-) -> Result<StoredSecret, Problem> {
-    SECRETS.lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("secret"))
 }
 
 /// Fetches secret values from external secret managers. This can take seconds, so call it before
@@ -116,12 +188,5 @@ async fn require_unused(
             "this secret is in use, so it cannot be {action}: {}",
             names.join(", ")
         )))
-    }
-}
-
-fn map_name_conflict(error: StoreError) -> Problem {
-    match error {
-        StoreError::Conflict => Problem::field_conflict("name", "is the name of another secret"),
-        other => other.into(),
     }
 }

@@ -1,19 +1,12 @@
-//! Request bodies for creating and updating status pages.
+//! The request body for creating or replacing a status page.
 
-use super::password;
-use crate::input::{JsonBody, null_as_default};
-use crate::returned::{self, ClientRevision};
-use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
-use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::{
-    Appearance, MaintenanceNotice, PageLink, PagePassword, PublicRegion, StatusPage,
+    Appearance, MaintenanceNotice, PageLink, PublicRegion, StatusPage,
 };
 use hyperverge_protocol::egress::Cidr;
-use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::slugs;
-use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
 
 /// A new status page.
@@ -40,12 +33,9 @@ pub(crate) struct CreateStatusPage {
     /// The password required to view the page. Omit the field or pass `__redacted__` to keep the
     /// current password.
     #[schema(format = Password, min_length = 8, max_length = 1024)]
-    password: Option<String>,
+    pub(super) password: Option<String>,
     /// Set to `true` to remove password protection.
-    remove_password: Option<bool>,
-    /// The hash of the new password, computed after deserialisation.
-    #[serde(skip)]
-    hashed: Option<PagePassword>,
+    pub(super) remove_password: Option<bool>,
     /// Ungrouped components, which are shown above the groups.
     #[serde(default)]
     #[schema(max_items = 200, example = json!([]))]
@@ -79,57 +69,6 @@ pub(crate) struct CreateStatusPage {
     maintenance: MaintenanceNotice,
 }
 
-/// The status page fields to update. Omitted fields are left unchanged.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct StatusPageChange {
-    #[schema(value_type = Option<inputs::Slug>)]
-    #[serde(default, deserialize_with = "slugs")]
-    name: Option<String>,
-    #[schema(value_type = Option<inputs::Title>)]
-    title: Option<String>,
-    published: Option<bool>,
-    /// The new custom domain. Pass an empty string to remove it.
-    #[schema(value_type = Option<inputs::HostName>)]
-    host: Option<String>,
-    /// Replaces the list of networks allowed to view the page.
-    #[schema(value_type = Option<Vec<inputs::Network>>, max_items = 50)]
-    networks: Option<Vec<Cidr>>,
-    /// The password required to view the page. Omit the field or pass `__redacted__` to keep the
-    /// current password.
-    #[schema(format = Password, min_length = 8, max_length = 1024)]
-    password: Option<String>,
-    /// Set to `true` to remove password protection.
-    remove_password: Option<bool>,
-    /// The hash of the new password, computed after deserialisation.
-    #[serde(skip)]
-    hashed: Option<PagePassword>,
-    /// Replaces the list of ungrouped components.
-    #[schema(max_items = 200, example = json!([]))]
-    parts: Option<Vec<types::StatusPageComponent>>,
-    /// Replaces the list of component groups.
-    #[schema(max_items = 50)]
-    groups: Option<Vec<types::StatusPageGroup>>,
-    /// The new logo. Pass null or an empty string to remove it.
-    #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(example = "")]
-    logo: Option<String>,
-    /// The new accent colour. Pass null or an empty string to remove it.
-    #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(example = "#0a7c5a")]
-    colour: Option<String>,
-    /// Replaces the links in the page header.
-    #[schema(max_items = 10)]
-    links: Option<Vec<PageLink>>,
-    /// Replaces the list of origins allowed to embed the page.
-    #[schema(max_items = 20, example = json!(["https://example.com"]))]
-    embed_in: Option<Vec<String>>,
-    /// Replaces the list of regions to show response times for.
-    #[schema(max_items = 8, example = json!([]))]
-    response_times: Option<Vec<PublicRegion>>,
-    maintenance: Option<MaintenanceNotice>,
-}
-
 /// Converts each item using `From`.
 pub(super) fn convert_all<A, B: From<A>>(items: Vec<A>) -> Vec<B> {
     items.into_iter().map(B::from).collect()
@@ -147,59 +86,7 @@ fn normalize_host(text: String) -> Option<String> {
     Some(host_url.and_then(|url| url.domain().map(str::to_owned)).unwrap_or(text))
 }
 
-/// Adds a validation error to `draft` if its custom domain is not permitted by the
-/// `[server] page_hosts` allowlist.
-fn check_host_allowed<T>(
-    api: &Api,
-    mut draft: Draft<T>,
-    get_host: fn(&T) -> &Option<String>,
-) -> Draft<T> {
-    let host = get_host(&draft.value).clone().and_then(normalize_host);
-    if host.is_some_and(|host| !api.shared.settings().server.allows_page_host(&host)) {
-        let message = "must be in `[server] page_hosts`; ask the operator to add it";
-        draft.problems.push(FieldProblem::new("host", message));
-    }
-    draft
-}
-
-pub(super) async fn parse_new_page(
-    api: &Api,
-    body: &JsonBody,
-) -> Result<Draft<CreateStatusPage>, Problem> {
-    let mut draft = body.parse_create::<CreateStatusPage>(&returned::STATUS_PAGE)?;
-    let plaintext = draft.value.password.take();
-    draft.value.hashed = password::hash_if_set(
-        api,
-        plaintext,
-        draft.value.remove_password,
-        None,
-        &mut draft.problems,
-    )
-    .await?;
-    Ok(check_host_allowed(api, draft, |page| &page.host))
-}
-
-/// Parses a request to update the page `id`, whose current password is `stored_password`.
-pub(super) async fn parse_page_change(
-    api: &Api,
-    body: &JsonBody,
-    id: StatusPageId,
-    stored_password: Option<&PagePassword>,
-) -> Result<(ClientRevision, Draft<StatusPageChange>), Problem> {
-    let (body_revision, mut change) =
-        body.parse_update::<StatusPageChange>(&returned::STATUS_PAGE, id)?;
-    let plaintext = change.value.password.take();
-    change.value.hashed = password::hash_if_set(
-        api,
-        plaintext,
-        change.value.remove_password,
-        stored_password,
-        &mut change.problems,
-    )
-    .await?;
-    Ok((body_revision, check_host_allowed(api, change, |change| &change.host)))
-}
-
+/// The password is left out, because it must be hashed first.
 impl From<CreateStatusPage> for StatusPage {
     fn from(body: CreateStatusPage) -> Self {
         let CreateStatusPage { logo, colour, links, embed_in, .. } = body;
@@ -209,41 +96,12 @@ impl From<CreateStatusPage> for StatusPage {
             published: body.published,
             host: body.host.and_then(normalize_host),
             networks: body.networks,
-            password: body.hashed,
+            password: None,
             ungrouped: convert_all(body.parts),
             groups: convert_all(body.groups),
             response_times: body.response_times,
             maintenance: body.maintenance,
             appearance: Appearance { logo, colour, links, embed_in }.normalised(),
-        }
-    }
-}
-
-impl StatusPageChange {
-    /// Returns `page` with this update applied.
-    pub(super) fn apply_to(self, page: StatusPage) -> StatusPage {
-        let appearance = Appearance {
-            logo: self.logo.or(page.appearance.logo),
-            colour: self.colour.or(page.appearance.colour),
-            links: self.links.unwrap_or(page.appearance.links),
-            embed_in: self.embed_in.unwrap_or(page.appearance.embed_in),
-        };
-        StatusPage {
-            name: self.name.unwrap_or(page.name),
-            title: self.title.unwrap_or(page.title),
-            published: self.published.unwrap_or(page.published),
-            host: self.host.map_or(page.host, normalize_host),
-            networks: self.networks.unwrap_or(page.networks),
-            password: if self.remove_password == Some(true) {
-                None
-            } else {
-                self.hashed.or(page.password)
-            },
-            ungrouped: self.parts.map_or(page.ungrouped, convert_all),
-            groups: self.groups.map_or(page.groups, convert_all),
-            appearance: appearance.normalised(),
-            response_times: self.response_times.unwrap_or(page.response_times),
-            maintenance: self.maintenance.unwrap_or(page.maintenance),
         }
     }
 }

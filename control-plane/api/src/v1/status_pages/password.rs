@@ -1,44 +1,75 @@
 //! Validates and hashes status page passwords.
 
+use super::body::CreateStatusPage;
+use crate::input::JsonBody;
+use crate::resource::{Context, ResourceRequest, Writable};
 use crate::{Api, Problem};
 use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::StatusPageId;
+use hyperverge_control_core::people::Role;
+use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::{PagePassword, PasswordChange};
 use hyperverge_control_services::auth::password;
-use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_control_store::status_pages::STATUS_PAGES;
+use hyperverge_protocol::json::Draft;
 
-/// Returns the password hash to store, or `None` if the request doesn't set a valid password.
+/// Returns the password that the page should have, and adds any errors to `draft`.
 ///
+/// `prepared_hash` is the hash of the request's password, if it has already been computed.
+pub(super) async fn resolve(
+    ctx: &mut Context<'_>,
+    draft: &mut Draft<CreateStatusPage>,
+    stored: Option<&PagePassword>,
+    prepared_hash: Option<&PagePassword>,
+) -> Result<Option<PagePassword>, Problem> {
+    // Ignore the password in a viewer's dry run, so that the result can't reveal whether a guess is
+    // correct.
+    let is_guess = ctx.caller.role < Role::Editor && stored.is_some();
+    let plaintext = if is_guess { None } else { draft.value.password.take() };
+    let should_remove = draft.value.remove_password == Some(true);
+
+    let change =
+        PasswordChange::from_request(plaintext.as_deref(), should_remove, stored.is_some());
+    match (change, plaintext) {
+        (Ok(PasswordChange::Remove), _) => return Ok(None),
+        (Ok(PasswordChange::Set), Some(plaintext)) => {
+            match (password::validate(&plaintext), prepared_hash) {
+                (Ok(()), Some(hash)) => return Ok(Some(hash.clone())),
+                (Ok(()), None) => return hash(ctx.api, plaintext, stored).await.map(Some),
+                (Err(problem), _) => draft.problems.push(problem),
+            }
+        }
+        (change, _) => draft.problems.extend(change.err()),
+    }
+    Ok(stored.cloned())
+}
+
+/// Hashes the request's password, if it has a valid one, without holding a transaction.
+pub(super) async fn prepare(
+    request: &ResourceRequest,
+    body: &JsonBody,
+) -> Result<Option<PagePassword>, Problem> {
+    let is_valid = |text: &String| text != MARKER && password::validate(text).is_ok();
+    let Some(plaintext) = body.string_field("password").filter(is_valid) else { return Ok(None) };
+
+    let mut tx = request.api.shared.store.read().await?;
+    let id = StatusPageId::from_uuid(request.id);
+    let row = STATUS_PAGES.get(&mut tx, request.caller.organisation, id).await?;
+    drop(tx);
+    hash(&request.api, plaintext, row.and_then(|row| row.page.password).as_ref()).await.map(Some)
+}
+
 /// An unchanged password keeps its existing hash, so that reapplying a file is a no-op and visitors
 /// stay signed in.
-pub(super) async fn hash_if_set(
+async fn hash(
     api: &Api,
-    plaintext: Option<String>,
-    remove_password: Option<bool>,
-    stored_password: Option<&PagePassword>,
-    problems: &mut Vec<FieldProblem>,
-) -> Result<Option<PagePassword>, Problem> {
-    let change = PasswordChange::from_request(
-        plaintext.as_deref(),
-        remove_password == Some(true),
-        stored_password.is_some(),
-    );
-    let is_set = change == Ok(PasswordChange::Set);
-    problems.extend(change.err());
-    let Some(plaintext) = plaintext.filter(|_| is_set) else { return Ok(None) };
-    if let Err(problem) = password::validate(&plaintext) {
-        problems.push(problem);
-        return Ok(None);
-    }
-
-    if let Some(stored_password) = stored_password
-        && api
-            .passwords
-            .verify(plaintext.clone(), Some(stored_password.hash.clone()), false)
-            .await?
+    plaintext: String,
+    stored: Option<&PagePassword>,
+) -> Result<PagePassword, Problem> {
+    if let Some(stored) = stored
+        && api.passwords.verify(plaintext.clone(), Some(stored.hash.clone()), false).await?
     {
-        return Ok(Some(stored_password.clone()));
+        return Ok(stored.clone());
     }
-
-    let hash = api.passwords.hash(plaintext).await?;
-    Ok(Some(PagePassword { hash, set_at: clock::wall() }))
+    Ok(PagePassword { hash: api.passwords.hash(plaintext).await?, set_at: clock::wall() })
 }

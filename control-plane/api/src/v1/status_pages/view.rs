@@ -1,105 +1,58 @@
 //! The API representation of status pages, and the validation that requires database access.
 
-use super::body::{CreateStatusPage, StatusPageChange, convert_all};
-use crate::precondition::{etag, etag_with_source, etag_with_state, short_hash};
-use crate::resource::{self, Context, CrudResource};
+use super::body::{CreateStatusPage, convert_all};
+use super::{KIND, password};
+use crate::input::JsonBody;
+use crate::page::{ListQuery, Paged};
+use crate::resource::table::{self, TableResource};
+use crate::resource::{
+    Access, Context, Identity, Input, Kind, ListFilter, Listed, Resource, ResourceRequest,
+    SourceFilter, Stored, Writable,
+};
 use crate::{Problem, Timestamp as ApiTimestamp, limits};
-use http::HeaderValue;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::Caller;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::secrets::MARKER;
-use hyperverge_control_core::status_page::{StatusPage, renamed_components};
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::status_page::{PagePassword, StatusPage, renamed_components};
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
-use hyperverge_control_store::{StoreError, Table, Tx, monitors, references, regions};
+use hyperverge_control_store::{StoreError, Table, monitors, references, regions};
+use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
+use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 
-impl CrudResource for types::StatusPage {
+impl Resource for types::StatusPage {
+    type Id = StatusPageId;
     type Row = StoredPage;
-    type New = CreateStatusPage;
-    type Update = StatusPageChange;
 
-    const TABLE: &'static Table<StoredPage> = &STATUS_PAGES;
-    const NAME: &'static str = "status page";
-    const LIMIT: (i64, &'static str) = (limits::MAX_STATUS_PAGES, "status pages");
+    const KIND: &'static Kind = &KIND;
 
-    async fn build_row(
-        ctx: &mut Context<'_>,
-        request: CreateStatusPage,
-    ) -> Result<StoredPage, Problem> {
-        let id = hyperverge_control_base::clock::new_id();
-        let now = ctx.now;
-        Ok(StoredPage { id, page: request.into(), revision: 1, created_at: now, updated_at: now })
+    fn identity(&self) -> Identity<'_> {
+        Identity { id: self.id, name: &self.name, revision: self.revision }
     }
 
-    fn apply_update(
-        row: &mut StoredPage,
-        change: StatusPageChange,
-        _: Timestamp,
-    ) -> Result<Vec<FieldProblem>, Problem> {
-        row.page = change.apply_to(row.page.clone());
-        Ok(Vec::new())
+    fn has_live_state(&self) -> bool {
+        self.source.is_some() || !self.unknown_monitors.is_empty()
     }
 
-    async fn validate(
+    async fn load(
         ctx: &mut Context<'_>,
-        row: &StoredPage,
-    ) -> Result<Vec<FieldProblem>, StoreError> {
-        let mut problems = row.page.validate();
-        if !is_slug(&row.page.name) {
-            // Older versions accepted any name, so only reject an invalid name if it has changed.
-            let stored_row = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
-            if stored_row.is_none_or(|old_row| old_row.page.name != row.page.name) {
-                problems.push(FieldProblem::new("name", NAME_RULE));
-            }
-        }
-        if !problems.is_empty() {
-            return Ok(problems);
-        }
-
-        if let Some(host) = &row.page.host
-            && status_pages::find_id_by_host(ctx.tx, host).await?.is_some_and(|id| id != row.id)
-        {
-            problems.push(FieldProblem::new("host", "is the host of another status page"));
-        }
-
-        let stored_row = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
-        let stored_page = stored_row.map(|stored_page| stored_page.page).unwrap_or_default();
-        problems.extend(validate_references(ctx, &row.page, &stored_page).await?);
-        Ok(problems)
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        ctx.load_row(Self::TABLE, id, access).await
     }
 
-    async fn after_write(
-        ctx: &mut Context<'_>,
-        old_row: Option<&StoredPage>,
-        row: &StoredPage,
-    ) -> Result<(), StoreError> {
-        former_names::remove_redirect(ctx.tx, &row.page.name).await?;
-        let Some(old_row) = old_row else { return Ok(()) };
-        if old_row.page.name != row.page.name {
-            former_names::add_redirect(ctx.tx, ctx.caller.organisation, old_row).await?;
-        }
-        let component_renames = renamed_components(&old_row.page, &row.page);
-        status_pages::rename_components(ctx.tx, ctx.caller.organisation, row.id, &component_renames)
-            .await
-    }
-
-    async fn from_rows(
-        ctx: &mut Context<'_>,
-        rows: Vec<StoredPage>,
-    ) -> Result<Vec<Self>, StoreError> {
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
         let monitor_names: BTreeSet<String> =
             rows.iter().flat_map(|row| row.page.monitor_names()).collect();
-        let existing_monitors = monitors::ids_by_name(
-            ctx.tx,
-            ctx.caller.organisation,
-            monitor_names.into_iter().collect(),
-        )
-        .await?;
+        let existing_monitors =
+            monitors::ids_by_name(ctx.tx, ctx.organisation, monitor_names.into_iter().collect())
+                .await?;
         let is_unknown = |name: &String| !existing_monitors.contains_key(name);
-        let owners = ctx.load_sources("StatusPage", &rows).await?;
+        let owners = ctx.load_sources(Self::KIND, &rows).await?;
 
         let to_response = |row: StoredPage| Self {
             source: owners.get(&row.id).cloned(),
@@ -130,12 +83,116 @@ impl CrudResource for types::StatusPage {
         Ok(rows.into_iter().map(to_response).collect())
     }
 
-    fn etag(&self) -> HeaderValue {
-        let tag = match self.unknown_monitors.as_slice() {
-            [] => etag(self.revision),
-            unknown_monitors => etag_with_state(self.revision, &short_hash(unknown_monitors)),
-        };
-        etag_with_source(tag, self.source.as_ref())
+    async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
+        status_pages::delete(ctx.tx, ctx.organisation, row.id).await?;
+        Ok(true)
+    }
+}
+
+impl Listed for types::StatusPage {
+    type Filter = SourceFilter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<Self::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
+    }
+}
+
+impl Writable for types::StatusPage {
+    type Request = CreateStatusPage;
+    type Prepared = PagePassword;
+
+    async fn prepare(
+        request: &ResourceRequest,
+        body: &JsonBody,
+    ) -> Result<Option<Self::Prepared>, Problem> {
+        password::prepare(request, body).await
+    }
+
+    /// A request without a password keeps the current one, so `null` must become an explicit removal.
+    fn adjust_patch(_: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
+        if merge && patch.get("password").is_some_and(Value::is_null) {
+            patch.insert("remove_password".to_owned(), true.into());
+        }
+    }
+
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        let mut draft = input.draft;
+        let stored_password = old_row.as_ref().and_then(|row| row.page.password.as_ref());
+        let password = password::resolve(ctx, &mut draft, stored_password, input.prepared).await?;
+        let draft = draft.map(|request| {
+            let page = StatusPage { password, ..request.into() };
+            match &old_row {
+                Some(old_row) => StoredPage { page, ..*old_row },
+                None => StoredPage {
+                    id: clock::new_id(),
+                    page,
+                    revision: 1,
+                    created_at: ctx.now,
+                    updated_at: ctx.now,
+                },
+            }
+        });
+        table::store::<Self>(ctx, old_row, draft).await
+    }
+}
+
+impl TableResource for types::StatusPage {
+    const TABLE: &'static Table<Self::Row> = &STATUS_PAGES;
+    const LIMIT: i64 = limits::MAX_STATUS_PAGES;
+
+    async fn validate(
+        ctx: &mut Context<'_>,
+        old_row: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        let stored_page = old_row.map(|old_row| old_row.page.clone()).unwrap_or_default();
+        let mut problems = row.page.validate();
+        // Older versions accepted any name, so only reject an invalid name if it has changed.
+        if !is_slug(&row.page.name)
+            && old_row.is_none_or(|old_row| old_row.page.name != row.page.name)
+        {
+            problems.push(FieldProblem::new("name", NAME_RULE));
+        }
+        if let Some(host) = &row.page.host
+            && row.page.host != stored_page.host
+            && !ctx.api.shared.settings().server.allows_page_host(host)
+        {
+            let message = "must be in `[server] page_hosts`; ask the operator to add it";
+            problems = merge_problems(vec![FieldProblem::new("host", message)], problems);
+        }
+        if !problems.is_empty() {
+            return Ok(problems);
+        }
+
+        if let Some(host) = &row.page.host
+            && status_pages::find_id_by_host(ctx.tx, host).await?.is_some_and(|id| id != row.id)
+        {
+            problems.push(FieldProblem::new("host", "is the host of another status page"));
+        }
+
+        problems.extend(validate_references(ctx, &row.page, &stored_page).await?);
+        Ok(problems)
+    }
+
+    async fn after_write(
+        ctx: &mut Context<'_>,
+        old_row: Option<&StoredPage>,
+        row: &StoredPage,
+    ) -> Result<(), StoreError> {
+        former_names::remove_redirect(ctx.tx, &row.page.name).await?;
+        let Some(old_row) = old_row else { return Ok(()) };
+        if old_row.page.name != row.page.name {
+            former_names::add_redirect(ctx.tx, ctx.organisation, old_row).await?;
+        }
+        let component_renames = renamed_components(&old_row.page, &row.page);
+        status_pages::rename_components(ctx.tx, ctx.organisation, row.id, &component_renames).await
     }
 }
 
@@ -146,7 +203,7 @@ async fn validate_references(
     page: &StatusPage,
     stored_page: &StatusPage,
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let organisation = ctx.caller.organisation;
+    let organisation = ctx.organisation;
     let monitor_names = page.monitor_names();
     let stored_names = stored_page.monitor_names();
     references::lock_referenced_monitors(
@@ -184,31 +241,24 @@ async fn validate_references(
 
 /// Updates the status pages that show response times for a renamed region.
 pub(in crate::v1) async fn propagate_region_rename(
-    tx: &mut Tx,
-    caller: Caller,
+    ctx: &mut Context<'_>,
     old_name: &str,
     to: &str,
 ) -> Result<(), Problem> {
-    let organisation = caller.organisation;
-    let now = tx.now().await?;
-    let mut pages =
-        STATUS_PAGES.list(tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new()).await?;
+    let mut pages = STATUS_PAGES
+        .list(ctx.tx, ctx.organisation, None, limits::MAX_STATUS_PAGES, Vec::new())
+        .await?;
     pages.retain(|row| row.page.response_times.iter().any(|entry| entry.region == old_name));
 
     for candidate in pages {
-        let Some(old_row) = STATUS_PAGES.lock(tx, organisation, candidate.id).await? else {
+        let Some(old_row) = STATUS_PAGES.lock(ctx.tx, ctx.organisation, candidate.id).await? else {
             continue;
         };
         let mut row = old_row.clone();
         for entry in row.page.response_times.iter_mut().filter(|entry| entry.region == old_name) {
             to.clone_into(&mut entry.region);
         }
-        resource::save_revision::<types::StatusPage>(
-            &mut Context { tx, caller, now },
-            old_row,
-            row,
-        )
-        .await?;
+        table::save_revision::<types::StatusPage>(ctx, old_row, row).await?;
     }
     Ok(())
 }

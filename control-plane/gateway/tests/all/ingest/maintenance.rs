@@ -28,6 +28,7 @@ async fn add_window(fleet: &Fleet) {
         },
         recurrence: None,
         name_changes: Default::default(),
+        updated_at: None,
         revision: 1,
         created_by: clock::new_id(),
         created_at: starts_at,

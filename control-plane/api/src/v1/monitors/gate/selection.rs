@@ -2,7 +2,8 @@
 
 use crate::input::JsonBody;
 use crate::problem::truncate_name;
-use crate::{Api, Problem, returned};
+use crate::v1::monitors::KIND;
+use crate::{Api, Problem};
 use hyperverge_api_types::{MAX_TESTED_MONITORS, NewTest};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::ANY;
@@ -81,7 +82,8 @@ pub(super) async fn select_monitors(
         let name = truncate_name(spec["name"].as_str().unwrap_or_default());
         let stored_monitor =
             find_by_name_or_id(tx, organisation, &name).await?.as_ref().and_then(decrypt_spec);
-        let draft = match JsonBody(spec.to_string().into()).parse_create(&returned::MONITOR) {
+        let draft = match KIND.parse(&JsonBody(spec.to_string().into())).map(|parsed| parsed.draft)
+        {
             Ok(draft) => Ok(draft),
             Err(problem) => Err(problem.into_field_errors()?),
         };

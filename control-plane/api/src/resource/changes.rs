@@ -1,0 +1,116 @@
+//! Loads, saves and deletes resources within a transaction, and audits each change.
+//!
+//! Single requests, bulk edits and `apply` share [`save`] and [`delete`]. These see the resource
+//! before and after the change, so checks of who owns a resource belong here.
+
+use super::{Access, Context, Identity, Input, IssuedSecret, Kind, Resource, Stored, Writable};
+use crate::Problem;
+use hyperverge_control_core::audit::Diff;
+use hyperverge_control_core::ids::Id;
+use hyperverge_control_store::audit::{self, AuditEvent};
+use uuid::Uuid;
+
+/// A row and its API representation.
+pub(crate) struct Loaded<R: Resource> {
+    pub row: R::Row,
+    pub view: R,
+}
+
+impl<R: Resource> Loaded<R> {
+    pub(crate) async fn new(ctx: &mut Context<'_>, row: R::Row) -> Result<Self, Problem> {
+        let view = R::from_rows(ctx, vec![row.clone()]).await?.pop();
+        Ok(Self { row, view: view.ok_or_else(|| R::KIND.not_found())? })
+    }
+}
+
+/// The result of a write.
+pub(crate) struct Saved<R> {
+    pub view: R,
+    /// Whether the write created the resource or a new revision of it.
+    pub is_changed: bool,
+    pub changes: Diff,
+    pub issued: Option<IssuedSecret>,
+}
+
+pub(crate) async fn load<R: Resource>(
+    ctx: &mut Context<'_>,
+    id: Uuid,
+    access: Access<'_>,
+) -> Result<Option<Loaded<R>>, Problem> {
+    let Some(row) = R::load(ctx, Id::from_uuid(id), access).await? else { return Ok(None) };
+    if let Access::Write { .. } = access {
+        // The change must not predate one that held the lock while this request waited.
+        ctx.now = ctx.tx.now().await?;
+    }
+    Loaded::new(ctx, row).await.map(Some)
+}
+
+/// Like [`load`], but fails with HTTP 404 if the resource doesn't exist.
+pub(crate) async fn require<R: Resource>(
+    ctx: &mut Context<'_>,
+    id: Uuid,
+    access: Access<'_>,
+) -> Result<Loaded<R>, Problem> {
+    load(ctx, id, access).await?.ok_or_else(|| R::KIND.not_found())
+}
+
+/// Updates the locked resource `current`, or creates a resource if that is `None`.
+pub(crate) async fn save<R: Writable>(
+    ctx: &mut Context<'_>,
+    current: Option<Loaded<R>>,
+    input: Input<'_, R>,
+) -> Result<Saved<R>, Problem> {
+    let (old_row, old_view) = current.map(|Loaded { row, view }| (row, view)).unzip();
+    let stored = R::store(ctx, old_row, input).await?;
+    audit_write(ctx, old_view, stored).await
+}
+
+pub(super) async fn audit_write<R: Writable>(
+    ctx: &mut Context<'_>,
+    old_view: Option<R>,
+    stored: Stored<R::Row>,
+) -> Result<Saved<R>, Problem> {
+    let Stored { row, changed_secret, issued } = stored;
+    let view = Loaded::<R>::new(ctx, row).await?.view;
+    let identity = view.identity();
+
+    // An update can supersede a resource with a new one, which has another ID.
+    let (action, mut changes) = match old_view.filter(|old| old.identity().id == identity.id) {
+        Some(old) if old.identity().revision == identity.revision => {
+            return Ok(Saved { view, is_changed: false, changes: Diff::default(), issued });
+        }
+        Some(old) => ("changed", Diff::between(&old, &view)),
+        None => ("created", Diff::added(&view)),
+    };
+    if let Some(field) = changed_secret {
+        changes.add_secret_change(field);
+    }
+
+    ctx.audit(R::KIND, action, identity, changes.clone()).await?;
+    Ok(Saved { view, is_changed: true, changes, issued })
+}
+
+/// Deletes a locked resource. Returns its name, or `None` if there was nothing to do.
+pub(crate) async fn delete<R: Resource>(
+    ctx: &mut Context<'_>,
+    Loaded { row, view }: Loaded<R>,
+) -> Result<Option<String>, Problem> {
+    if !R::delete(ctx, row).await? {
+        return Ok(None);
+    }
+    ctx.audit(R::KIND, R::KIND.delete_action, view.identity(), Diff::default()).await?;
+    Ok(Some(view.identity().name.to_owned()))
+}
+
+impl Context<'_> {
+    pub(crate) async fn audit(
+        &mut self,
+        kind: &Kind,
+        action: &'static str,
+        Identity { id, name, .. }: Identity<'_>,
+        changes: Diff,
+    ) -> Result<(), Problem> {
+        let event = AuditEvent { action, kind: kind.audit_kind, id: id.to_string(), name, changes };
+        Ok(audit::record(self.tx, &self.caller, event).await?)
+    }
+}

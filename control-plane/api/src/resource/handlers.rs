@@ -1,0 +1,160 @@
+//! The HTTP handlers that all resources share.
+
+use super::request::ParsedBody;
+use super::{
+    Access, Context, Input, IssuedSecret, ListFilter, Listed, Loaded, Resource, ResourceRequest,
+    Writable, apply_patch, changes,
+};
+use crate::input::{JsonBody, Params};
+use crate::page::{ListQuery, Page, Paged};
+use crate::precondition::versioned_response;
+use crate::{Problem, id};
+use axum::extract::{FromRequest, Request};
+use axum::response::{IntoResponse, Response};
+use http::{Method, StatusCode};
+use hyperverge_control_store::sources;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+/// Unknown parameters are ignored, because released versions didn't read a `PATCH`'s query string.
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct PatchQuery {
+    /// Set to `true` to apply the body as a JSON merge patch (RFC 7396), which merges nested objects
+    /// and resets fields that are `null`. Otherwise nested objects are replaced, except in monitors.
+    merge: Option<bool>,
+}
+
+enum Body<T> {
+    Complete(ParsedBody<T>),
+    Patch(ParsedBody<Map<String, Value>>),
+}
+
+#[derive(Serialize)]
+struct WriteResponse<R> {
+    #[serde(flatten)]
+    resource: R,
+    #[serde(flatten)]
+    issued: Option<IssuedSecret>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+pub(super) async fn list<R: Listed>(
+    request: ResourceRequest,
+    _: Request,
+) -> Result<Response, Problem> {
+    let mut query = ListQuery::<R::Filter>::from_uri(&request.uri)?;
+    let mut tx = request.api.shared.store.read().await?;
+    let mut ctx = Context::new(&request.api, &mut tx, request.caller).await?;
+
+    // The source filter removes items, so keep loading until the page is full.
+    let mut items = Vec::new();
+    loop {
+        let Page { items: rows, next_cursor } = R::load_page(&mut ctx, &query).await?.0;
+        let mut batch = R::from_rows(&mut ctx, rows).await?;
+        if let Some(source) = query.filter.source().map(str::trim) {
+            let ids = batch.iter().map(|item| item.identity().id).collect();
+            let owners =
+                sources::load_source_names(ctx.tx, ctx.organisation, R::KIND.file_kind, ids)
+                    .await?;
+            batch.retain(|item| owners.get(&item.identity().id).is_some_and(|name| name == source));
+        }
+
+        let remaining = query.page.limit()? - batch.len() as i64;
+        items.append(&mut batch);
+        if remaining == 0 || next_cursor.is_none() {
+            return Ok(Paged(Page { items, next_cursor }).into_response());
+        }
+        query.page.limit = Some(remaining);
+        query.page.cursor = next_cursor;
+    }
+}
+
+pub(super) async fn get<R: Resource>(
+    request: ResourceRequest,
+    _: Request,
+) -> Result<Response, Problem> {
+    let mut tx = request.api.shared.store.read().await?;
+    let mut ctx = Context::new(&request.api, &mut tx, request.caller).await?;
+    let view = changes::require::<R>(&mut ctx, request.id, Access::Read).await?.view;
+    versioned_response(&view, view.identity().revision, view.has_live_state())
+}
+
+/// Creates a resource if the path is the collection, and otherwise replaces or patches one.
+pub(super) async fn write<R: Writable>(
+    request: ResourceRequest,
+    http_request: Request,
+) -> Result<Response, Problem> {
+    let api = &request.api;
+    let is_new = request.uri.path() == R::KIND.path;
+    let is_patch = http_request.method() == Method::PATCH;
+    let body = JsonBody::from_request(http_request, api).await?;
+    let prepared = R::prepare(&request, &body).await?;
+
+    // Parse before the transaction starts, because it blocks other writers on SQLite.
+    let new_name = body.string_field("name");
+    let parsed = if is_patch {
+        Body::Patch(R::KIND.parse(&body)?)
+    } else {
+        Body::Complete(R::KIND.parse(&body)?)
+    };
+
+    let (_bulk_guard, mut tx) = if R::KIND.has_bulk_updates && !is_new {
+        api.bulk_writes.begin(&api.shared.store).await.map(|(guard, tx)| (Some(guard), tx))?
+    } else {
+        (None, api.shared.store.begin().await?)
+    };
+    let mut ctx = Context::new(api, &mut tx, request.caller).await?;
+
+    let (draft, current) = match parsed {
+        Body::Complete(parsed) if is_new => (parsed.draft, None),
+        Body::Complete(parsed) => {
+            let current = lock::<R>(&mut ctx, &request, new_name.as_deref()).await?;
+            (parsed.for_update(current.view.identity())?, Some(current))
+        }
+        Body::Patch(parsed) => {
+            let Params(PatchQuery { merge }) = Params::from_uri(&request.uri)?;
+            let current = lock::<R>(&mut ctx, &request, new_name.as_deref()).await?;
+            let patch = parsed.for_update(current.view.identity())?;
+            (apply_patch(&current.view, patch, merge == Some(true))?, Some(current))
+        }
+    };
+
+    let input = Input { draft, is_patch, prepared: prepared.as_ref() };
+    let mut saved = changes::save(&mut ctx, current, input).await?;
+    let mut warnings = R::finish(&mut ctx, &mut saved).await?;
+    warnings.extend(id::unusable_name_warning(R::KIND, saved.view.identity()));
+
+    let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
+    let body = WriteResponse { resource: saved.view, issued: saved.issued, warnings };
+    let response = request.post.commit(api, tx, status, &body).await?;
+    if saved.is_changed {
+        (R::KIND.after_commit)(api);
+    }
+    Ok(response)
+}
+
+pub(super) async fn delete<R: Resource>(
+    request: ResourceRequest,
+    _: Request,
+) -> Result<Response, Problem> {
+    let mut tx = request.api.shared.store.begin().await?;
+    let mut ctx = Context::new(&request.api, &mut tx, request.caller).await?;
+    let current = lock::<R>(&mut ctx, &request, None).await?;
+    changes::delete(&mut ctx, current).await?;
+    tx.commit().await?;
+    (R::KIND.after_commit)(&request.api);
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+/// Locks the resource in the path, and checks `If-Match`.
+async fn lock<R: Resource>(
+    ctx: &mut Context<'_>,
+    request: &ResourceRequest,
+    new_name: Option<&str>,
+) -> Result<Loaded<R>, Problem> {
+    let current = changes::require::<R>(ctx, request.id, Access::Write { new_name }).await?;
+    request.if_match.require(current.view.identity().revision)?;
+    Ok(current)
+}

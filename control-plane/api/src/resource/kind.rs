@@ -1,0 +1,110 @@
+//! Describes each kind of resource as data, so that most shared code needn't be generic.
+
+use super::PatchStyle;
+use crate::{Api, Problem};
+use hyperverge_control_core::people::Role;
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::names::Names;
+use hyperverge_protocol::json::Document;
+
+pub(crate) struct Kind {
+    /// The collection's path, such as `/status-pages`.
+    pub path: &'static str,
+    /// The name in messages, such as `status page`.
+    pub noun: &'static str,
+    /// The name in the audit log, such as `status-page`.
+    pub audit_kind: &'static str,
+    /// The name in configuration files, such as `StatusPage`. Empty if `apply` doesn't support it.
+    pub file_kind: &'static str,
+    /// The OpenAPI tag.
+    pub tag: &'static str,
+    /// Set if the resource is editable.
+    pub schemas: Option<Schemas>,
+    /// Set if a path can use the resource's name instead of its ID.
+    pub names: Option<&'static Names>,
+    /// Names that are also the path of a `POST` operation, such as `test` in `/routes/test`.
+    pub post_paths: &'static [&'static str],
+    /// Names that are also the path of a `GET` operation, and so can't be used to read a resource.
+    pub get_paths: &'static [&'static str],
+    pub read_role: Role,
+    pub update_role: Role,
+    /// The role needed to create or delete the resource.
+    pub create_role: Role,
+    /// Response fields that requests may include but that are ignored, besides the common ones.
+    pub read_only_fields: &'static [&'static str],
+    /// Fields that keep their stored value if a configuration file omits them.
+    pub kept_by_apply: &'static [&'static str],
+    /// Moves values that were given in an alternative field to their canonical field.
+    pub normalise: fn(&mut Document),
+    /// How `PATCH` works without `merge=true`.
+    pub patch_style: PatchStyle,
+    /// Whether an update can rewrite thousands of other rows.
+    pub has_bulk_updates: bool,
+    /// How the audit log describes a deletion.
+    pub delete_action: &'static str,
+    /// Wakes the background tasks and clears the caches that a committed change affects.
+    pub after_commit: fn(&Api),
+}
+
+/// The names of an editable resource's OpenAPI schemas.
+#[derive(Clone, Copy)]
+pub(crate) struct Schemas {
+    pub response: &'static str,
+    pub request: &'static str,
+    /// This schema is derived from the request schema.
+    pub patch: &'static str,
+}
+
+impl Kind {
+    /// Creates a kind that viewers can read and editors can change.
+    pub(crate) const fn new(path: &'static str, noun: &'static str, tag: &'static str) -> Self {
+        Self {
+            path,
+            noun,
+            audit_kind: noun,
+            file_kind: "",
+            tag,
+            schemas: None,
+            names: None,
+            post_paths: &[],
+            get_paths: &[],
+            read_role: Role::Viewer,
+            update_role: Role::Editor,
+            create_role: Role::Editor,
+            read_only_fields: &[],
+            kept_by_apply: &[],
+            normalise: |_| {},
+            patch_style: PatchStyle::Merge,
+            has_bulk_updates: false,
+            delete_action: "deleted",
+            after_commit: |_| {},
+        }
+    }
+
+    /// Returns every field that requests ignore. `id` and `revision` are checked instead.
+    pub(crate) fn all_read_only_fields(&self) -> impl Iterator<Item = &'static str> {
+        ["created_at", "updated_at", "warnings"].iter().chain(self.read_only_fields).copied()
+    }
+
+    pub(crate) fn not_found(&self) -> Problem {
+        Problem::not_found(self.noun)
+    }
+
+    /// Maps a unique constraint violation to an error on the `name` field.
+    pub(crate) fn write_error(&self, error: StoreError) -> Problem {
+        match error {
+            StoreError::Conflict => {
+                Problem::field_conflict("name", format!("is the name of another {}", self.noun))
+            }
+            other => other.into(),
+        }
+    }
+
+    /// Fails if an organisation with `count` of these resources can't create another.
+    pub(crate) fn check_limit(&self, count: i64, limit: i64) -> Result<(), Problem> {
+        if count < limit {
+            return Ok(());
+        }
+        Err(Problem::conflict(format!("an organisation may have at most {limit} {}s", self.noun)))
+    }
+}

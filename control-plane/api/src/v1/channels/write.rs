@@ -1,0 +1,155 @@
+//! Validates and stores channels.
+
+use super::{KIND, references, secrets};
+use crate::resource::table::TableResource;
+use crate::resource::{Context, Input, IssuedSecret, Stored, Writable};
+use crate::{Problem, limits};
+use hyperverge_api_types::{self as types, NewChannel};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::notification::escalation::validate_reminder_interval;
+use hyperverge_control_core::notification::{
+    ChannelConfig, ChannelKind, restore_channel_secrets, validate_time_zone,
+};
+use hyperverge_control_services::notify::rotate_signing_keys;
+use hyperverge_control_store::alerts;
+use hyperverge_control_store::channel_secrets::decrypt_config;
+use hyperverge_control_store::channels::{self, Channel, MANUALLY_DISABLED_REASON};
+use hyperverge_protocol::names::{NAME_RULE, is_slug};
+use hyperverge_protocol::problem::FieldProblem;
+use serde_json::json;
+
+impl Writable for types::Channel {
+    type Request = NewChannel;
+    type Prepared = ();
+
+    async fn store(
+        ctx: &mut Context<'_>,
+        old_row: Option<Self::Row>,
+        input: Input<'_, Self>,
+    ) -> Result<Stored<Self::Row>, Problem> {
+        let keys = &ctx.api.shared.keys;
+        let old = old_row.as_ref();
+        // Ignore decryption errors, so that an unreadable configuration can still be replaced.
+        let stored_config = old.and_then(|channel| decrypt_config(keys, channel).ok());
+        let config = parse_config(&input.draft.value, old, stored_config.as_ref());
+        let mut errors = validate(&input.draft.value);
+        errors.extend(config.as_ref().err().into_iter().flatten().cloned());
+        let request = input.draft.into_result(errors).map_err(Problem::invalid)?;
+
+        let id = old.map_or_else(clock::new_id, |old| old.id);
+        let (config, sealed_config) = match config.map_err(Problem::invalid)? {
+            ConfigUpdate::Keep(old) => (old.config.clone(), old.sealed_config.clone()),
+            ConfigUpdate::Set(config) => {
+                secrets::encrypt_config(
+                    ctx.tx,
+                    keys,
+                    ctx.organisation,
+                    id,
+                    &config,
+                    stored_config.as_ref(),
+                )
+                .await?
+            }
+        };
+
+        let disabled_reason =
+            old.and_then(|old| old.disabled_reason.as_deref()).unwrap_or(MANUALLY_DISABLED_REASON);
+        let channel = Channel {
+            organisation_id: ctx.organisation,
+            id,
+            name: request.name,
+            config,
+            sealed_config,
+            templates: request.templates,
+            remind_every: request.remind_every,
+            time_zone: request.time_zone,
+            is_default: request.default,
+            disabled_reason: (!request.enabled).then(|| disabled_reason.to_owned()),
+            sealed_secret: old.and_then(|old| old.sealed_secret.clone()),
+            signing: old.map(|old| old.signing.clone()).unwrap_or_default(),
+            failing_since: old.and_then(|old| old.failing_since),
+            revision: old.map_or(1, |old| old.revision),
+            created_at: old.map_or(ctx.now, |old| old.created_at),
+            updated_at: old.and_then(|old| old.updated_at),
+        };
+        match old {
+            Some(old) if *old == channel => Ok(channel.into()),
+            Some(old) => update(ctx, old, channel).await,
+            None => insert(ctx, channel).await,
+        }
+    }
+}
+
+async fn insert(ctx: &mut Context<'_>, mut channel: Channel) -> Result<Stored<Channel>, Problem> {
+    KIND.check_limit(channels::count(ctx.tx, ctx.organisation).await?, limits::MAX_CHANNELS)?;
+    let is_signed = channel.kind().info().is_signed;
+    let secret = is_signed
+        .then(|| rotate_signing_keys(&ctx.api.shared.keys, &mut channel, None, &mut clock::rng()));
+    let secret = secret.transpose().map_err(Problem::internal)?.map(|secret| secret.reveal());
+
+    channels::insert(ctx.tx, &channel).await.map_err(|error| KIND.write_error(error))?;
+    Ok(Stored { issued: Some(IssuedSecret { secret }), ..channel.into() })
+}
+
+async fn update(
+    ctx: &mut Context<'_>,
+    old: &Channel,
+    channel: Channel,
+) -> Result<Stored<Channel>, Problem> {
+    let channel = Channel { revision: old.revision + 1, updated_at: Some(ctx.now), ..channel };
+    channels::update(ctx.tx, &channel, old.revision)
+        .await
+        .map_err(|error| KIND.write_error(error))?;
+    alerts::record_channel_edit(ctx.tx, &ctx.api.shared.keys, old, &channel).await?;
+    if channel.name != old.name {
+        references::propagate_rename(ctx, &old.name, &channel).await?;
+    }
+
+    let has_new_secret = channel.config == old.config && channel.sealed_config != old.sealed_config;
+    Ok(Stored { changed_secret: has_new_secret.then_some("config"), ..channel.into() })
+}
+
+/// Validates every field except `kind` and `config`.
+fn validate(request: &NewChannel) -> Vec<FieldProblem> {
+    let mut errors =
+        Vec::from_iter((!is_slug(&request.name)).then(|| FieldProblem::new("name", NAME_RULE)));
+    errors.extend(request.templates.validate());
+    errors.extend(request.remind_every.and_then(validate_reminder_interval));
+    errors.extend(request.time_zone.as_deref().and_then(validate_time_zone));
+    errors
+}
+
+enum ConfigUpdate<'a> {
+    /// Keep this channel's ciphertext, because encrypting again would look like a change.
+    Keep(&'a Channel),
+    Set(Box<ChannelConfig>),
+}
+
+/// Parses the requested configuration, and restores its redacted secrets from `stored_config`.
+fn parse_config<'a>(
+    request: &NewChannel,
+    old: Option<&'a Channel>,
+    stored_config: Option<&ChannelConfig>,
+) -> Result<ConfigUpdate<'a>, Vec<FieldProblem>> {
+    let invalid_kind = |message: String| vec![FieldProblem::new("kind", message)];
+    let kind =
+        request.kind.parse::<ChannelKind>().map_err(|error| invalid_kind(error.to_string()))?;
+    if old.is_some_and(|old| old.kind() != kind) {
+        return Err(invalid_kind("cannot change; create another channel".to_owned()));
+    }
+
+    // Generated clients use one type for all kinds, and may send the other kinds' fields as `null`.
+    let mut fields = request.config.clone();
+    if let Some(fields) = fields.as_object_mut() {
+        fields.retain(|_, value| !value.is_null());
+    }
+    let config = ChannelConfig::parse(kind, fields).and_then(|config| {
+        restore_channel_secrets(config, stored_config).map_err(|error| vec![error])
+    });
+    match (config, old) {
+        (Ok(config), Some(old)) if stored_config == Some(&config) => Ok(ConfigUpdate::Keep(old)),
+        // Other fields stay editable even if the stored configuration is unreadable or no longer valid.
+        (Err(_), Some(old)) if request.config == json!(old.config) => Ok(ConfigUpdate::Keep(old)),
+        (config, _) => config.map(|config| ConfigUpdate::Set(Box::new(config))),
+    }
+}

@@ -1,0 +1,101 @@
+//! Filters incidents by label.
+//!
+//! Incidents don't store labels, so the search reads them in batches and looks up the labels of
+//! their subjects.
+
+use super::{Filter, Incident, list_page};
+use crate::monitor_search::has_labels;
+use crate::{StoreError, Tx, monitor_names, objectives};
+use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::Timestamp;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Number of incidents read per query when filtering by label.
+const SEARCH_BATCH_SIZE: i64 = 500;
+/// Maximum number of batches per search, so that a rare label doesn't scan the whole history.
+const MAX_SEARCH_BATCHES: usize = 20;
+
+/// One page of search results, most recent first.
+#[derive(Debug)]
+pub struct SearchPage {
+    pub incidents: Vec<Incident>,
+    /// The `before_id` of the next page, or `None` if this is the last page.
+    pub next_before_id: Option<IncidentId>,
+}
+
+/// Like [`list_page`], but also requires `labels`, in which a value of `None` matches any value.
+///
+/// If the search reaches its scan limit, the page is short or empty even though it isn't the last.
+pub async fn search(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    filter: &Filter,
+    labels: &[(String, Option<String>)],
+    mut before_id: Option<IncidentId>,
+    limit: i64,
+) -> Result<SearchPage, StoreError> {
+    let batch_size = if labels.is_empty() { limit + 1 } else { SEARCH_BATCH_SIZE };
+    let page_size = usize::try_from(limit).unwrap_or(0);
+    let mut incidents = Vec::new();
+    for _ in 0..MAX_SEARCH_BATCHES {
+        let batch = list_page(tx, organisation, filter, before_id, batch_size).await?;
+        let is_full = i64::try_from(batch.len()) == Ok(batch_size);
+        before_id = batch.last().filter(|_| is_full).map(|incident| incident.id);
+        incidents.extend(filter_by_labels(tx, organisation, batch, labels).await?);
+
+        if incidents.len() > page_size {
+            incidents.truncate(page_size);
+            before_id = incidents.last().map(|incident| incident.id);
+            break;
+        }
+        if !is_full {
+            break;
+        }
+    }
+    Ok(SearchPage { incidents, next_before_id: before_id })
+}
+
+/// Keeps the incidents whose subjects have `required_labels`, most recent first.
+///
+/// A resolved incident uses the labels that its monitor had when it was resolved. SLOs have no
+/// history, so their incidents always use the current labels.
+async fn filter_by_labels(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    batch: Vec<Incident>,
+    required_labels: &[(String, Option<String>)],
+) -> Result<Vec<Incident>, StoreError> {
+    if required_labels.is_empty() {
+        return Ok(batch);
+    }
+
+    let label_time = |incident: &Incident| incident.resolved_at.unwrap_or(Timestamp::MAX);
+    let start = batch.iter().map(|incident| incident.opened_at).min();
+    let Some((start, end)) = start.zip(batch.iter().map(label_time).max()) else {
+        return Ok(batch);
+    };
+    let monitor_ids = Vec::from_iter(batch.iter().filter_map(monitor_id).collect::<BTreeSet<_>>());
+    let histories =
+        monitor_names::load_history(tx, organisation, monitor_ids, &(start..end)).await?;
+    let incidents: BTreeMap<_, _> =
+        batch.into_iter().map(|incident| (incident.id, incident)).collect();
+    let slos = objectives::specs_for_incidents(tx, organisation, &incidents).await?;
+
+    let subject_labels = |incident: &Incident| {
+        if let Some(slo) = slos.get(&incident.subject_id) {
+            return Some(&slo.labels);
+        }
+        let history = histories.get(&monitor_id(incident)?)?;
+        let identity = history.iter().rfind(|identity| identity.since < label_time(incident));
+        Some(&identity.or(history.first())?.labels)
+    };
+    let is_match = |incident: &Incident| {
+        has_labels(&incident.match_attributes(subject_labels(incident)).labels, required_labels)
+    };
+    Ok(incidents.into_values().rev().filter(is_match).collect())
+}
+
+fn monitor_id(incident: &Incident) -> Option<MonitorId> {
+    incident.subject_id.parse().ok().filter(|_| incident.subject_kind == SubjectKind::Monitor)
+}
