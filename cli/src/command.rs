@@ -112,10 +112,10 @@ enum Command {
     Secrets(SecretsCommand),
     /// Suppress notifications for a known problem.
     #[command(subcommand)]
-    Silences(SuppressionsCommand<commands::NoRepeatOptions>),
+    Silences(SuppressionsCommand<commands::NoRepeatOptions, Output>),
     /// Suppress notifications during scheduled maintenance.
     #[command(subcommand)]
-    Maintenance(SuppressionsCommand<commands::RepeatOptions>),
+    Maintenance(SuppressionsCommand<commands::RepeatOptions, commands::ManagedListArgs>),
     /// List the notifications that were sent.
     #[command(subcommand)]
     Deliveries(DeliveriesCommand),

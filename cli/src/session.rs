@@ -62,6 +62,14 @@ pub(crate) fn decode_response<T: DeserializeOwned>(response: &Value) -> Result<T
     T::deserialize(response).context("the control plane returned an unexpected answer")
 }
 
+/// Deserialises the response to a write, and prints its `warnings` to standard error.
+pub(crate) fn decode_and_warn<T: DeserializeOwned>(response: &Value) -> Result<T> {
+    for warning in response["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        crate::print::stderr_line(&format!("Warning: {warning}"));
+    }
+    decode_response(response)
+}
+
 /// Parses a command-line argument for a request field, with the same rules and error messages as
 /// the control plane.
 pub(crate) fn parse_argument<T: DeserializeOwned>(

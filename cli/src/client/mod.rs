@@ -80,6 +80,11 @@ impl ClientError {
             && matches!(self, Self::Problem { detail, .. } if detail == UNKNOWN_PATH_DETAIL)
     }
 
+    /// Returns `true` if the response has a validation error for `field`.
+    pub(crate) fn rejects_field(&self, field: &str) -> bool {
+        matches!(self, Self::Problem { errors, .. } if errors.iter().any(|error| error.field == field))
+    }
+
     /// Returns `true` if a retry may succeed, for example because the server is restarting.
     pub fn is_transient(&self) -> bool {
         match self {

@@ -42,6 +42,10 @@ pub(super) fn format_lines<'a>(
 
     let mut lines = Vec::new();
     for item in result.items.iter().filter(is_listed) {
+        // In strict mode, only the error message identifies a resource that can't be pruned.
+        if item.index.is_none() && item.name.is_empty() {
+            continue;
+        }
         let (_, sign, colour) = ACTION_STYLES
             .iter()
             .find(|(action, _, _)| item.action.is(*action))

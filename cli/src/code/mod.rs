@@ -59,6 +59,10 @@ struct PlanArgs {
     /// Take ownership of resources managed by another source or repository, instead of failing.
     #[arg(long)]
     take_over: bool,
+    /// Reject resources that were created by hand, unless --take-over is given, and resources whose
+    /// `revision` is out of date.
+    #[arg(long)]
+    strict: bool,
     #[command(flatten)]
     output: Output,
 }

@@ -4,10 +4,12 @@ use super::read::{self, Resource};
 use super::{PlanArgs, diff, rules, source};
 use crate::client::{Client, ClientError};
 use crate::session::{Output, decode_response, validation_error};
-use anyhow::Result;
-use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
+use anyhow::{Result, bail};
+use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyRequest, ApplyResult};
+use hyperverge_control_core::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
-use serde_json::Value;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// A set of resources and the options for applying them.
 pub(super) struct Plan {
@@ -39,6 +41,10 @@ impl Plan {
             take_over: Some(files.take_over),
             paths: source::relative_paths(paths),
             repository: source::remote_path(paths),
+            strict: files.strict,
+            adopt: files.strict.then_some(files.take_over),
+            // The stored resources can include a webhook's secret, which must stay out of CI logs.
+            return_resources: files.strict.then_some(false),
         };
         Ok(Self { resources, options })
     }
@@ -55,9 +61,16 @@ impl Plan {
         let resources = self.resources.iter().map(|resource| resource.fields.clone()).collect();
         let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
         let response = match client.post("apply", &request).await {
+            Err(error) if error.rejects_field("strict") => {
+                bail!("this control plane doesn't support --strict; upgrade it, or omit the option")
+            }
             Err(ClientError::Problem { errors, .. })
-                if errors.iter().any(is_unsupported_option) =>
+                if request.strict && errors.iter().any(is_rejection) =>
             {
+                self.rejection_response(errors)
+            }
+            // Older control planes don't support `take_over`, `paths` or `repository`.
+            Err(error) if error.rejects_field("take_over") => {
                 let request = ApplyRequest {
                     take_over: None,
                     paths: Vec::new(),
@@ -69,6 +82,31 @@ impl Plan {
             result => result?,
         };
         Ok(ApplyOutcome { result: decode_response(&response)?, response })
+    }
+
+    /// Converts the errors of a strict request to an ordinary apply response, so that `--strict`
+    /// changes neither the output format nor the exit code.
+    fn rejection_response(&self, errors: Vec<FieldProblem>) -> Value {
+        let mut errors_by_index: BTreeMap<Option<usize>, Vec<FieldProblem>> = BTreeMap::new();
+        for FieldProblem { field: path, rule } in errors {
+            let (index, field) = split_resource_field(&path).unzip();
+            let field = field.unwrap_or(&path).to_owned();
+            errors_by_index.entry(index).or_default().push(FieldProblem { field, rule });
+        }
+
+        let items = errors_by_index.into_iter().map(|(index, errors)| {
+            let text = |field: &str| self.resources.get(index?)?.fields[field].as_str();
+            AppliedChange {
+                index,
+                kind: text("kind").unwrap_or_default().to_owned(),
+                name: text("name").unwrap_or_default().to_owned(),
+                action: ApplyAction::Refused.into(),
+                changes: Changes::new(),
+                errors,
+                warnings: Vec::new(),
+            }
+        });
+        json!({ "applied": false, "unchanged": 0, "items": Vec::from_iter(items) })
     }
 
     /// Prints the outcome, and fails if any resource was rejected.
@@ -98,10 +136,15 @@ impl Plan {
     }
 }
 
-/// Detects an older control plane that doesn't support `take_over`, `paths` or `repository`. Newer
-/// versions never reject `take_over`.
-fn is_unsupported_option(problem: &FieldProblem) -> bool {
-    problem.field == "take_over"
+/// Returns `true` if the error is about a resource, rather than the request as a whole.
+fn is_rejection(error: &FieldProblem) -> bool {
+    error.field == "prune" || split_resource_field(&error.field).is_some()
+}
+
+/// Splits a field path such as `resources[2].name` into the resource's index and its own field.
+fn split_resource_field(path: &str) -> Option<(usize, &str)> {
+    let (index, field) = path.strip_prefix("resources[")?.split_once(']')?;
+    Some((index.parse().ok()?, field.trim_start_matches('.')))
 }
 
 /// Prefixes a validation error with the resource's file, line and name.

@@ -84,7 +84,13 @@ pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Ve
         let mut problems = resource_errors(kind, resource, unset_variables);
         let has_known_name =
             !name.is_empty() && unset_variables.iter().all(|variable| variable.field != "name");
-        let duplicate = locations.insert((kind, kind.normalise_name(name)), &resource.location);
+        // Maintenance windows can share a name, as long as they aren't identical.
+        let window_fields = (kind == Kind::MaintenanceWindow).then(|| {
+            ["matchers", "starts_at", "ends_at", "repeats"]
+                .map(|field| resource.fields[field].to_string())
+        });
+        let duplicate =
+            locations.insert((kind, kind.normalise_name(name), window_fields), &resource.location);
         if let Some(duplicate) = duplicate.filter(|_| has_known_name) {
             problems.push(FieldProblem::new("name", format!("is also used in {duplicate}")));
         }

@@ -1,10 +1,10 @@
 //! The `hyperverge channels` commands.
 
-use super::{Resource, ResourceArg, list, resolve_id, run_action};
+use super::{ManagedListArgs, Resource, ResourceArg, resolve_id, run_action};
 use crate::check::exit_code;
 use crate::fields;
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, client, decode_response, to_yaml, with_query};
+use crate::session::{Output, client, decode_and_warn, decode_response, to_yaml, with_query};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{Channel, ChannelTest, NewSecret, Page};
@@ -42,7 +42,7 @@ impl Resource for Channel {
 #[derive(Debug, Subcommand)]
 pub enum ChannelsCommand {
     /// List all channels.
-    List(Output),
+    List(ManagedListArgs),
     /// Show a channel, without its secrets.
     Show {
         #[command(flatten)]
@@ -108,7 +108,7 @@ struct SavedChannel {
 impl ChannelsCommand {
     pub(crate) async fn run(self) -> Result<ExitCode> {
         match self {
-            Self::List(output) => list::<Channel>(output).await,
+            Self::List(args) => args.list::<Channel>().await,
             Self::Show { selector, output } => {
                 let channel = client()?.get(&channel_path(&selector).await?).await?;
                 output.print(&channel, |channel| print::text(&to_yaml(channel)))
@@ -118,13 +118,14 @@ impl ChannelsCommand {
                     json!({ "name": name, "kind": kind, "config": {} }),
                     &set,
                 )?;
-                output.print(&client()?.create_channel(&body).await?, print_saved)
+                output
+                    .print(&decode_and_warn(&client()?.create_channel(&body).await?)?, print_saved)
             }
             Self::Edit { selector, set, output } => {
                 let client = client()?;
                 let path = channel_path(&selector).await?;
                 let body = build_patch(&client.get(&path).await?, &set)?;
-                output.print(&client.patch(&path, &body).await?, print_saved)
+                output.print(&decode_and_warn(&client.patch(&path, &body).await?)?, print_saved)
             }
             Self::Enable(selector) => set_enabled(&selector, true).await,
             Self::Disable(selector) => set_enabled(&selector, false).await,

@@ -23,6 +23,7 @@ mod report_schedules;
 mod resource;
 mod routes;
 mod secrets;
+mod source_filter;
 mod status_pages;
 mod suppressions;
 
@@ -42,6 +43,7 @@ pub use report_schedules::ReportSchedulesCommand;
 pub(crate) use resource::Resource;
 pub use routes::RoutesCommand;
 pub use secrets::SecretsCommand;
+pub use source_filter::ManagedListArgs;
 pub use status_pages::StatusPagesCommand;
 pub use suppressions::SuppressionsCommand;
 pub(crate) use suppressions::{run_maintenance, run_silences};

@@ -1,8 +1,9 @@
 //! The `hyperverge objectives` commands.
 
-use super::{MonitorSelector, Resource, ResourceArg, list, run_action};
+use super::{ManagedListArgs, MonitorSelector, Resource, ResourceArg, run_action};
+use crate::client::Paginator;
 use crate::print::{self, row};
-use crate::session::{Output, client, parse_argument, parse_optional_argument};
+use crate::session::{client, decode_and_warn, parse_argument, parse_optional_argument};
 use anyhow::Result;
 use hyperverge_api_types::{Objective, Page};
 use hyperverge_control_core::objective::{ObjectiveSpec, ObjectiveStatus};
@@ -13,7 +14,7 @@ use hyperverge_control_core::time_text::{format_elapsed, format_percent};
 #[derive(Debug, clap::Subcommand)]
 pub enum ObjectivesCommand {
     /// List SLOs, starting with the smallest remaining error budget.
-    List(Output),
+    List(ManagedListArgs),
     /// Create an SLO.
     Create(Box<ObjectiveOptions>),
     /// Delete an SLO.
@@ -56,16 +57,19 @@ pub struct ObjectiveOptions {
 impl ObjectivesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) if output.is_table() => print_table().await,
-            Self::List(output) => list::<Objective>(output).await,
+            Self::List(args) if args.output.is_table() => {
+                print_table(&args.path::<Objective>()).await
+            }
+            Self::List(args) => args.list::<Objective>().await,
             Self::Create(options) => create(*options).await,
             Self::Delete(selector) => run_action::<Objective>(&selector, None, "deleted").await,
         }
     }
 }
 
-async fn print_table() -> Result<()> {
-    let mut objectives: Vec<Objective> = super::resource::fetch_all(&client()?).await?;
+async fn print_table(path: &str) -> Result<()> {
+    let mut objectives: Vec<Objective> =
+        Paginator::new(&client()?, path).fetch_all::<Page<Objective>, _>().await?;
     let remaining_budget = |objective: &Objective| {
         objective.state.as_ref().and_then(|state| state.budget.left).unwrap_or(0.0)
     };
@@ -89,7 +93,7 @@ async fn create(options: ObjectiveOptions) -> Result<()> {
         notify: options.notify,
     };
 
-    let objective: Objective = client()?.post(Objective::PATH, &spec).await?;
+    let objective: Objective = decode_and_warn(&client()?.post(Objective::PATH, &spec).await?)?;
     print::line(&format!("{}: created", objective.name));
     Ok(())
 }

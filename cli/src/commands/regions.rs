@@ -2,7 +2,7 @@
 
 use super::{Resource, ResourceArg, comparison, list, resolve_id, run_action};
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, client, parse_argument};
+use crate::session::{Output, client, decode_and_warn, parse_argument};
 use anyhow::{Context, Result};
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -160,7 +160,7 @@ fn print_token(created_token: &CreatedEnrollmentToken, command_only: bool) -> Re
 async fn update_region(selector: &ResourceArg, patch: RegionPatch) -> Result<()> {
     let client = client()?;
     let path = format!("regions/{}", resolve_id::<Region>(&client, &selector.name_or_id).await?);
-    let region: Region = client.patch(&path, &patch).await?;
+    let region: Region = decode_and_warn(&client.patch(&path, &patch).await?)?;
     print::table(Region::COLUMNS, &[region.row()]);
     Ok(())
 }

@@ -1,9 +1,9 @@
 //! The `hyperverge report-schedules` commands.
 
 use super::report::ReportContentArgs;
-use super::{Resource, ResourceArg, list, run_action};
+use super::{ManagedListArgs, Resource, ResourceArg, run_action};
 use crate::print::{self, row};
-use crate::session::{Output, client};
+use crate::session::{client, decode_and_warn};
 use anyhow::Result;
 use hyperverge_api_types::{Page, ReportMail, ReportSchedule};
 use hyperverge_control_core::calendar::CalendarUnit;
@@ -13,7 +13,7 @@ use hyperverge_control_core::report::ScheduleSpec;
 #[derive(Debug, clap::Subcommand)]
 pub enum ReportSchedulesCommand {
     /// List schedules, with the status of the latest email to each recipient.
-    List(Output),
+    List(ManagedListArgs),
     /// Create a schedule.
     Create {
         name: String,
@@ -35,7 +35,7 @@ pub enum ReportSchedulesCommand {
 impl ReportSchedulesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => list::<ReportSchedule>(output).await,
+            Self::List(args) => args.list::<ReportSchedule>().await,
             Self::Create { name, to, every, contents } => {
                 let ReportContentArgs { selected, time_zone, group_by, title, public } = contents;
                 let labels = selected.labels()?;
@@ -51,7 +51,8 @@ impl ReportSchedulesCommand {
                     group_by,
                     public,
                 };
-                let schedule: ReportSchedule = client()?.post(ReportSchedule::PATH, &spec).await?;
+                let schedule: ReportSchedule =
+                    decode_and_warn(&client()?.post(ReportSchedule::PATH, &spec).await?)?;
                 print::line(&format!(
                     "{}: the first report is mailed at {}",
                     schedule.name, schedule.state.next_at

@@ -1,9 +1,9 @@
 //! The `hyperverge routes` commands.
 
 use super::new_route::NewRouteOptions;
-use super::{Resource, ResourceArg, list, parse_labels, run_action};
+use super::{ManagedListArgs, Resource, ResourceArg, parse_labels, run_action};
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, client, parse_optional_argument};
+use crate::session::{Output, client, decode_and_warn, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{Page, Route, RouteTest, RouteTestResult};
@@ -63,7 +63,7 @@ fn format_list(list: &Value) -> String {
 #[derive(Debug, Subcommand)]
 pub enum RoutesCommand {
     /// List all routes.
-    List(Output),
+    List(ManagedListArgs),
     /// Create a route.
     Create {
         #[command(flatten)]
@@ -98,10 +98,10 @@ pub enum RoutesCommand {
 impl RoutesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => list::<Route>(output).await,
+            Self::List(args) => args.list::<Route>().await,
             Self::Create { route, output } => {
                 let body = route.into_body()?;
-                let response = client()?.post(Route::PATH, &body).await?;
+                let response = decode_and_warn(&client()?.post(Route::PATH, &body).await?)?;
                 output
                     .print(&response, |route: &Route| print::table(Route::COLUMNS, &[route.row()]))
             }

@@ -1,8 +1,8 @@
 //! The `hyperverge secrets` commands.
 
-use super::{Resource, ResourceArg, list, resolve_id, run_action};
+use super::{ManagedListArgs, Resource, ResourceArg, resolve_id, run_action};
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, client};
+use crate::session::{Output, client, decode_and_warn};
 use anyhow::{Context, Result};
 use clap::Subcommand;
 use hyperverge_api_types::{NewNamedSecret, Page, Secret};
@@ -36,7 +36,7 @@ impl Resource for Secret {
 #[derive(Debug, Subcommand)]
 pub enum SecretsCommand {
     /// List all secrets, without their values.
-    List(Output),
+    List(ManagedListArgs),
     /// Show a secret, and the monitors and channels that use it.
     Show {
         #[command(flatten)]
@@ -101,7 +101,7 @@ struct SecretChange {
 impl SecretsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => list::<Secret>(output).await,
+            Self::List(args) => args.list::<Secret>().await,
             Self::Show { selector, output } => {
                 let client = client()?;
                 let id = resolve_id::<Secret>(&client, &selector.name_or_id).await?;
@@ -110,7 +110,8 @@ impl SecretsCommand {
             Self::Create { name, hosts, source } => {
                 let value = source.is_none().then(read_value).transpose()?;
                 let body = NewNamedSecret { name, hosts, value, source };
-                let Secret { name, .. } = client()?.post("secrets", &body).await?;
+                let Secret { name, .. } =
+                    decode_and_warn(&client()?.post("secrets", &body).await?)?;
                 print::line(&format!("Created. Use it as {{{{secret.{name}}}}}."));
                 Ok(())
             }
@@ -133,7 +134,8 @@ impl SecretsCommand {
 async fn update_secret(selector: &ResourceArg, change: SecretChange) -> Result<()> {
     let client = client()?;
     let id = resolve_id::<Secret>(&client, &selector.name_or_id).await?;
-    let Secret { name, uses, .. } = client.patch(&format!("secrets/{id}"), &change).await?;
+    let Secret { name, uses, .. } =
+        decode_and_warn(&client.patch(&format!("secrets/{id}"), &change).await?)?;
     print::line(&format!("{name}: changed. Monitors and channels that use it: {uses}"));
     Ok(())
 }

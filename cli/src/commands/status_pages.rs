@@ -2,9 +2,9 @@
 
 use super::page_export::{ExportOptions, export};
 use super::page_options::PageOptions;
-use super::{Resource, ResourceArg, list, resolve_id, run_action};
+use super::{ManagedListArgs, Resource, ResourceArg, list, resolve_id, run_action};
 use crate::print::{self, row};
-use crate::session::{Output, client, parse_argument, parse_optional_argument};
+use crate::session::{Output, client, decode_and_warn, parse_argument, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -78,7 +78,7 @@ impl Resource for StatusSubscriber {
 #[derive(Debug, Subcommand)]
 pub enum StatusPagesCommand {
     /// List all status pages.
-    List(Output),
+    List(ManagedListArgs),
     /// Edit a status page. Pass an empty value to clear the logo, the colour or a list.
     Edit {
         #[command(flatten)]
@@ -138,12 +138,13 @@ pub enum StatusPagesCommand {
 impl StatusPagesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => list::<StatusPage>(output).await,
+            Self::List(args) => args.list::<StatusPage>().await,
             Self::Edit { selector, options } => {
                 let change = options.into_patch()?;
                 let client = client()?;
                 let id = resolve_id::<StatusPage>(&client, &selector.name_or_id).await?;
-                client.patch::<IgnoredAny>(&format!("{}/{id}", StatusPage::PATH), &change).await?;
+                let path = format!("{}/{id}", StatusPage::PATH);
+                decode_and_warn::<IgnoredAny>(&client.patch(&path, &change).await?)?;
                 print::line(&format!("{}: changed", selector.name_or_id));
                 Ok(())
             }
@@ -167,7 +168,8 @@ impl StatusPagesCommand {
                     ends_at: parse_optional_argument("ends_at", until.as_deref())?,
                     updates: vec![NewStatusUpdate { at: None, state, cancelled: false, text }],
                 };
-                let created_post: StatusPost = client()?.post(StatusPost::PATH, &body).await?;
+                let created_post: StatusPost =
+                    decode_and_warn(&client()?.post(StatusPost::PATH, &body).await?)?;
                 print::line(&created_post.id.to_string());
                 Ok(())
             }

@@ -1,11 +1,12 @@
 //! The `hyperverge silences` and `hyperverge maintenance` commands.
 
 use super::{
-    NoRepeatOptions, RepeatOptions, Resource, ResourceArg, list, parse_labels, run_action,
+    ManagedListArgs, NoRepeatOptions, RepeatOptions, Resource, ResourceArg, parse_labels,
+    run_action,
 };
 use crate::clock;
 use crate::print::{self, row};
-use crate::session::{Output, client, parse_argument, parse_optional_argument};
+use crate::session::{Output, client, decode_and_warn, parse_argument, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -69,9 +70,9 @@ impl Resource for MaintenanceWindow {
 
 /// Commands for silences and for maintenance windows.
 #[derive(Debug, Subcommand)]
-pub enum SuppressionsCommand<O: clap::Args> {
+pub enum SuppressionsCommand<O: clap::Args, L: clap::Args> {
     /// List active, scheduled and expired entries.
-    List(Output),
+    List(L),
     /// Suppress notifications for a period of time.
     Create {
         /// The reason, which is shown to other users.
@@ -99,13 +100,17 @@ pub enum SuppressionsCommand<O: clap::Args> {
 }
 
 /// Runs `hyperverge silences …`.
-pub(crate) async fn run_silences(command: SuppressionsCommand<NoRepeatOptions>) -> Result<()> {
+pub(crate) async fn run_silences(
+    command: SuppressionsCommand<NoRepeatOptions, Output>,
+) -> Result<()> {
     let to_request = |silence, _| Ok(silence);
     run(command, to_request, |silence: Silence| silence.shared).await
 }
 
 /// Runs `hyperverge maintenance …`.
-pub(crate) async fn run_maintenance(command: SuppressionsCommand<RepeatOptions>) -> Result<()> {
+pub(crate) async fn run_maintenance(
+    command: SuppressionsCommand<RepeatOptions, ManagedListArgs>,
+) -> Result<()> {
     let to_request = |silence, repeats: RepeatOptions| {
         let NewSilence { comment, matchers, starts_at, ends_at, .. } = silence;
         Ok(NewMaintenanceWindow {
@@ -126,12 +131,12 @@ fn add_span(start: Timestamp, span: Span) -> Timestamp {
 /// Runs a command for resource type `R`. `to_request` converts the common fields into the create
 /// request for `R`.
 async fn run<R: Resource, N: Serialize, O: clap::Args>(
-    command: SuppressionsCommand<O>,
+    command: SuppressionsCommand<O, impl clap::Args + Into<ManagedListArgs>>,
     to_request: fn(NewSilence, O) -> Result<N>,
     common_fields: fn(R) -> Suppression,
 ) -> Result<()> {
     match command {
-        SuppressionsCommand::List(output) => list::<R>(output).await,
+        SuppressionsCommand::List(args) => args.into().list::<R>().await,
         SuppressionsCommand::Create { text, monitor, label, from, until, duration, repeats } => {
             let starts_at = parse_optional_argument("starts_at", from.as_deref())?;
             let ends_at = match duration {
@@ -148,7 +153,8 @@ async fn run<R: Resource, N: Serialize, O: clap::Args>(
             };
             let body = to_request(silence, repeats)?;
 
-            let suppression = common_fields(client()?.post(R::PATH, &body).await?);
+            let suppression =
+                common_fields(decode_and_warn(&client()?.post(R::PATH, &body).await?)?);
             print::line(&format!("{} until {}", suppression.id, suppression.ends_at));
             for name in suppression.unknown_monitors {
                 print::line(&format!("No monitor is called {name}"));

@@ -29,6 +29,9 @@ pub(super) async fn apply(client: &Client, resources: Vec<impl Serialize>) -> Re
         take_over: None,
         paths: Vec::new(),
         repository: None,
+        strict: false,
+        adopt: None,
+        return_resources: None,
     };
     let mut result: ApplyResult = client.post("apply", &request).await?;
     result.items.retain(|item| !item.errors.is_empty());

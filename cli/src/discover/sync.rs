@@ -105,17 +105,7 @@ impl<'a> Synchroniser<'a> {
         report: &mut Report,
     ) -> Result<(), ClientError> {
         for _ in 0..MAX_ATTEMPTS {
-            let request = ApplyRequest {
-                source: self.options.source.clone(),
-                resources: batch.iter().map(|monitor| &monitor.resource).collect(),
-                // Pruning would also delete the monitors of skipped targets and of other batches.
-                prune: false,
-                dry_run: self.options.dry_run,
-                take_over: Some(false),
-                paths: Vec::new(),
-                repository: None,
-            };
-            let result: ApplyResult = self.client.post("apply", &request).await?;
+            let result = self.send_batch(&batch).await?;
 
             let mut rejected_names = BTreeSet::new();
             for item in result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
@@ -146,6 +136,30 @@ impl<'a> Synchroniser<'a> {
             batch.iter().map(|monitor| format!("{}: too many others were refused", monitor.origin));
         report.skipped.extend(skip_messages);
         Ok(())
+    }
+
+    async fn send_batch(&self, batch: &[&PlannedMonitor]) -> Result<ApplyResult, ClientError> {
+        let request = ApplyRequest {
+            source: self.options.source.clone(),
+            resources: batch.iter().map(|monitor| &monitor.resource).collect(),
+            // Pruning would also delete the monitors of skipped targets and of other batches.
+            prune: false,
+            dry_run: self.options.dry_run,
+            take_over: Some(false),
+            paths: Vec::new(),
+            repository: None,
+            strict: false,
+            // Protects a monitor that a user has created since the monitors were listed.
+            adopt: Some(false),
+            return_resources: None,
+        };
+        match self.client.post("apply", &request).await {
+            // Older control planes don't support `adopt`.
+            Err(error) if error.rejects_field("adopt") => {
+                self.client.post("apply", &ApplyRequest { adopt: None, ..request }).await
+            }
+            result => result,
+        }
     }
 
     /// Pauses or deletes the monitor of a target that has disappeared.
@@ -179,7 +193,7 @@ impl<'a> Synchroniser<'a> {
 }
 
 /// Filters out planned monitors whose names are taken by monitors that this source doesn't own.
-/// `take_over: false` isn't enough, because `POST /apply` still adopts manually created monitors.
+/// This avoids a rejected batch, and stops older control planes from adopting manual monitors.
 fn exclude_name_conflicts<'a>(
     plan: &'a Plan,
     unowned_monitors: &[&Monitor],

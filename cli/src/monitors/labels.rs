@@ -1,7 +1,7 @@
 //! The `--label` option, which selects monitors by label.
 
 use crate::client::{Client, Paginator};
-use crate::session::encode_query_value;
+use crate::session::with_query;
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::fmt;
@@ -38,20 +38,23 @@ impl LabelFilter {
 
     /// Fetches the matching monitors as unmodified JSON.
     pub(crate) async fn fetch_matching(&self, client: &Client) -> Result<Vec<Value>> {
+        self.fetch_from_source(client, None).await
+    }
+
+    /// Like [`Self::fetch_matching`], but only fetches the monitors managed by `source`, if given.
+    pub(super) async fn fetch_from_source(
+        &self,
+        client: &Client,
+        source: Option<String>,
+    ) -> Result<Vec<Value>> {
         // The API separates labels with commas, so for a value that contains a comma, query by name
         // and filter locally.
         let query_labels = self.0.iter().map(|(name, value)| match value {
             Some(value) if !value.is_empty() && !value.contains(',') => format!("{name}:{value}"),
             _ => name.clone(),
         });
-        let path = if self.is_empty() {
-            "monitors".to_owned()
-        } else {
-            format!(
-                "monitors?label={}",
-                encode_query_value(&query_labels.collect::<Vec<_>>().join(","))
-            )
-        };
+        let labels = (!self.is_empty()).then(|| query_labels.collect::<Vec<_>>().join(","));
+        let path = with_query("monitors", [("label", labels), ("source", source)]);
 
         let mut monitors = Paginator::new(client, &path).fetch_all_json().await?;
         monitors.retain(|monitor| self.matches(monitor));

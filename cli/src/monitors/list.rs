@@ -2,9 +2,9 @@
 
 use super::LabelFilter;
 use crate::client::{Monitor, Page};
-use crate::commands::Resource;
+use crate::commands::{ManagedListArgs, Resource};
 use crate::print::{self, display_or_empty, row};
-use crate::session::{Output, client};
+use crate::session::client;
 use anyhow::Result;
 use serde_json::json;
 
@@ -42,12 +42,13 @@ pub struct Options {
     #[arg(long, value_name = "NAME=VALUE")]
     label: Vec<String>,
     #[command(flatten)]
-    output: Output,
+    list: ManagedListArgs,
 }
 
 pub(super) async fn run(options: Options) -> Result<()> {
-    let items = LabelFilter::parse(&options.label)?.fetch_matching(&client()?).await?;
-    options.output.print(&json!(Page::unpaginated(items)), |page: &Page<Monitor>| {
+    let ManagedListArgs { source, output } = options.list;
+    let items = LabelFilter::parse(&options.label)?.fetch_from_source(&client()?, source).await?;
+    output.print(&json!(Page::unpaginated(items)), |page: &Page<Monitor>| {
         // Titles can contain spaces, so put them in the last column, and omit the column if no
         // monitor has a title.
         let has_titles = page.items.iter().any(|monitor| monitor.spec.title.is_some());

@@ -83,7 +83,7 @@ class Files(FleetCase):
         exported = self.call("export").stdout
         self.call("export", "--into", "exported")
         self.call("diff", "-f", "exported", "--prune")
-        self.assertNotRegex(exported, r"(?m)^(source|id|enabled|regions):|^---\n(?!kind: \w+\nname:)")
+        self.assertNotRegex(exported, r"(?m)^(source|id|revision|updated_at|enabled|regions):|^---\n(?!kind: \w+\nname:)")
         self.plane.stop(kill=False)
         self.open({"database.url": f"sqlite://{self.folder}/empty.db"})
         self.apply(self.write("exported.yaml", exported))
@@ -117,6 +117,44 @@ class Files(FleetCase):
         refused = self.call("apply", "-f", ".", "--source", "other", "--yes", codes=[5])
         self.assertNotIn("created", refused.stdout)
         self.assertIn("--take-over", refused.stderr)
+
+    def test_strict_apply_rejects_manual_resources_and_stale_revisions(self) -> None:
+        self.open()
+        self.monitor("manual")
+        self.monitor("unrelated")
+        manual = {"kind": "Monitor", "name": "manual", "target": f"http://{ADDRESS}/"}
+        self.write("a.json", {"kind": "Channel", "name": "hook", "type": "webhook", "config": {"url": f"http://{self.site.webhook}/"}})
+        self.write("b.json", manual)
+        before = self.revisions()
+        self.assertRegex(self.call("diff", "-f", ".", "--strict", codes=[5]).stderr, r"b.json:1: manual name.*--take-over")
+        [rejected] = self.apply(".", "--strict", codes=[5])["items"]
+        self.assertEqual((rejected["name"], rejected["action"], self.revisions()), ("manual", "refused", before))
+
+        self.assertNotIn("resources", self.apply(".", "--strict", "--take-over"), "it would reveal the webhook's secret")
+        for command, source, names in [("monitors", "repository", ["manual"]), ("channels", "repository", ["hook"]), ("channels", "other", [])]:
+            items = json.loads(self.call(command, "list", "--source", source, "--json").stdout)["items"]
+            self.assertEqual([item["name"] for item in items], names)
+
+        self.write("b.json", manual | {"revision": 1})
+        self.assertIn("b.json:1: manual", self.call("apply", "-f", ".", "--strict", "--yes", codes=[5]).stderr)
+
+    def test_export_keeps_windows_that_share_a_name(self) -> None:
+        self.open()
+        window = {"kind": "MaintenanceWindow", "name": "deploy", "matchers": {"labels": {"team": "a"}}}
+        self.apply(self.write("window.json", window | {"ends_at": to_text(time.time() + 3600)}))
+        for team, duration in [("b", "2h"), ("b", "4h"), ("c", "3h")]:
+            created = self.call("maintenance", "create", "deploy", "--label", f"team={team}", "--for", duration)
+            self.assertRegex(created.stderr, f"Warning: .*{created.stdout.split()[0]}")
+
+        def schedules() -> dict[str, object]:
+            return {item["id"]: (item["name"], item["matchers"], item["ends_at"]) for item in self.api.items("maintenance-windows")}
+
+        before = schedules()
+        self.call("export", "--into", "exported")
+        self.call("validate", "-f", "exported")
+        self.apply("exported")
+        self.assertEqual(schedules(), before)
+        self.call("diff", "-f", "exported", "--prune")
 
     def test_repositories_with_one_name_keep_their_own_resources(self):
         self.open()
