@@ -242,12 +242,14 @@ fn write_response(path: &str, status: StatusCode, json: Vec<u8>) -> Response {
     if json.is_empty() {
         return status.into_response();
     }
-    let HeaderFields { id, revision } = serde_json::from_slice(&json).unwrap_or_default();
+    let HeaderFields { id, mut revision } = serde_json::from_slice(&json).unwrap_or_default();
     let mut response = (status, [(CONTENT_TYPE, "application/json")], json).into_response();
     if let (StatusCode::CREATED, Some(id)) = (status, id)
         && let Ok(location) = HeaderValue::from_str(&format!("{path}/{id}"))
     {
         response.headers_mut().insert(LOCATION, location);
+        // A resource without a `revision` field stays at its first revision.
+        revision.get_or_insert(1);
     }
     response.headers_mut().extend(revision.map(|revision| (ETAG, etag(revision))));
     response

@@ -37,6 +37,16 @@ pub struct PageQuery {
 }
 
 impl PageQuery {
+    /// Parses the query for [`Paged::if_requested`]. Released CLIs send the maximum `limit` but never
+    /// follow the cursor of these lists, so only a smaller limit or a cursor turns pagination on.
+    pub(crate) fn optional(uri: &Uri) -> Result<Self, Problem> {
+        let is_paginated = query_pairs(uri).iter().any(|(name, value)| match name.as_str() {
+            "limit" => value.parse().is_ok_and(|limit: i64| limit < limits::MAX_PAGE_SIZE),
+            name => name == "cursor" && !value.is_empty(),
+        });
+        if is_paginated { Ok(Params::from_uri(uri)?.0) } else { Ok(Self::default()) }
+    }
+
     /// Returns the validated page size.
     pub fn limit(&self) -> Result<i64, Problem> {
         match self.limit {

@@ -81,23 +81,25 @@ pub async fn load_source_names<I: Id + Column>(
     kind: &str,
     ids: Vec<I>,
 ) -> Result<BTreeMap<I, String>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT resource_id, source FROM sources
-        WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
-    let rows = tx.fetch_all(sql, params![organisation, kind, Value::ids(ids)]).await?;
-    rows.iter().map(|row| Ok((row.get("resource_id")?, row.get("source")?))).collect()
+    let owners = load_owners(tx, organisation, kind, ids).await?;
+    Ok(owners.into_iter().map(|(id, owner)| (id, owner.source)).collect())
 }
 
-/// Returns a resource's owner, or `None` if it is not managed as code.
-pub async fn find_owner(
+/// Like [`load_source_names`], but includes each source's repository.
+pub async fn load_owners<I: Id + Column>(
     tx: &mut Tx,
     organisation: OrganisationId,
     kind: &str,
-    id: impl Id,
-) -> Result<Option<Owner>, StoreError> {
-    const SQL: &str = "SELECT source, repository FROM sources
-        WHERE organisation_id = $1 AND kind = $2 AND resource_id = $3";
-    let row = tx.fetch_optional(SQL, params![organisation, kind, id.as_uuid()]).await?;
-    row.as_ref().map(|row| Ok(from_row!(row => Owner { get: source, repository; }))).transpose()
+    ids: Vec<I>,
+) -> Result<BTreeMap<I, Owner>, StoreError> {
+    let sql = crate::in_list_sql!(tx, "SELECT resource_id, source, repository FROM sources
+        WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
+    let mut owners = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation, kind, Value::ids(ids)]).await? {
+        owners
+            .insert(row.get("resource_id")?, from_row!(row => Owner { get: source, repository; }));
+    }
+    Ok(owners)
 }
 
 /// Returns the resources managed by `source`.

@@ -4,8 +4,7 @@
 //! needs them.
 
 use super::{Record, Row, StoreError, Table, Tx, Value, monitor_names, to_json_column};
-use crate::limits;
-use crate::params;
+use crate::{limits, params};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, SuppressionId, UserId};
 use hyperverge_control_core::notification::coverage::{Coverage, covered_periods};
 use hyperverge_control_core::notification::name_changes::NameChanges;
@@ -129,6 +128,10 @@ pub async fn find_unfinished_windows(
     const SQL: &str = select!(
         "kind = 'maintenance' AND TRIM(text) = $2 AND ends_at > $3 ORDER BY ends_at DESC, id DESC"
     );
+    // No window has such a name, and PostgreSQL would reject it.
+    if name.contains('\0') {
+        return Ok(Vec::new());
+    }
     tx.fetch_as(SQL, params![organisation, name.trim(), now], read).await
 }
 

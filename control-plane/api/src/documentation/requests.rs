@@ -46,19 +46,9 @@ pub(super) fn add_monitor_forms(schemas: &mut Schemas) -> Option<()> {
 /// schema. `revision` isn't marked, because generated clients would stop sending it back.
 pub(super) fn complete_resource(schemas: &mut Schemas, kind: &Kind) -> Option<Ref> {
     let names = kind.schemas.as_ref()?;
-    let response = &mut as_object(schemas.get_mut(names.response)?)?.properties;
-    for field in kind.all_read_only_fields().chain(["id"]) {
-        match response.get_mut(field) {
-            Some(
-                RefOr::Ref(Ref { read_only, .. })
-                | RefOr::T(Schema::Object(Object { read_only, .. }))
-                | RefOr::T(Schema::OneOf(OneOf { read_only, .. })),
-            ) => *read_only = Some(true),
-            // utoipa's arrays have no field for this keyword.
-            Some(RefOr::T(Schema::Array(list))) => {
-                list.extensions.get_or_insert_default().insert("readOnly".to_owned(), true.into());
-            }
-            _ => {}
+    for name in [names.response, &format!("Created{}", names.response)] {
+        if let Some(response) = schemas.get_mut(name).and_then(as_object) {
+            complete_response(response, kind);
         }
     }
 
@@ -81,4 +71,25 @@ pub(super) fn complete_resource(schemas: &mut Schemas, kind: &Kind) -> Option<Re
         request.insert(field.to_owned(), object.into());
     }
     super::patches::derive(schemas, names.request, names.patch)
+}
+
+fn complete_response(response: &mut Object, kind: &Kind) {
+    let mut warnings = Array::new(Object::with_type(Type::String));
+    warnings.description = Some("Problems that didn't prevent this write.".to_owned());
+    response.properties.entry("warnings".to_owned()).or_insert(warnings.into());
+
+    for field in kind.all_read_only_fields().chain(["id"]) {
+        match response.properties.get_mut(field) {
+            Some(
+                RefOr::Ref(Ref { read_only, .. })
+                | RefOr::T(Schema::Object(Object { read_only, .. }))
+                | RefOr::T(Schema::OneOf(OneOf { read_only, .. })),
+            ) => *read_only = Some(true),
+            // utoipa's arrays have no field for this keyword.
+            Some(RefOr::T(Schema::Array(list))) => {
+                list.extensions.get_or_insert_default().insert("readOnly".to_owned(), true.into());
+            }
+            _ => {}
+        }
+    }
 }

@@ -73,20 +73,24 @@ pub(super) async fn audit_write<R: Writable>(
     let Stored { row, changed_secret, issued } = stored;
     let view = Loaded::<R>::new(ctx, row).await?.view;
     let identity = view.identity();
+    let old_identity = old_view.as_ref().map(R::identity);
+    if old_identity.is_some_and(|old| old.revision == identity.revision) {
+        return Ok(Saved { view, is_changed: false, changes: Diff::default(), issued });
+    }
 
-    // An update can supersede a resource with a new one, which has another ID.
-    let (action, mut changes) = match old_view.filter(|old| old.identity().id == identity.id) {
-        Some(old) if old.identity().revision == identity.revision => {
-            return Ok(Saved { view, is_changed: false, changes: Diff::default(), issued });
-        }
-        Some(old) => ("changed", Diff::between(&old, &view)),
-        None => ("created", Diff::added(&view)),
-    };
+    let mut changes =
+        old_view.as_ref().map_or_else(|| Diff::added(&view), |old| Diff::between(old, &view));
     if let Some(field) = changed_secret {
         changes.add_secret_change(field);
     }
-
-    ctx.audit(R::KIND, action, identity, changes.clone()).await?;
+    match old_identity {
+        Some(old) if old.id == identity.id => {
+            let subject = if R::KIND.audits_new_name { identity } else { old };
+            ctx.audit(R::KIND, "changed", subject, changes.clone()).await?;
+        }
+        // An update can also supersede a resource with a new one, which has another ID.
+        _ => ctx.audit(R::KIND, "created", identity, Diff::added(&view)).await?,
+    }
     Ok(Saved { view, is_changed: true, changes, issued })
 }
 

@@ -40,6 +40,8 @@ pub(crate) struct Kind {
     pub patch_style: PatchStyle,
     /// Whether an update can rewrite thousands of other rows.
     pub has_bulk_updates: bool,
+    /// Whether a rename's audit entry has the new name as its subject, rather than the old one.
+    pub audits_new_name: bool,
     /// How the audit log describes a deletion.
     pub delete_action: &'static str,
     /// Wakes the background tasks and clears the caches that a committed change affects.
@@ -76,6 +78,7 @@ impl Kind {
             normalise: |_| {},
             patch_style: PatchStyle::Merge,
             has_bulk_updates: false,
+            audits_new_name: false,
             delete_action: "deleted",
             after_commit: |_| {},
         }

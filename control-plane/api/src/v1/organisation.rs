@@ -3,7 +3,7 @@
 use crate::caller::{Admin, Viewer};
 use crate::input::JsonBody;
 use crate::precondition::{IfMatch, content_revision, versioned_response};
-use crate::resource::{Kind, Writable};
+use crate::resource::Kind;
 use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
@@ -12,9 +12,8 @@ use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::validate_organisation_name;
 use hyperverge_control_services::auth::oidc;
-use hyperverge_control_store::Tx;
 use hyperverge_control_store::audit::{self, AuditEvent};
-use hyperverge_control_store::organisations;
+use hyperverge_control_store::{Tx, organisations};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 

@@ -13,9 +13,8 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::audit::Field;
 use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_core::people::Role;
-use hyperverge_control_store::monitors;
-use hyperverge_control_store::names;
 use hyperverge_control_store::regions::{self, Region};
+use hyperverge_control_store::{monitors, names};
 use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
@@ -32,6 +31,7 @@ pub(super) const KIND: Kind = Kind {
     read_only_fields: &["first_agent_at", "agents"],
     patch_style: PatchStyle::ReplaceIgnoringNull { except: &[] },
     delete_action: "retired",
+    audits_new_name: true,
     after_commit: |api| api.shared.wake_signals.planner.notify_one(),
     ..Kind::new("/regions", "region", "fleet")
 };

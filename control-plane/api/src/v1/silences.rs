@@ -4,8 +4,7 @@ use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionV
 use crate::page::{ListQuery, Paged};
 use crate::resource::table::TableResource;
 use crate::resource::{
-    Context, Endpoints, Input, Kind, ListFilter, Listed, PatchStyle, Resource, Schemas, Stored,
-    Writable,
+    Context, Endpoints, Input, Kind, ListFilter, Listed, PatchStyle, Schemas, Stored, Writable,
 };
 use crate::{Api, Problem};
 use hyperverge_api_types as types;

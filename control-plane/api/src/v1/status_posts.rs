@@ -112,8 +112,20 @@ fn build_update(body: types::NewStatusUpdate, now: Timestamp) -> Update {
     Update { at: at.map_or(now, Timestamp::from), state, text, cancelled }
 }
 
-fn build_updates(bodies: Vec<types::NewStatusUpdate>, now: Timestamp) -> Vec<Update> {
-    let mut updates = Vec::from_iter(bodies.into_iter().map(|body| build_update(body, now)));
+/// An update without a time keeps the time of the identical update in `old_row`, so that repeating a
+/// request changes nothing.
+fn build_updates(
+    bodies: Vec<types::NewStatusUpdate>,
+    old_row: Option<&StoredPost>,
+    now: Timestamp,
+) -> Vec<Update> {
+    let mut unmatched = Vec::from_iter(old_row.into_iter().flat_map(|row| &row.post.updates));
+    let mut updates = Vec::new();
+    for body in bodies {
+        let index =
+            unmatched.iter().position(|old| old.state == body.state && old.text == body.text);
+        updates.push(build_update(body, index.map_or(now, |index| unmatched.remove(index).at)));
+    }
     updates.sort_by_key(|update| update.at);
     updates
 }
@@ -235,7 +247,7 @@ impl Writable for types::StatusPost {
             components: request.parts.unwrap_or(components),
             starts_at: request.starts_at.map_or(starts_at, Timestamp::from),
             ends_at: request.ends_at.map(Timestamp::from),
-            updates: build_updates(request.updates, ctx.now),
+            updates: build_updates(request.updates, old_row.as_ref(), ctx.now),
             from_window: old_row.as_ref().is_some_and(|row| row.post.from_window),
         }
         .normalised();

@@ -13,9 +13,8 @@ use hyperverge_control_core::notification::name_changes::NameChanges;
 use hyperverge_control_core::notification::repeat::{MAX_RECURRENCE_GAP, NEVER, Recurrence};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::Record;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
-use hyperverge_control_store::{StoreError, Table, Value, incidents, monitors, params};
+use hyperverge_control_store::{Record, StoreError, Table, Value, incidents, monitors, params};
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
@@ -235,7 +234,7 @@ pub(super) fn ensure_unfinished(row: &StoredSuppression, now: Timestamp) -> Resu
     Ok(())
 }
 
-async fn new_row(
+pub(super) async fn new_row(
     ctx: &mut Context<'_>,
     kind: SuppressionKind,
     request: NewSuppression,

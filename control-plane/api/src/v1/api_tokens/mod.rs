@@ -4,12 +4,12 @@ mod create;
 mod take_over;
 
 use crate::caller::Admin;
-use crate::input::Params;
 use crate::page::{Page, PageQuery, Paged};
-use crate::resource::{Access, Context, Endpoints, Identity, Kind, Resource, Writable};
+use crate::resource::{Access, Context, Endpoints, Identity, Kind, Resource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use axum::response::Response;
+use http::Uri;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
@@ -63,15 +63,12 @@ impl Resource for types::ApiToken {
     }
 }
 
-/// Lists API tokens that have not been revoked, most recent first. Without `limit` or `cursor`, the
-/// response contains all of them.
+/// Lists API tokens that have not been revoked, most recent first. Without a `cursor` or a `limit`
+/// below 200, the response contains all of them.
 #[utoipa::path(get, path = "/api-tokens", tag = "people", operation_id = "list_api_tokens",
     params(PageQuery), responses((status = 200, body = types::ApiTokens)))]
-async fn list(
-    State(api): State<Api>,
-    Admin(caller): Admin,
-    Params(query): Params<PageQuery>,
-) -> Result<Response, Problem> {
+async fn list(State(api): State<Api>, Admin(caller): Admin, uri: Uri) -> Result<Response, Problem> {
+    let query = PageQuery::optional(&uri)?;
     let before_id = query.cursor_id()?.unwrap_or(ApiTokenId::max());
     let mut tx = api.shared.store.read().await?;
     let mut tokens = api_tokens::list(&mut tx, caller.organisation).await?;

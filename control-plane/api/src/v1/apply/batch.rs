@@ -6,10 +6,10 @@
 
 use super::one::{self, ApplyRun};
 use super::request::RawResource;
-use super::{AppliedIds, ResourceKind, UpsertOutcome, unchanged};
+use super::{ResourceKind, UpsertOutcome, unchanged};
 use crate::Problem;
 use crate::limits::MAX_APPLY_BATCH_BYTES;
-use crate::resource::{Context, ListFilter};
+use crate::resource::Context;
 use crate::v1::monitors::{KIND, MonitorBatch};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::monitors;
@@ -81,13 +81,10 @@ impl<'a> ApplyBatch<'a> {
         kind: ResourceKind,
         index: usize,
         resource: &RawResource,
-        applied: &AppliedIds,
     ) -> Result<UpsertOutcome, Problem> {
-        let ApplyRun { options, unchanged_monitors, .. } = self.run;
+        let unchanged_monitors = self.run.unchanged_monitors;
         let name = to_slug(resource.name.clone());
         match self.prefetched_revisions.remove(&name) {
-            // Only the individual path checks revisions.
-            _ if options.strict && resource.has_revision => {}
             Some(None) => {
                 let draft = resource.parse(&KIND)?;
                 if self.pending_bytes > MAX_APPLY_BATCH_BYTES
@@ -107,7 +104,7 @@ impl<'a> ApplyBatch<'a> {
         }
 
         self.flush(ctx).await?;
-        let outcome = one::upsert(ctx, self.run, kind, resource, applied).await?;
+        let outcome = one::upsert(ctx, self.run, kind, index, resource).await?;
         if outcome.is_new {
             // Reset the buffer, because its cached monitor count does not include the monitor just
             // created.

@@ -2,7 +2,7 @@
 
 use super::ResourceKind;
 use super::batch::ApplyBatch;
-use super::one::ApplyRun;
+use super::one::{ApplyRun, check_revision};
 use super::order::dependency_order;
 use super::prune::prune;
 use super::request::RawResource;
@@ -30,6 +30,12 @@ pub(super) async fn apply_all(
             let message = format!("must be one of {}", kinds.join(", "));
             response.add_rejected(index, resource, Problem::invalid_field("kind", message))?;
         }
+        // Check revisions first, because a rename gives the resources that refer to it a new one.
+        if run.options.strict
+            && let Err(problem) = check_revision(ctx, run, index, resource).await
+        {
+            response.add_rejected(index, resource, problem)?;
+        }
     }
 
     let mut applied_resources = BTreeSet::new();
@@ -41,8 +47,11 @@ pub(super) async fn apply_all(
             if response.is_at_error_limit() {
                 return Ok(());
             }
+            if response.is_rejected(index) {
+                continue;
+            }
             let resource = &resources[index];
-            match batch.upsert(ctx, kind, index, resource, &applied_resources).await {
+            match batch.upsert(ctx, kind, index, resource).await {
                 Ok(outcome) if outcome.id.is_none_or(|id| applied_resources.insert((kind, id))) => {
                     if kind == ResourceKind::Secret && !outcome.is_new {
                         updated_secrets
@@ -50,14 +59,7 @@ pub(super) async fn apply_all(
                     }
                     response.add_upserted(index, kind, outcome)?;
                 }
-                Ok(_) => {
-                    let message = "is the name of another resource of this kind in these files";
-                    response.add_rejected(
-                        index,
-                        resource,
-                        Problem::invalid_field("name", message),
-                    )?;
-                }
+                Ok(_) => response.add_duplicate(index, resource)?,
                 Err(mut problem) => {
                     clarify_parent_errors(problem.field_errors_mut(), resource, resources);
                     response.add_rejected(index, resource, problem)?;

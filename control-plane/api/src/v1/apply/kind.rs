@@ -84,6 +84,18 @@ impl ResourceKind {
         })
     }
 
+    /// Locks a resource and returns its revision, or `None` if it does not exist.
+    pub(super) async fn lock_revision(
+        self,
+        ctx: &mut Context<'_>,
+        id: Uuid,
+    ) -> Result<Option<i64>, Problem> {
+        with_resource_type!(self, R => {
+            let loaded = resource::load::<R>(ctx, id, Access::LOCK).await?;
+            Ok(loaded.map(|loaded| loaded.view.identity().revision))
+        })
+    }
+
     /// Deletes a resource. Returns its name, or `None` if it does not exist.
     pub(super) async fn delete(
         self,

@@ -14,11 +14,10 @@ mod unchanged;
 mod windows;
 
 use crate::admission::RequestMemory;
-use crate::body;
 use crate::caller::Viewer;
 use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
-use crate::resource::{Context, IssuedSecret, ListFilter, Writable};
-use crate::{Api, Problem};
+use crate::resource::{Context, IssuedSecret};
+use crate::{Api, Problem, body};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use hyperverge_api_types as types;
@@ -112,8 +111,13 @@ async fn apply(
 
     let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let mut ctx = Context::new(&api, &mut tx, caller).await?;
-    let run =
-        one::ApplyRun { options: &options, secret_values: &secret_values, unchanged_monitors };
+    let windows = &windows::match_all(&mut ctx, &options, &resources, &mut response).await?;
+    let run = one::ApplyRun {
+        windows,
+        options: &options,
+        secret_values: &secret_values,
+        unchanged_monitors,
+    };
     execute::apply_all(&mut ctx, run, &resources, &mut response).await?;
     if options.strict && response.has_errors() {
         return Err(response.into_problem());

@@ -3,12 +3,10 @@
 use super::kind::with_resource_type;
 use super::request::RawResource;
 use super::unchanged::UnchangedMonitors;
-use super::{AppliedIds, windows};
-use super::{ApplyOptions, ResourceKind, UpsertOutcome};
+use super::{ApplyOptions, ResourceKind, UpsertOutcome, windows};
 use crate::Problem;
 use crate::input::JsonBody;
-use crate::resource::ParsedBody;
-use crate::resource::{self, Access, Context, Identity, Input, ListFilter, Resource, Writable};
+use crate::resource::{self, Access, Context, Identity, Input, Resource, Writable};
 use crate::v1::maintenance_windows::has_expired;
 use http::StatusCode;
 use hyperverge_api_types::Secret;
@@ -27,6 +25,7 @@ pub(super) struct ApplyRun<'a> {
     /// Secret values fetched from secret managers.
     pub(super) secret_values: &'a SourceValues,
     pub(super) unchanged_monitors: &'a UnchangedMonitors,
+    pub(super) windows: &'a windows::WindowMatches,
 }
 
 /// Creates or updates a resource, and assigns it to the request's source.
@@ -34,27 +33,19 @@ pub(super) async fn upsert(
     ctx: &mut Context<'_>,
     run: ApplyRun<'_>,
     kind: ResourceKind,
+    index: usize,
     resource: &RawResource,
-    applied: &AppliedIds,
 ) -> Result<UpsertOutcome, Problem> {
     let Context { caller, organisation, .. } = *ctx;
     let options = run.options;
     let window =
         (kind == ResourceKind::MaintenanceWindow).then(|| windows::parse(resource)).transpose()?;
 
-    let mut existing_id = None;
-    for name in [&resource.name].into_iter().chain(&resource.renamed_from) {
-        existing_id = match (existing_id, &window, kind.info().names) {
-            (None, Some(window), _) => windows::find(ctx, options, name, window, applied).await?,
-            (None, None, Some(names)) => names.find_id(ctx.tx, organisation, name).await?,
-            _ => existing_id,
-        };
-    }
-
-    let owner = match existing_id {
-        Some(id) => sources::find_owner(ctx.tx, organisation, kind.as_ref(), id).await?,
-        None => None,
-    };
+    let existing_id = find_existing(ctx, run, kind, index, resource).await?;
+    let owners =
+        sources::load_owners(ctx.tx, organisation, kind.as_ref(), Vec::from_iter(existing_id))
+            .await?;
+    let owner = owners.into_values().next();
     let conflict = owner.as_ref().and_then(|owner| ownership_conflict(owner, options));
     if existing_id.is_some() {
         ensure_may_overwrite(owner.as_ref(), options)?;
@@ -65,10 +56,10 @@ pub(super) async fn upsert(
             windows::end(ctx, window.text, existing_id).await?
         }
         (ResourceKind::Secret, _) => {
-            save::<Secret>(ctx, options, resource, existing_id, Some(run.secret_values)).await?
+            save::<Secret>(ctx, resource, existing_id, Some(run.secret_values)).await?
         }
         _ => with_resource_type!(kind, R => {
-            Box::pin(save::<R>(ctx, options, resource, existing_id, None)).await?
+            Box::pin(save::<R>(ctx, resource, existing_id, None)).await?
         }),
     };
     if caller.role < Role::Editor {
@@ -104,9 +95,49 @@ pub(super) async fn upsert(
     Ok(outcome)
 }
 
+/// Fails with HTTP 412 if the resource specifies a revision other than the stored one.
+pub(super) async fn check_revision(
+    ctx: &mut Context<'_>,
+    run: ApplyRun<'_>,
+    index: usize,
+    resource: &RawResource,
+) -> Result<(), Problem> {
+    let (Some(revision), Ok(kind)) = (resource.revision, resource.kind.parse()) else {
+        return Ok(());
+    };
+    let current_revision = match find_existing(ctx, run, kind, index, resource).await? {
+        Some(id) => kind.lock_revision(ctx, id).await?,
+        None => None,
+    };
+    let message = match current_revision {
+        Some(current) if current == revision => return Ok(()),
+        Some(current) => format!("is outdated; the current revision is {current}"),
+        None => "is set, but the resource does not exist".to_owned(),
+    };
+    Err(Problem::invalid_field("revision", message).with_status(StatusCode::PRECONDITION_FAILED))
+}
+
+async fn find_existing(
+    ctx: &mut Context<'_>,
+    run: ApplyRun<'_>,
+    kind: ResourceKind,
+    index: usize,
+    resource: &RawResource,
+) -> Result<Option<Uuid>, Problem> {
+    let names = match kind.info().names {
+        Some(names) if kind != ResourceKind::MaintenanceWindow => names,
+        _ => return Ok(run.windows.get(&index).copied()),
+    };
+    for name in resource.names() {
+        if let Some(id) = names.find_id(ctx.tx, ctx.organisation, name).await? {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
+
 async fn save<R: Writable>(
     ctx: &mut Context<'_>,
-    options: &ApplyOptions,
     resource: &RawResource,
     existing_id: Option<Uuid>,
     prepared: Option<&R::Prepared>,
@@ -125,24 +156,15 @@ async fn save<R: Writable>(
             }
         }
     }
-    let ParsedBody { revision, draft, .. } = R::KIND.parse(&JsonBody(body.to_string().into()))?;
+    let draft = R::KIND.parse(&JsonBody(body.to_string().into()))?.draft;
 
-    let current_revision = current.as_ref().map(|current| current.view.identity().revision);
-    if options.strict && revision.is_some() && revision != current_revision {
-        let message = current_revision
-            .map_or("is set, but the resource does not exist".to_owned(), |current| {
-                format!("is outdated; the current revision is {current}")
-            });
-        return Err(Problem::invalid_field("revision", message)
-            .with_status(StatusCode::PRECONDITION_FAILED));
-    }
-
+    let is_new = current.is_none();
     let saved = resource::save(ctx, current, Input { draft, is_patch: false, prepared }).await?;
     let Identity { id, name, .. } = saved.view.identity();
     Ok(UpsertOutcome {
         id: Some(id),
         name: name.to_owned(),
-        is_new: current_revision.is_none(),
+        is_new,
         changes: saved.changes.into(),
         issued: saved.issued,
     })
@@ -152,11 +174,14 @@ async fn save<R: Writable>(
 fn ensure_may_overwrite(owner: Option<&Owner>, options: &ApplyOptions) -> Result<(), Problem> {
     let message = match owner.map(|owner| ownership_conflict(owner, options)) {
         Some(Some((noun, name, _))) if !options.take_over.unwrap_or(!options.strict) => {
-            format!("belongs to the {noun} {name}; choose another name, or take it with --take-over")
+            format!(
+                "belongs to the {noun} {name}; choose another name, or take it with --take-over"
+            )
         }
         None if !options.adopt.unwrap_or(!options.strict) => {
-            "belongs to a resource that was created manually; choose another name, or adopt it with \
-             --take-over (`adopt` in the API)".to_owned()
+            "belongs to a manually created resource; choose another name, or adopt it with \
+             --take-over (`adopt` in the API)"
+                .to_owned()
         }
         _ => return Ok(()),
     };

@@ -4,7 +4,7 @@ use super::one::repository_conflict;
 use super::response::ResponseBuilder;
 use super::{AppliedIds, ApplyOptions, ResourceKind};
 use crate::Problem;
-use crate::resource::{Context, ListFilter, Resource};
+use crate::resource::Context;
 use crate::v1::monitors::{self, PruneOutcome, Referrers};
 use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::ids::MonitorId;

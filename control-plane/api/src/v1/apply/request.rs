@@ -15,7 +15,7 @@ use crate::weight::{self, BYTE_ORDER_MARK};
 use bytes::Bytes;
 use hyperverge_control_base::settings::LimitsSettings;
 use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_TEXT_CHARS;
-use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::json::{Draft, read};
 use hyperverge_protocol::limits::MAX_DEPENDENCIES;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, Deserializer, Error, SeqAccess, Visitor};
@@ -33,7 +33,7 @@ pub(super) struct RawResource {
     pub(super) depends_on: Vec<String>,
     /// For a secret, its `source` field.
     pub(super) secret_source: Option<String>,
-    pub(super) has_revision: bool,
+    pub(super) revision: Option<i64>,
     json: Bytes,
 }
 
@@ -167,16 +167,21 @@ impl RawResource {
         let source =
             if kind == ResourceKind::Secret.as_ref() { fields.get("source") } else { None };
         let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
-        let has_revision = fields.contains_key("revision");
+        let revision = fields.get("revision").and_then(|value| read(value.get().as_bytes()).ok());
         Ok(Self {
             kind,
             name,
             renamed_from,
             depends_on,
             secret_source,
-            has_revision,
+            revision,
             json: json.clone(),
         })
+    }
+
+    /// Returns the names that the stored resource may have, in order of precedence.
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        [&self.name].into_iter().chain(&self.renamed_from)
     }
 
     /// Returns the length of the resource's JSON in bytes.

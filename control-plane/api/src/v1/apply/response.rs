@@ -18,6 +18,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// Accumulates the response. Items are kept as serialised JSON, which uses a tenth of the memory.
@@ -30,6 +31,7 @@ pub(super) struct ResponseBuilder {
     error_status: Option<StatusCode>,
     /// All errors, with field paths that start at the request's root.
     errors: Vec<FieldProblem>,
+    rejected_indices: BTreeSet<usize>,
     upserted: Vec<Upserted>,
     resources: Option<Vec<Box<RawValue>>>,
 }
@@ -51,6 +53,7 @@ impl ResponseBuilder {
             memory,
             error_status: None,
             errors: Vec::new(),
+            rejected_indices: BTreeSet::new(),
             upserted: Vec::new(),
             resources: None,
         }
@@ -58,6 +61,10 @@ impl ResponseBuilder {
 
     pub(super) fn has_errors(&self) -> bool {
         !self.errors.is_empty()
+    }
+
+    pub(super) fn is_rejected(&self, index: usize) -> bool {
+        self.rejected_indices.contains(&index)
     }
 
     /// Returns `true` if the error limit has been reached, so there is no point in processing more
@@ -104,7 +111,17 @@ impl ResponseBuilder {
             truncate_name(&resource.name),
             ApplyAction::Refused,
         );
+        self.rejected_indices.insert(index);
         self.push_rejected(item, problem)
+    }
+
+    pub(super) fn add_duplicate(
+        &mut self,
+        index: usize,
+        resource: &RawResource,
+    ) -> Result<(), Problem> {
+        let message = "is the name of another resource of this kind in these files";
+        self.add_rejected(index, resource, Problem::invalid_field("name", message))
     }
 
     /// Records a resource that was deleted by `prune`.

@@ -5,14 +5,17 @@
 
 use super::one::ownership_conflict;
 use super::request::RawResource;
-use super::{AppliedIds, ApplyOptions, ResourceKind, UpsertOutcome};
+use super::response::ResponseBuilder;
+use super::{ApplyOptions, ResourceKind, UpsertOutcome};
 use crate::Problem;
 use crate::resource::Context;
 use crate::v1::maintenance_windows::{KIND, has_expired, has_same_schedule};
 use crate::v1::suppressions::NewSuppression;
 use hyperverge_api_types::NewMaintenanceWindow;
+use hyperverge_control_core::notification::suppression::Suppression;
 use hyperverge_control_store::{sources, suppressions};
 use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 pub(super) fn parse(resource: &RawResource) -> Result<NewSuppression, Problem> {
@@ -20,57 +23,105 @@ pub(super) fn parse(resource: &RawResource) -> Result<NewSuppression, Problem> {
     Ok(draft.into_result(Vec::new()).map_err(Problem::invalid)?.into())
 }
 
-/// How well a stored window matches a window in a file. Earlier fields matter more.
+/// Maps a window's index in the request to the stored window that it is a new version of.
+pub(super) type WindowMatches = BTreeMap<usize, Uuid>;
+
+/// A possible match. Candidates are ordered by similarity, and earlier fields matter more.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Similarity {
+struct Candidate {
     is_own: bool,
-    /// Whether no other entry in the request has matched this window.
-    is_unclaimed: bool,
+    is_unfinished: bool,
+    has_same_name: bool,
     has_same_scope: bool,
     has_same_schedule: bool,
     has_same_monitors: bool,
+    has_same_start: bool,
+    has_same_end: bool,
+    id: Uuid,
+    index: usize,
 }
 
-/// Returns the unfinished window called `name` that `window` is a new version of.
-pub(super) async fn find(
+/// Pairs the request's windows with unfinished stored windows, most similar first, so that the
+/// order of the files doesn't matter. Rejects windows that the request contains twice.
+pub(super) async fn match_all(
     ctx: &mut Context<'_>,
     options: &ApplyOptions,
+    resources: &[RawResource],
+    response: &mut ResponseBuilder,
+) -> Result<WindowMatches, Problem> {
+    let mut candidates = Vec::new();
+    let mut seen = BTreeSet::new();
+    for (index, resource) in resources.iter().enumerate() {
+        // An invalid window is reported when it is applied.
+        let Some(Ok(window)) = (resource.kind == KIND.file_kind).then(|| parse(resource)) else {
+            continue;
+        };
+        let key =
+            json!([window.text, window.matchers, window.starts_at, window.ends_at, window.repeats]);
+        if !has_expired(&window, ctx.now) && !seen.insert(key.to_string()) {
+            response.add_duplicate(index, resource)?;
+            continue;
+        }
+        for name in resource.names() {
+            candidates.extend(find_candidates(ctx, options, index, name, &window).await?);
+        }
+    }
+
+    candidates.sort_unstable();
+    let mut matches = WindowMatches::new();
+    let mut matched_ids = BTreeSet::new();
+    for Candidate { id, index, .. } in candidates.into_iter().rev() {
+        if !matches.contains_key(&index) && matched_ids.insert(id) {
+            matches.insert(index, id);
+        }
+    }
+    Ok(matches)
+}
+
+async fn find_candidates(
+    ctx: &mut Context<'_>,
+    options: &ApplyOptions,
+    index: usize,
     name: &str,
     window: &NewSuppression,
-    applied: &AppliedIds,
-) -> Result<Option<Uuid>, Problem> {
+) -> Result<Vec<Candidate>, Problem> {
     let rows =
         suppressions::find_unfinished_windows(ctx.tx, ctx.organisation, name, ctx.now).await?;
+    let ids = rows.iter().map(|row| row.suppression.id).collect();
+    let owners = sources::load_owners(ctx.tx, ctx.organisation, KIND.file_kind, ids).await?;
     let is_unambiguous_takeover = rows.len() == 1 && options.take_over == Some(true);
     let monitors = &window.matchers.monitors;
 
     let mut candidates = Vec::new();
     for row in rows {
-        let id = row.suppression.id.as_uuid();
-        let stored = &row.suppression.matchers;
-        let owner = sources::find_owner(ctx.tx, ctx.organisation, KIND.file_kind, id).await?;
-        let has_same_monitors = stored.monitors == *monitors;
+        let Suppression { id, matchers, starts_at, ends_at, .. } = &row.suppression;
+        let has_same_monitors = matchers.monitors == *monitors;
         let shares_monitors =
-            has_same_monitors || stored.monitors.iter().any(|name| monitors.contains(name));
-        let similarity = Similarity {
-            is_own: owner.is_some_and(|owner| ownership_conflict(&owner, options).is_none()),
-            is_unclaimed: !applied.contains(&(ResourceKind::MaintenanceWindow, id)),
-            has_same_scope: stored.labels == window.matchers.labels && shares_monitors,
+            has_same_monitors || matchers.monitors.iter().any(|name| monitors.contains(name));
+        let candidate = Candidate {
+            is_own: owners
+                .get(id)
+                .is_some_and(|owner| ownership_conflict(owner, options).is_none()),
+            is_unfinished: !has_expired(window, ctx.now),
+            has_same_name: name.trim() == window.text,
+            has_same_scope: matchers.labels == window.matchers.labels && shares_monitors,
             has_same_schedule: has_same_schedule(&row, window),
             has_same_monitors,
+            has_same_start: window.starts_at.map(Into::into) == Some(*starts_at),
+            has_same_end: *ends_at == window.ends_at.into(),
+            id: id.as_uuid(),
+            index,
         };
 
-        let is_related = similarity.is_own || similarity.has_same_scope || is_unambiguous_takeover;
-        // An exact duplicate matches a claimed window, so that it is rejected rather than stored twice.
-        let is_available =
-            similarity.is_unclaimed || (similarity.has_same_schedule && has_same_monitors);
-        // An entry that has expired can end its own window, but never supersedes another.
-        let is_affected = similarity.has_same_schedule || !has_expired(window, ctx.now);
-        if is_related && is_available && is_affected {
-            candidates.push((similarity, id));
+        let is_related = candidate.is_own || candidate.has_same_scope || is_unambiguous_takeover;
+        // An entry whose end has passed can only end the very window that it describes.
+        let is_same_window =
+            candidate.has_same_schedule && (candidate.is_own || candidate.has_same_start);
+        if is_related && (candidate.is_unfinished || is_same_window) {
+            candidates.push(candidate);
         }
     }
-    Ok(candidates.into_iter().max().map(|(_, id)| id))
+    Ok(candidates)
 }
 
 /// Applies a window whose end is in the past, by ending the stored window if there is one.

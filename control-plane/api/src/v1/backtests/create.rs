@@ -3,9 +3,8 @@
 use super::views::to_response;
 use crate::caller::Viewer;
 use crate::input::JsonBody;
-use crate::limits;
 use crate::resource::merge_patch;
-use crate::{Api, Problem};
+use crate::{Api, Problem, limits};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;

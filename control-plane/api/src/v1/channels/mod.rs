@@ -10,18 +10,16 @@ mod write;
 
 use crate::page::{ListQuery, Paged};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Kind, ListFilter, Listed, NoFilter, PatchStyle, Resource,
-    Schemas, SourceFilter,
+    Access, Context, Endpoints, Identity, Kind, Listed, NoFilter, PatchStyle, Resource, Schemas,
+    SourceFilter,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_services::evaluation::resolve_deleted_channel;
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::deliveries;
 use hyperverge_control_store::named_secrets::uses;
-use hyperverge_control_store::names;
-use hyperverge_control_store::sources;
+use hyperverge_control_store::{deliveries, names, sources};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -38,9 +36,11 @@ pub(super) const KIND: Kind = Kind {
         "old_secret_until",
         "public_key",
     ],
-    // A channel that was disabled because its receiver is gone stays disabled unless a file enables it.
+    // A channel that was disabled because its receiver is gone stays disabled unless a file
+    // enables it.
     kept_by_apply: &["kind", "config", "enabled"],
     patch_style: PatchStyle::ReplaceIgnoringNull { except: &["remind_every", "time_zone"] },
+    audits_new_name: true,
     after_commit: |api| {
         api.shared.wake_signals.delivery.notify_one();
         api.shared.wake_signals.planner.notify_one();

@@ -5,8 +5,8 @@
 //! them.
 
 use crate::Problem;
-use crate::resource::table::{self, TableResource};
-use crate::resource::{Context, Resource};
+use crate::resource::Context;
+use crate::resource::table::{self};
 use crate::v1::monitors::{NameListField, rename_in_monitors};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Field;

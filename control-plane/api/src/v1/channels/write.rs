@@ -1,7 +1,6 @@
 //! Validates and stores channels.
 
 use super::{KIND, references, secrets};
-use crate::resource::table::TableResource;
 use crate::resource::{Context, Input, IssuedSecret, Stored, Writable};
 use crate::{Problem, limits};
 use hyperverge_api_types::{self as types, NewChannel};
@@ -16,11 +15,23 @@ use hyperverge_control_store::channel_secrets::decrypt_config;
 use hyperverge_control_store::channels::{self, Channel, MANUALLY_DISABLED_REASON};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
 impl Writable for types::Channel {
     type Request = NewChannel;
     type Prepared = ();
+
+    /// A custom channel's JSON templates are returned as strings, but may be patched as objects.
+    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>, _: bool) {
+        let fields = patch.get("config").and_then(Value::as_object).into_iter().flatten();
+        for (field, _) in fields.filter(|(_, value)| value.is_object()) {
+            if let Some(stored) = target["config"].get_mut(field)
+                && let Some(Ok(template)) = stored.as_str().map(serde_json::from_str)
+            {
+                *stored = template;
+            }
+        }
+    }
 
     async fn store(
         ctx: &mut Context<'_>,
@@ -139,16 +150,18 @@ fn parse_config<'a>(
     }
 
     // Generated clients use one type for all kinds, and may send the other kinds' fields as `null`.
-    let mut fields = request.config.clone();
-    if let Some(fields) = fields.as_object_mut() {
+    let mut without_nulls = request.config.clone();
+    if let Some(fields) = without_nulls.as_object_mut() {
         fields.retain(|_, value| !value.is_null());
     }
-    let config = ChannelConfig::parse(kind, fields).and_then(|config| {
-        restore_channel_secrets(config, stored_config).map_err(|error| vec![error])
-    });
+    let config = ChannelConfig::parse(kind, request.config.clone())
+        .or_else(|_| ChannelConfig::parse(kind, without_nulls))
+        .and_then(|config| {
+            restore_channel_secrets(config, stored_config).map_err(|error| vec![error])
+        });
     match (config, old) {
         (Ok(config), Some(old)) if stored_config == Some(&config) => Ok(ConfigUpdate::Keep(old)),
-        // Other fields stay editable even if the stored configuration is unreadable or no longer valid.
+        // Other fields stay editable even if the stored configuration is unreadable or invalid.
         (Err(_), Some(old)) if request.config == json!(old.config) => Ok(ConfigUpdate::Keep(old)),
         (config, _) => config.map(|config| ConfigUpdate::Set(Box::new(config))),
     }

@@ -2,10 +2,9 @@
 
 use super::{GroupView, build_responses};
 use crate::caller::Viewer;
-use crate::limits;
 use crate::page::{ListQuery, Page, PageQuery, Paged};
 use crate::v1::named;
-use crate::{Api, Problem};
+use crate::{Api, Problem, limits};
 use axum::extract::State;
 use hyperverge_control_store::groups;
 use serde::Deserialize;

@@ -14,9 +14,8 @@ use crate::resource::{
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
-use hyperverge_control_store::names;
-use hyperverge_control_store::params;
 use hyperverge_control_store::suppressions::find_unfinished_windows;
+use hyperverge_control_store::{names, params};
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -101,7 +100,8 @@ impl From<types::NewMaintenanceWindow> for NewSuppression {
 #[into_params(parameter_in = Query)]
 pub(crate) struct WindowFilter {
     /// Set to `true` to list only active windows, or `false` to list only inactive windows. A
-    /// recurring window counts as active from the start of its first occurrence to the end of its last.
+    /// recurring window counts as active from the start of its first occurrence to the end of
+    /// its last.
     active: Option<bool>,
     /// Only include windows that this source manages as code.
     source: Option<String>,

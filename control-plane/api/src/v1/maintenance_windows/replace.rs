@@ -12,9 +12,8 @@ use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_core::notification::repeat::{NEVER, Recurrence};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::sources;
 use hyperverge_control_store::suppressions::StoredSuppression;
-use hyperverge_control_store::{Record, monitors};
+use hyperverge_control_store::{Record, monitors, sources};
 use hyperverge_protocol::json::Draft;
 
 pub(super) async fn replace(
@@ -29,12 +28,17 @@ pub(super) async fn replace(
         return Err(Problem::invalid_field(field, "must be in the future"));
     }
 
+    suppressions::resolve_monitor_ids(ctx, &mut window.matchers.monitors).await?;
     if !has_same_schedule(&old_row, &window) {
         let old_id = old_row.id();
+        // Continue the revisions, so that a client that addresses the window by name sees the change.
+        let mut row = suppressions::new_row(ctx, old_row.suppression.kind, window).await?;
+        row.revision = old_row.revision + 1;
+
         let superseded = Loaded::<MaintenanceWindow>::new(ctx, old_row).await?;
         resource::delete(ctx, superseded).await?;
-        let draft = Draft { value: window, problems: Vec::new() };
-        let stored = suppressions::store::<MaintenanceWindow>(ctx, None, draft).await?;
+        let draft = Draft { value: row, problems: Vec::new() };
+        let stored = table::store::<MaintenanceWindow>(ctx, None, draft).await?;
         sources::transfer(ctx.tx, ctx.organisation, old_id, stored.row.id()).await?;
         return Ok(stored);
     }
@@ -46,7 +50,6 @@ pub(super) async fn replace(
     }
 
     let mut row = old_row.clone();
-    suppressions::resolve_monitor_ids(ctx, &mut window.matchers.monitors).await?;
     follow_renames(ctx, &row, &mut window.matchers).await?;
     row.set_monitors(window.matchers.monitors.clone(), ctx.now);
     let draft = suppressions::update_row(row, window, Vec::new(), ctx.now)?;

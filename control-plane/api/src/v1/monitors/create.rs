@@ -2,7 +2,7 @@
 
 use super::{KIND, heartbeat, references, secrets};
 use crate::input::Params;
-use crate::resource::{Context, ResourceRequest, Writable};
+use crate::resource::{Context, ResourceRequest};
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::people::Caller;

@@ -32,8 +32,8 @@ mod trial;
 use crate::input::JsonBody;
 use crate::page::{ListQuery, Paged};
 use crate::resource::{
-    self, Access, Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, Resource,
-    ResourceRequest, Saved, Schemas, Stored, Writable,
+    self, Access, Context, Endpoints, Identity, Input, Kind, Listed, Resource, ResourceRequest,
+    Saved, Schemas, Stored, Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
@@ -43,10 +43,8 @@ use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets::named::validate_monitor;
 use hyperverge_control_core::secrets::restore;
-use hyperverge_control_store::StoreError;
 use hyperverge_control_store::monitors::{self, Monitor};
-use hyperverge_control_store::names;
-use hyperverge_control_store::states;
+use hyperverge_control_store::{StoreError, names, states};
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Map, Value};
@@ -65,6 +63,7 @@ pub(super) const KIND: Kind = Kind {
     names: Some(&names::MONITORS),
     read_only_fields: &["source", "state"],
     normalise: hyperverge_protocol::monitor::normalise,
+    audits_new_name: true,
     after_commit: |api| {
         api.shared.wake_signals.planner.notify_one();
         api.shared.wake_signals.correlator.notify_one();

@@ -5,6 +5,8 @@ use serde_json::{Map, Value};
 /// Prepares `patch` and `target` for merging. `merge` is the request's `merge` parameter.
 pub(super) fn adjust(target: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
     normalize_keys(patch, target);
+    // Writing back a response must not delete the nulls in free-form JSON, such as GraphQL variables.
+    patch.retain(|field, value| target.get(field) != Some(value));
 
     // If the patch switches to a different `auth` method, clear the old method instead of merging
     // the two.
@@ -14,12 +16,10 @@ pub(super) fn adjust(target: &mut Value, patch: &mut Map<String, Value>, merge: 
     }
 
     // Replace JSON schemas entirely by default, because merging would keep old rules and drop
-    // `"const": null`. An unchanged schema is never merged, so that writing back a response keeps it.
+    // `"const": null`.
     for section in ["expect", "warn"] {
         let Some(fields) = patch.get_mut(section).and_then(Value::as_object_mut) else { continue };
-        let should_replace =
-            |schema: &Value| schema.is_object() && (!merge || *schema == target[section]["schema"]);
-        if fields.get("schema").is_some_and(should_replace) {
+        if !merge && fields.get("schema").is_some_and(Value::is_object) {
             target[section]["schema"] = fields.remove("schema").unwrap_or_default();
         }
     }

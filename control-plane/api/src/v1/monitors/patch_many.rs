@@ -3,7 +3,7 @@
 use crate::caller::Editor;
 use crate::input::JsonBody;
 use crate::limits::{BULK_UPDATE_BATCH_SIZE, MAX_BULK_ERRORS, MAX_BULK_UPDATE_MONITORS};
-use crate::resource::{self, Access, Context, Input, Loaded, Saved, Writable};
+use crate::resource::{self, Access, Context, Input, Loaded, Saved};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;

@@ -3,7 +3,7 @@
 use super::rename::PendingRename;
 use super::{KIND, heartbeat, references, secrets, validate_draft};
 use crate::Problem;
-use crate::resource::{Context, Stored, Writable};
+use crate::resource::{Context, Stored};
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::incident::IncidentCloseReason;
 use hyperverge_control_core::people::Role;

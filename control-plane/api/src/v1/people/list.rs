@@ -2,14 +2,15 @@
 
 use crate::caller::Admin;
 use crate::from_stored::FromStored;
-use crate::input::{Id, Params};
+use crate::input::Id;
 use crate::limits::SSO_CONFIRMATION_TTL;
 use crate::page::{Page, PageQuery, Paged};
 use crate::precondition::{content_revision, versioned_response};
-use crate::resource::{Context, Writable};
+use crate::resource::Context;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use axum::response::Response;
+use http::Uri;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::UserId;
 use hyperverge_control_services::auth::methods;
@@ -18,15 +19,16 @@ use hyperverge_control_store::identities::{self, Identity};
 use hyperverge_control_store::links::{self, Link};
 use std::collections::BTreeMap;
 
-/// Lists the organisation's users, sorted by email address, and its pending invitations. Without
-/// `limit` or `cursor`, the response contains all users.
+/// Lists the organisation's users, sorted by email address, and its pending invitations. Without a
+/// `cursor` or a `limit` below 200, the response contains all users.
 #[utoipa::path(get, path = "/people", tag = "people", operation_id = "list_people",
     params(PageQuery), responses((status = 200, body = types::People)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Params(query): Params<PageQuery>,
+    uri: Uri,
 ) -> Result<Response, Problem> {
+    let query = PageQuery::optional(&uri)?;
     let after_email = query.decode_cursor()?.unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
     let mut ctx = Context::new(&api, &mut tx, caller).await?;

@@ -14,9 +14,8 @@ use crate::resource::Kind;
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::{ApiTokenId, UserId};
 use hyperverge_control_core::people::{Caller, Role};
-use hyperverge_control_store::names;
 use hyperverge_control_store::users::{self, User};
-use hyperverge_control_store::{Tx, api_tokens, organisations};
+use hyperverge_control_store::{Tx, api_tokens, names, organisations};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 

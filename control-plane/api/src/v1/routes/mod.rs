@@ -6,8 +6,8 @@ mod test;
 use crate::page::{ListQuery, Paged};
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, PatchStyle, Resource,
-    Schemas, SourceFilter, Stored, Writable,
+    Access, Context, Endpoints, Identity, Input, Kind, Listed, PatchStyle, Resource, Schemas,
+    SourceFilter, Stored, Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types as types;
@@ -18,9 +18,8 @@ use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
 use hyperverge_control_core::notification::limits::MAX_ESCALATION_STEPS;
 use hyperverge_control_core::notification::route::{Route, RouteMatcher};
-use hyperverge_control_store::names;
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
-use hyperverge_control_store::{Table, channels};
+use hyperverge_control_store::{Table, channels, names};
 use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;

@@ -13,8 +13,7 @@ use crate::limits::MAX_LISTED_SECRET_USES;
 use crate::page::{ListQuery, Paged};
 use crate::resource::table::TableResource;
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Kind, ListFilter, Listed, PatchStyle, Resource, Schemas,
-    SourceFilter,
+    Access, Context, Endpoints, Identity, Kind, Listed, PatchStyle, Resource, Schemas, SourceFilter,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
@@ -23,8 +22,7 @@ use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_services::secrets::{SecretManagers, SourceValues};
 use hyperverge_control_store::named_secrets::{self, StoredSecret, uses};
-use hyperverge_control_store::names;
-use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_control_store::{StoreError, Tx, names};
 use utoipa_axum::router::OpenApiRouter;
 
 pub(super) const KIND: Kind = Kind {
@@ -42,6 +40,7 @@ pub(super) const KIND: Kind = Kind {
     ],
     patch_style: PatchStyle::ReplaceIgnoringNull { except: &["source"] },
     has_bulk_updates: true,
+    audits_new_name: true,
     after_commit: |api| {
         api.shared.wake_signals.planner.notify_one();
         api.shared.wake_signals.delivery.notify_one();

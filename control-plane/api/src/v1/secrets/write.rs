@@ -3,7 +3,7 @@
 use super::{fetch_external_values, require_unused};
 use crate::input::JsonBody;
 use crate::resource::table::{self, TableResource};
-use crate::resource::{Context, Input, ListFilter, ResourceRequest, Saved, Stored, Writable};
+use crate::resource::{Context, Input, ResourceRequest, Saved, Stored, Writable};
 use crate::{Problem, limits};
 use hyperverge_api_types as types;
 use hyperverge_api_types::NewNamedSecret;
@@ -16,10 +16,9 @@ use hyperverge_control_core::secrets::named::{
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::secrets::{PropagateError, SourceValues, propagate_to_owners};
-use hyperverge_control_store::Record;
-use hyperverge_control_store::Table;
 use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
+use hyperverge_control_store::{Record, Table};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 

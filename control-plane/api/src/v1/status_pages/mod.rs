@@ -8,8 +8,7 @@ pub(super) use view::propagate_region_rename;
 
 use crate::caller::Editor;
 use crate::input::JsonBody;
-use crate::resource::table::TableResource;
-use crate::resource::{Endpoints, Kind, PatchStyle, Resource, Schemas, Writable};
+use crate::resource::{Endpoints, Kind, PatchStyle, Schemas};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;

@@ -2,7 +2,7 @@
 
 use super::body::CreateStatusPage;
 use crate::input::JsonBody;
-use crate::resource::{Context, ResourceRequest, Writable};
+use crate::resource::{Context, ResourceRequest};
 use crate::{Api, Problem};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::StatusPageId;

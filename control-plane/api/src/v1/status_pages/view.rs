@@ -6,8 +6,8 @@ use crate::input::JsonBody;
 use crate::page::{ListQuery, Paged};
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    Access, Context, Identity, Input, Kind, ListFilter, Listed, Resource, ResourceRequest,
-    SourceFilter, Stored, Writable,
+    Access, Context, Identity, Input, Kind, Listed, Resource, ResourceRequest, SourceFilter,
+    Stored, Writable,
 };
 use crate::{Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types as types;
