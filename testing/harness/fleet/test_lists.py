@@ -32,7 +32,7 @@ class Lists(FleetCase):
         for region in REGIONS:
             self.site.connect_agent(region, {"tls.ca_file": str(authority.pem)})
         begin = time.time()
-        self.monitor("partly")
+        self.monitor("partly", labels={"team": "shop"})
         secure = {"kind": "tls", "target": f"{self.host}:{edge.port}", "tls": {"server_name": f"www.{DOMAIN}"}}
         self.monitor("expiring", **secure, warn={"certificate_days": 14})
         self.monitor("records", kind="dns", target=DOMAIN, dns={"server": f"{self.host}:{edge.names.getsockname()[1]}"})

@@ -40,6 +40,12 @@ await inspectBothSizes(page, "lists-incident");
 const incident = page.url();
 await page.goto(`${BASE}/ui/incidents`);
 assert.equal(await page.locator(".lines a", { hasText: "partly" }).getByRole("img").getAttribute("aria-label"), "Degraded");
+for (const [label, text] of [["team:search", "No incidents match these filters."], ["team:shop", "partly"]]) {
+  await page.getByLabel("Filter by label").fill(label);
+  await page.keyboard.press("Enter");
+  await page.locator(".nothing, .incident-list").getByText(text, { exact: true }).first().waitFor(WITHIN);
+}
+assert.deepEqual(await page.locator(".incident-list .what b").allInnerTexts(), ["partly"]);
 
 await openMonitor("records");
 await page.getByRole("region", { name: "Checks" }).getByRole("button").first().press("Enter");

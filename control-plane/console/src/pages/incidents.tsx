@@ -1,6 +1,6 @@
 // Incidents, open ones first, then by day.
 import type { JSX } from "preact";
-import { useContext } from "preact/hooks";
+import { useContext, useLayoutEffect, useState } from "preact/hooks";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { OpenIncidents } from "../api/incidents";
@@ -31,12 +31,13 @@ export function Incidents(): JSX.Element {
   const subject = query.value.get("subject") ?? "";
   const monitor = query.value.get("monitor") ?? "";
   const group = query.value.get("group") ?? "";
+  const label = query.value.get("label") ?? "";
   const cursor = query.value.get("cursor") ?? "";
-  const asked = Object.fromEntries(Object.entries({ state, subject, monitor, group, cursor }).filter(([, value]) => value));
+  const asked = Object.fromEntries(Object.entries({ state, subject, monitor, group, label, cursor }).filter(([, value]) => value));
   const { data, error } = useLoad("/incidents", { query: { ...asked, limit: 60 } }, 5);
-  const differences = useDifferences({ monitor: query.value.get("monitor") || undefined });
+  const differences = useDifferences({ monitor: monitor || undefined, label: label || undefined });
   // An incident that has long been open may be behind the first page.
-  const isWhole = !(state || subject || monitor || group || cursor);
+  const isWhole = !(state || subject || monitor || group || label || cursor);
   const allOpen = useContext(OpenIncidents).data?.items;
   // An outage that is found late has a newer id than its time.
   const days = Map.groupBy((data?.items ?? []).toSorted((a, b) => Date.parse(b.started_at) - Date.parse(a.started_at)), dayOf);
@@ -46,11 +47,14 @@ export function Incidents(): JSX.Element {
   // An open incident of latency already says what is slow in its region.
   const isListed = ({ kind, region }: RegionDifference): boolean => kind === "slow" && open.some(({ subject }) => subject.kind === "latency" && subject.name === region);
   const further = differences.data && { ...differences.data, items: differences.data.items.filter((one) => !isListed(one)) };
+  const noMatch = data?.next_cursor ? "No matches so far. Choose Older to continue the search." : "No incidents match these filters.";
+  const emptyMessage = label ? noMatch : "There is no incident.";
   return (
     <Page title="Incidents">
       <div class="filter incident-filter">
         <Tabs label="State" value={state} options={STATES} choose={(word) => narrow({ state: word, cursor: null })} />
         <Tabs label="About" value={subject} options={SUBJECTS} choose={(word) => narrow({ subject: word, cursor: null })} />
+        <LabelFilter value={label} />
         {(monitor || group) && <a class="button" href={href("/incidents")}>Only one {group ? "group" : "monitor"}. Show all</a>}
       </div>
       {open.length > 0 && (
@@ -63,9 +67,24 @@ export function Incidents(): JSX.Element {
           {[...days].map(([day, incidents]) => <div key={day} class="day"><h3>{day}</h3><Lines incidents={incidents} /></div>)}
         </Card>
       )}
-      {(!data || data.items.length === 0) && <Nothing error={error} loaded={data !== undefined}>There is no incident.</Nothing>}
+      {(!data || data.items.length === 0) && <Nothing error={error} loaded={data !== undefined}>{emptyMessage}</Nothing>}
       {data?.next_cursor && <p><a class="button" href={href(`/incidents?${new URLSearchParams({ ...asked, cursor: data.next_cursor })}`)}>Older</a></p>}
     </Page>
+  );
+}
+
+/** Applies the filter on Enter or blur, because a partly typed label would search the whole history and match nothing. */
+function LabelFilter({ value }: { value: string }): JSX.Element {
+  const [draft, setDraft] = useState(value);
+  useLayoutEffect(() => setDraft(value), [value]);
+  const apply = (text: string): void => narrow({ label: text.trim(), cursor: null });
+  const edit = (text: string): void => {
+    setDraft(text);
+    if (!text) apply(text);
+  };
+  return (
+    <input id="filter" type="search" aria-label="Filter by label" placeholder="Label, e.g. team:shop" value={draft}
+      onInput={(event) => edit(event.currentTarget.value)} onChange={(event) => apply(event.currentTarget.value)} />
   );
 }
 

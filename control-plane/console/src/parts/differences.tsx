@@ -17,7 +17,7 @@ const MOST = 200;
 const NAMED = 5;
 const SHOWN = 6;
 
-export const useDifferences = (only: { region?: string; monitor?: string } = {}): Loaded<PageRegionDifference> =>
+export const useDifferences = (only: { region?: string; monitor?: string; label?: string } = {}): Loaded<PageRegionDifference> =>
   useLoad("/region-differences", { query: { ...only, limit: MOST } }, REFRESH_SECONDS);
 
 const keyOf = ({ region, kind, cause, what }: RegionDifference): string => `${region} ${kind} ${cause ?? what}`;

@@ -1,9 +1,14 @@
 // Where the console writes a schema, and what it leaves out. See coverage.test.mjs.
 const LISTED = { reason: "The list has the same fields." };
+const PATCHED = { reason: "The forms use PATCH." };
 
 export default {
   "GET /agents/{id}": LISTED,
+  "GET /api-tokens/{id}": LISTED,
   "GET /channels/{id}": LISTED,
+  "GET /enrollment-tokens/{id}": LISTED,
+  "GET /people/{id}": LISTED,
+  "GET /regions/{id}": LISTED,
   "GET /routes/{id}": LISTED,
   "GET /secrets/{id}": LISTED,
   "GET /auth/oidc/begin": { reason: "The sign-in page links to it." },
@@ -14,13 +19,17 @@ export default {
   "GET /metrics/probes": { reason: "It is for Prometheus." },
   "GET /monitors": { reason: "The board lists all monitors." },
   "GET /openapi.json": { reason: "It is for programs." },
+  "GET /organisation": { reason: "GET /me includes the organisation." },
   "GET /overview": { reason: "The board has the same states in fewer bytes." },
   "DELETE /dead-letters/{id}": { reason: "Discard does the same with POST." },
   "PATCH /routes/{id}": { reason: "The form sends the whole route with PUT." },
-  "PUT /secrets/{id}": { reason: "The forms use PATCH." },
+  "PUT /channels/{id}": PATCHED,
+  "PUT /regions/{id}": PATCHED,
+  "PUT /secrets/{id}": PATCHED,
   "POST /tests": { reason: "It is a gate for deployments. People use Check now." },
 
   ChannelConfig: { reason: "A test compares the table of each kind with it." },
+  ChannelConfigChange: { reason: "It has the same fields as ChannelConfig." },
   NewChannel: { without: { enabled: "A saved channel has the button Disable.", templates: "A saved channel has Title and text." } },
   ChannelChange: { in: ["parts/channel-form.tsx", "parts/channel-line.tsx", "parts/templates.tsx"] },
   ImportRequest: { in: ["import-request.ts"] },
@@ -29,6 +38,15 @@ export default {
   RefreshRequest: { reason: "A browser has its refresh token in a cookie." },
   Replay: { reason: "The console resends one dead letter, or all." },
   ManyMonitorsChange: { without: { dry_run: "The list shows the chosen monitors, and the button counts them." } },
-  Wanted: { without: { prune: "An import never deletes.", paths: "Only pruning uses them.", repository: "An upload has none." } },
+  Wanted: {
+    without: {
+      prune: "An import never deletes.",
+      paths: "Only pruning uses them.",
+      repository: "An upload has none.",
+      strict: "The import preview lists rejected resources beside the valid ones.",
+      adopt: "The user selects which existing resources an import overwrites.",
+      return_resources: "An import only shows the changes.",
+    },
+  },
   SelectMonitors: { without: { labels: "People filter the list by labels, and choose all rows." } },
 };
