@@ -8,7 +8,7 @@ const { schemas } = JSON.parse(readFileSync("../../docs/openapi.json", "utf8")).
 
 /** Fields of requests that need no control, each with its reason. */
 const WITHOUT_CONTROL = Object.fromEntries(
-  ["created_at", "id", "revision", "source", "state", "updated_at", "warnings"].map((field) => [field, "The server sets it. A request may only repeat it."]),
+  ["id", "revision"].map((field) => [field, "The server sets it. A request may only repeat it."]),
 );
 
 /** Each writable field without fields of its own, and its words if it is an enumeration. */

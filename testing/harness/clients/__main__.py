@@ -1,0 +1,137 @@
+"""Generates each client with the command in the guide, runs the guide's example, and then runs the round trips."""
+
+import argparse
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+
+from ..clock import Broken
+from ..installation import Installation
+from .cases import all_cases, create_dependencies, require_coverage
+from .client import Client, Json, run
+from .python_client import PythonClient
+from .round_trip import RoundTrips
+from .typescript_client import TypeScriptClient
+
+ROOT = Path(__file__).resolve().parents[3]
+GUIDE = (ROOT / "docs/guides/api-clients.md").read_text()
+TSC = "tsc --strict --noEmit --skipLibCheck --target es2022 --module preserve --types node"
+
+
+def code_block(language: str) -> str:
+    [block] = re.findall(rf"^```{language}\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
+    return str(block)
+
+
+@dataclass
+class Workspace:
+    directory: Path
+    installation: Installation
+    document: Json
+    env: dict[str, str]
+
+    def generate(self, output: str) -> None:
+        [command] = [line for line in GUIDE.splitlines() if f" -o {output}" in line]
+        run(self.directory, *shlex.split(command.removeprefix("npx ")))
+
+    def run_example(self, language: str, interpreter: str, file: str) -> None:
+        (self.directory / file).write_text(code_block(language))
+        output = run(self.directory, interpreter, file, env=self.env)
+        if output != code_block("text"):
+            raise Broken(f"the guide's example printed {output!r}")
+
+    def run_round_trips(self, client: Client) -> None:
+        create_dependencies(self.installation.api)
+        cases = all_cases(f"http://{self.installation.webhook}")
+        require_coverage(cases, self.document)
+        round_trips = RoundTrips(self.installation.api, client, self.document)
+        failures = []
+        for case in cases:
+            try:
+                round_trips.check(case)
+            # The Python models raise ValueError when they reject a value.
+            except (Broken, ValueError) as error:
+                failures.append(f"{case.collection} {case.body.get('name', '')}: {error}")
+        if failures:
+            raise Broken("\n".join(failures))
+        round_trips.check_other_responses()
+        round_trips.check_user_and_organisation()
+        print(f"{len(cases)} resources, a user and the organisation kept every field")
+
+
+def check_python(workspace: Workspace) -> None:
+    workspace.generate("python-client")
+    workspace.run_example("python", sys.executable, "python-client/example.py")
+    url, token = workspace.env["HYPERVERGE_URL"], workspace.env["HYPERVERGE_TOKEN"]
+    workspace.run_round_trips(PythonClient(workspace.directory / "python-client", url, token))
+
+
+def check_typescript(workspace: Workspace) -> None:
+    directory = workspace.directory
+    (directory / "package.json").write_text('{"type": "module"}')
+    shutil.copy(Path(__file__).with_name("driver.ts"), directory)
+    workspace.generate("hyperverge")
+    workspace.run_example("typescript", "tsx", "example.ts")
+
+    pipe = subprocess.PIPE
+    with subprocess.Popen(["tsx", "driver.ts"], cwd=directory, env=workspace.env, stdin=pipe, stdout=pipe, text=True) as driver:
+        client = TypeScriptClient(driver)
+        workspace.run_round_trips(client)
+    (directory / "recorded.ts").write_text("\n".join(dict.fromkeys(client.type_checks)))
+    run(directory, *TSC.split(), "example.ts", "driver.ts", "recorded.ts")
+
+
+def check_go(workspace: Workspace) -> None:
+    shutil.copy(ROOT / "deploy/openapi-generator/go.yaml", workspace.directory)
+    workspace.generate("go-client")
+    # GOPATH mode takes the client's only dependency from the Debian package.
+    env = {**os.environ, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOTOOLCHAIN": "local", "CGO_ENABLED": "0"}
+    run(workspace.directory / "go-client", "go", "build", ".", env=env)
+
+
+CHECKS: dict[str, Callable[[Workspace], None]] = {"python": check_python, "typescript": check_typescript, "go": check_go}
+
+
+def check(language: str, binaries: Path, directory: Path) -> None:
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    with closing(Installation(binaries, directory, {})) as installation:
+        # The first start creates the keys. After that, only the API runs, so no background task changes a resource.
+        installation.control_plane.start_and_wait()
+        installation.control_plane.shut_down()
+        installation.control_plane.start_and_wait("--roles", "api")
+        installation.sign_in()
+        document = installation.api.call("GET", "openapi.json")
+        (directory / "openapi.json").write_text(json.dumps(document))
+        env = {**os.environ, "HYPERVERGE_URL": f"http://{installation.address}", "HYPERVERGE_TOKEN": installation.api.token}
+        CHECKS[language](Workspace(directory, installation, document, env))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binaries", type=Path)
+    parser.add_argument("output", type=Path, help="the directory for the generated clients and the logs")
+    parser.add_argument("languages", nargs="+", choices=CHECKS)
+    arguments = parser.parse_args()
+
+    status = 0
+    for language in arguments.languages:
+        try:
+            check(language, arguments.binaries, arguments.output.resolve() / language)
+            print(f"{language}: passed")
+        except Broken as error:
+            print(f"{language}: FAILED\n{error}")
+            status = 1
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,40 @@
+"""Sends requests through the client that @hey-api/openapi-ts created.
+
+That client passes JSON through unchanged, so a field can only be lost in its types. Every request and response is therefore
+also recorded as a TypeScript literal, in which the compiler rejects unknown fields.
+"""
+
+import json
+import subprocess
+from typing import Any
+
+from .client import Call
+
+
+def pascal_case(name: str) -> str:
+    return name.title().replace("_", "")
+
+
+class TypeScriptClient:
+    def __init__(self, driver: subprocess.Popen[str]) -> None:
+        assert driver.stdin and driver.stdout
+        self.requests, self.responses = driver.stdin, driver.stdout
+        self.type_checks = ['import type * as api from "./hyperverge";']
+
+    def send(self, call: Call) -> tuple[int, Any]:
+        name = pascal_case(call.operation)
+        options = {"path": {"id": call.id}, "query": {"merge": True} if call.merge else {}}
+        body = {} if call.body is None else {"body": call.body}
+        request = {"operation": name[0].lower() + name[1:], "options": {**options, **body}}
+        print(json.dumps(request), file=self.requests, flush=True)
+        status, response = json.loads(self.responses.readline())
+
+        if call.read_by:
+            # The guide tells users to cast these two fields.
+            cast = " & { kind: api.ChannelKind; config: api.ChannelConfig }" if call.read_by == "get_channel" else ""
+            self.type_checks.append(f'(read: api.{pascal_case(call.read_by)}Response{cast}): api.{name}Data["body"] => read;')
+        elif call.body is not None:
+            self.type_checks.append(f'({json.dumps(call.body)}) satisfies api.{name}Data["body"];')
+        if status in (200, 201):
+            self.type_checks.append(f"({json.dumps(response)}) satisfies api.{name}Response;")
+        return status, response
