@@ -6,11 +6,16 @@ import os
 import schemathesis
 from other_forms import is_other_form
 from schemathesis.core.failures import AcceptedNegativeData, Failure
+from schemathesis.openapi.checks import AllowHeaderMismatch, UnsupportedMethodResponse
 
 OWNER = os.environ["HYPERVERGE_TEST_EMAIL"]
 # These ask the signed-in account for its password again.
 ASK_FOR_PASSWORD = ("/api/v1/me/password", "/api/v1/me/second-factor")
 OTHER_CLIENT = {"X-Forwarded-For": "198.51.100.1"}
+# These paths also match `/{id}`, so they support its methods too.
+ALSO_RESOURCE_NAMES = ("/api/v1/channels/coverage", "/api/v1/channels/preview", "/api/v1/routes/test", "/api/v1/status-pages/preview")
+# For compatibility with released clients, these lists ignore a query that doesn't request a page.
+LENIENT_LISTS = ("/api/v1/api-tokens", "/api/v1/people")
 number = itertools.count(1)
 
 
@@ -41,6 +46,14 @@ def filter_failure(
     case: schemathesis.Case,
     response: schemathesis.Response,
 ) -> bool:
-    """Data that breaks its schema may be accepted if it is another form of valid data."""
-    is_accepted = isinstance(failure, AcceptedNegativeData)
-    return not (is_accepted and is_other_form(case.operation.path, case.method, case.body))
+    """Returns whether to report a failure. Data that breaks its schema may be accepted if it is another form of valid data."""
+    path = case.operation.path
+    if isinstance(failure, AllowHeaderMismatch) and path in ALSO_RESOURCE_NAMES:
+        return bool(failure.missing_methods)
+    if isinstance(failure, UnsupportedMethodResponse) and path in ALSO_RESOURCE_NAMES:
+        return case.method not in ("GET", "PUT", "PATCH", "DELETE")
+    if not isinstance(failure, AcceptedNegativeData):
+        return True
+    if not case.operation.body:
+        return path not in LENIENT_LISTS
+    return not is_other_form(path, case.method, case.body)
