@@ -2,7 +2,7 @@
 //!
 //! Each test creates its own `App` and database, and its requests pass through the full middleware
 //! stack. Add new test modules below. New routes also need an entry in
-//! `control-plane/tests/support/operations.rs`.
+//! `control-plane/tests/support/operations.rs`, and new resources in `conventions/table.rs`.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -19,6 +19,7 @@ mod clones;
 mod comparison;
 mod compression;
 mod console;
+mod conventions;
 mod cors;
 mod document;
 mod evidence;

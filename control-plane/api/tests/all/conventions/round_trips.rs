@@ -1,0 +1,133 @@
+//! Tests that writes preserve redacted credentials, free-form JSON and server-assigned times.
+
+use super::client::{Client, with};
+use hyperverge_control_core::people::Role;
+use hyperverge_test_servers::back_ends::on_both_databases;
+use serde_json::{Value, json};
+
+#[tokio::test]
+async fn writing_back_redacted_response_changes_nothing() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let secret = "sample-credential";
+        let monitor = json!({ "name": "shop", "target": "https://shop.test/",
+            "http": { "auth": { "bearer": secret } } });
+        let ntfy = json!({ "name": "push", "kind": "ntfy",
+            "config": { "url": "https://ntfy.test/alerts", "token": secret } });
+        let webhook = json!({ "name": "hook", "kind": "webhook",
+            "config": { "url": format!("https://a.test/?token={secret}") } });
+        let page = json!({ "name": "acme", "title": "Acme", "password": secret });
+
+        for (collection, body) in [
+            ("/monitors", monitor),
+            ("/channels", ntfy),
+            ("/channels", webhook),
+            ("/status-pages", page),
+        ] {
+            let path = client.create(collection, &body).await;
+            let stored = client.read(&path).await;
+            assert!(!stored.to_string().contains(secret), "{stored}");
+
+            client.put(&path, &stored).expect(200).await;
+            client.patch(&path, &stored).expect(200).await;
+            client.patch(&format!("{path}?merge=true"), &stored).expect(200).await;
+            assert_eq!(client.read(&path).await["revision"], 1, "{path}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn null_removes_page_password_only_in_merge_patch() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let page = json!({ "name": "acme", "title": "Acme", "password": "sample-credential" });
+        let path = client.create("/status-pages", &page).await;
+        let merge_path = format!("{path}?merge=true");
+
+        client.put(&path, &json!({ "name": "acme", "title": "Replaced" })).expect(200).await;
+        client.patch(&merge_path, &json!({ "title": "Merged" })).expect(200).await;
+        client.patch(&path, &json!({ "password": null })).expect(200).await;
+        assert_eq!(client.read(&path).await["password"], "__redacted__");
+
+        client.patch(&merge_path, &json!({ "password": null })).expect(200).await;
+        assert_eq!(client.read(&path).await["password"], Value::Null);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn writing_back_response_keeps_null_graphql_variable() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let graphql = json!({ "query": "{ health }", "variables": { "first": 1, "after": null } });
+        let monitor =
+            json!({ "name": "api", "target": "https://a.test/", "http": { "graphql": graphql } });
+        let path = client.create("/monitors", &monitor).await;
+
+        client.patch(&format!("{path}?merge=true"), &client.read(&path).await).expect(200).await;
+        assert_eq!(client.read(&path).await["http"]["graphql"], graphql);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn custom_channel_body_can_be_merged_or_null() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let config = |body| json!({ "url": "https://a.test/", "body": body });
+        let channel = json!({ "name": "chat", "kind": "custom",
+            "config": config(json!({ "token": "sample-credential" })) });
+        let path = client.create("/channels", &channel).await;
+        let patch = json!({ "config": { "body": { "priority": 1 } } });
+        client.patch(&format!("{path}?merge=true"), &patch).expect(200).await;
+
+        // The token can't be read, so check that writing the expected body changes nothing.
+        let merged = config(json!({ "priority": 1, "token": "sample-credential" }));
+        let stored = client.patch(&path, &json!({ "config": merged })).expect(200).await.json();
+        assert_eq!(stored["revision"], 2);
+
+        client.patch(&path, &json!({ "config": config(Value::Null) })).expect(200).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn status_update_without_time_keeps_stored_time() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        client.create("/status-pages", &json!({ "name": "acme", "title": "Acme" })).await;
+        let mut post = json!({ "page": "acme", "kind": "incident", "title": "Slow checkout",
+            "updates": [{ "at": "2025-01-01T00:00:00Z", "state": "looking", "text": "On it" }] });
+        let path = client.create("/status-posts", &post).await;
+        let stored = client.read(&path).await;
+
+        post["updates"] = json!([{ "state": "looking", "text": "On it" }]);
+        client.put(&path, &post).expect(200).await;
+        client.patch(&path, &post).expect(200).await;
+        assert_eq!(client.read(&path).await, stored);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn editor_can_write_back_secret_but_only_change_its_value() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let editor = client.app.create_member_token(client.organisation, Role::Editor).await;
+        let secret = json!({ "name": "key", "hosts": ["a.test"], "value": "sample" });
+        let path = client.create("/secrets", &secret).await;
+
+        for (change, status) in [
+            (json!({ "value": "rotated" }), 200),
+            (json!({ "name": "other" }), 403),
+            (json!({ "hosts": ["b.test"] }), 403),
+        ] {
+            let body = with(&client.read(&path).await, &change);
+            client.put(&path, &body).token(&editor).expect(status).await;
+            let patch = client.patch(&format!("{path}?merge=true"), &change);
+            patch.token(&editor).expect(status).await;
+        }
+    })
+    .await;
+}

@@ -1,0 +1,129 @@
+"""Records a released control plane's responses to the requests in a JSON Lines file.
+
+    python3 record_requests.py BIN_DIR FILE
+
+Each line has a `request` such as "PATCH /routes/{id}", where `{id}` is the most recently created resource,
+and optionally `headers` and a `body`. This script adds or replaces each line's `response`.
+`control-plane/api/tests/all/conventions/released.rs` replays the file.
+"""
+
+import http.client
+import json
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+ANY_STRING = "<string>"
+# Wording may change between versions, and credentials differ between runs.
+VARIABLE_FIELDS = {"detail", "rule", "warnings", "disabled_reason", "instance", "install_line", "install_note",
+                   "secret", "token", "public_key", "invitation", "mail_error", "created_by", "actor", "origin", "next_cursor"}
+# Matches IDs and times from the server's clock. Requests use times in 2020 or 2998, which are compared exactly.
+VARIABLE_VALUE = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-7|^(?!2020|2998)\d{4}-\d\d-\d\dT|^\"\d+\W\w+\"$")
+RECORDED_HEADERS = ("etag", "location", "idempotent-replayed")
+START_TIMEOUT_SECONDS = 60
+
+
+@dataclass
+class Response:
+    status: int
+    headers: dict[str, str]
+    body: Any
+
+
+def send(port: int, request: str, headers: dict[str, str], body: object) -> Response:
+    method, path = request.split()
+    with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
+        if body is not None:
+            headers = {"content-type": "application/json", **headers}
+        connection.request(method, f"/api/v1{path}", None if body is None else json.dumps(body), headers)
+        response = connection.getresponse()
+        recorded = {name: response.headers[name] for name in RECORDED_HEADERS if name in response.headers}
+        return Response(response.status, recorded, json.loads(response.read() or "null"))
+
+
+def mask(value: object, field: str = "") -> object:
+    """Replaces the strings that a replay can't reproduce with a placeholder."""
+    if isinstance(value, dict):
+        return {name: mask(item, name) for name, item in value.items()}
+    if isinstance(value, list):
+        return [mask(item, field) for item in value]
+    if isinstance(value, str) and value != "__redacted__" and (field in VARIABLE_FIELDS or VARIABLE_VALUE.search(value)):
+        return ANY_STRING
+    return value
+
+
+def wait_until_listening(port: int) -> None:
+    deadline = time.monotonic() + START_TIMEOUT_SECONDS
+    while time.monotonic() < deadline:
+        with suppress(ConnectionError):
+            if send(port, "GET /auth/methods", {}, None).status == 200:
+                return
+        time.sleep(0.1)
+    raise TimeoutError("the control plane didn't start")
+
+
+@contextmanager
+def serve(bin_dir: Path, config: Path, roles: str) -> Iterator[None]:
+    binary = bin_dir / "hyperverge-control-plane"
+    with subprocess.Popen([binary, "serve", "--roles", roles, "--config", config], env={}) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
+
+
+@contextmanager
+def control_plane(bin_dir: Path) -> Iterator[int]:
+    """Runs only the API role on an empty database, and yields its port."""
+    with tempfile.TemporaryDirectory() as directory, socket.socket() as smtp:
+        # A bound socket that doesn't listen refuses every connection, so no email is sent.
+        smtp.bind(("127.0.0.1", 0))
+        with socket.create_server(("127.0.0.1", 0)) as reservation:
+            port = reservation.getsockname()[1]
+        config = Path(directory, "control-plane.toml")
+        config.write_text(f"""
+            server.listen = "127.0.0.1:{port}"
+            link.listen = "127.0.0.1:0"
+            link.advertise = ["127.0.0.1:{port}"]
+            database.url = "sqlite://{directory}/control-plane.db"
+            keys.dir = "{directory}/keys"
+            mail.smtp_url = "smtp://127.0.0.1:{smtp.getsockname()[1]}"
+            log.level = "error"
+        """)
+        # The other roles generate the keys. Restart without them, so that only the requests change any state.
+        with serve(bin_dir, config, "api,gateway,scheduler"):
+            wait_until_listening(port)
+        with serve(bin_dir, config, "api"):
+            wait_until_listening(port)
+            yield port
+
+
+def record(bin_dir: Path, file: Path) -> None:
+    exchanges = [json.loads(line) for line in file.read_text().splitlines()]
+    with control_plane(bin_dir) as port:
+        owner = {"email": "owner@acme.test", "password": "correct horse battery"}
+        send(port, "POST /auth/register", {}, owner)
+        token = send(port, "POST /auth/login", {}, owner).body["access_token"]
+
+        latest_id = ""
+        for exchange in exchanges:
+            headers = {"authorization": f"Bearer {token}", **exchange.get("headers", {})}
+            response = send(port, exchange["request"].replace("{id}", latest_id), headers, exchange.get("body"))
+            if response.status == 201:
+                latest_id = response.body.get("id", "")
+            exchange["response"] = mask(vars(response))
+    file.write_text("".join(json.dumps(exchange, separators=(",", ":")) + "\n" for exchange in exchanges))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    record(Path(sys.argv[1]), Path(sys.argv[2]))
