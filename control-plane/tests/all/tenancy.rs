@@ -8,7 +8,7 @@ use crate::support::operations::{TenancyFixture, route_cases, signs_caller_out, 
 use http::Method;
 use hyperverge_control_api as api;
 use hyperverge_control_core::people::Role;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 #[tokio::test]
@@ -82,4 +82,19 @@ fn every_route_has_test_case() {
     let stale_cases: Vec<_> =
         covered_routes.difference(&routes).filter(|row| row.contains("/api/v1/")).collect();
     assert!(stale_cases.is_empty(), "rows without a route: {stale_cases:?}");
+}
+
+#[test]
+fn documented_roles_match_enforced_roles() {
+    let document: Value = serde_json::from_str(&api::openapi_text().unwrap()).unwrap();
+    let mut mismatches = Vec::new();
+    for case in route_cases().iter().filter(|case| case.path.starts_with("/api/v1/")) {
+        let operation = &document["paths"][case.path][case.method.as_str().to_lowercase()];
+        let documented = &operation["x-required-role"];
+        let enforced = json!(case.min_role);
+        if *documented != enforced {
+            mismatches.push(format!("{} {}: {documented}, not {enforced}", case.method, case.path));
+        }
+    }
+    assert!(mismatches.is_empty(), "incorrect x-required-role: {mismatches:#?}");
 }

@@ -52,6 +52,10 @@ pub(crate) fn unique_name(prefix: &str) -> String {
     format!("{prefix}-{}", clock::new_id::<Uuid>().simple())
 }
 
+fn region_body() -> Value {
+    json!({ "name": unique_name("r") })
+}
+
 fn monitor_body() -> Value {
     json!({ "name": unique_name("m"), "target": "https://example.com/" })
 }
@@ -127,15 +131,11 @@ fn setup_cases() -> Vec<RouteCase> {
         public_case(get.clone(), "/api/v1/openapi.json", no_body, 200),
         case(post.clone(), "/api/v1/auth/logout", Viewer, no_body, 204),
         case(get.clone(), "/api/v1/regions", Viewer, no_body, 200),
-        case(post.clone(), "/api/v1/regions", Admin, || json!({ "name": unique_name("r") }), 201),
+        case(post.clone(), "/api/v1/regions", Admin, region_body, 201),
         case(Method::DELETE, "/api/v1/regions/{id}", Admin, no_body, 204),
-        case(
-            Method::PATCH,
-            "/api/v1/regions/{id}",
-            Admin,
-            || json!({ "name": unique_name("r") }),
-            200,
-        ),
+        case(get.clone(), "/api/v1/regions/{id}", Viewer, no_body, 200),
+        case(Method::PUT, "/api/v1/regions/{id}", Admin, region_body, 200),
+        case(Method::PATCH, "/api/v1/regions/{id}", Admin, region_body, 200),
         case(get.clone(), "/api/v1/agents", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/agents/versions", Viewer, no_body, 200),
         case(post.clone(), "/api/v1/agents/{id}/drain", Admin, no_body, 200),
@@ -150,6 +150,7 @@ fn setup_cases() -> Vec<RouteCase> {
             || json!({ "region": unique_name("r") }),
             201,
         ),
+        case(get.clone(), "/api/v1/enrollment-tokens/{id}", Admin, no_body, 200),
         case(Method::DELETE, "/api/v1/enrollment-tokens/{id}", Admin, no_body, 204),
         case(post.clone(), "/api/v1/checks", Editor, monitor_body, 200),
         case(
@@ -169,6 +170,7 @@ fn setup_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/channels", Viewer, no_body, 200),
         case(post.clone(), "/api/v1/channels", Editor, channel_body, 201),
         case(get.clone(), "/api/v1/channels/{id}", Viewer, no_body, 200),
+        case(Method::PUT, "/api/v1/channels/{id}", Editor, channel_body, 200),
         case(Method::PATCH, "/api/v1/channels/{id}", Editor, || json!({ "default": false }), 200),
         case(Method::DELETE, "/api/v1/channels/{id}", Editor, no_body, 204),
         case(post.clone(), "/api/v1/channels/{id}/test", Editor, no_body, 200),
@@ -202,6 +204,7 @@ fn incident_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/monitors/{id}/series", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/monitors/{id}/measurements", Viewer, no_body, 200),
         case(post.clone(), "/api/v1/imports", Editor, upload_body, 200),
+        case(get.clone(), "/api/v1/organisation", Viewer, no_body, 200),
         case(Method::PATCH, "/api/v1/organisation", Admin, || json!({ "name": "Shop" }), 200),
         case(post.clone(), "/api/v1/maintenance-windows/{id}/replace", Editor, window_body, 200),
         case(post.clone(), "/api/v1/imports/curl", Editor, || json!({ "command": "curl a" }), 200),
@@ -238,7 +241,6 @@ fn incident_cases() -> Vec<RouteCase> {
         ),
         case(get.clone(), "/api/v1/incidents/{id}/post-mortem", Viewer, no_body, 200),
         case(post.clone(), "/api/v1/routes/test", Viewer, || json!({}), 200),
-        case(Method::PUT, "/api/v1/routes/{id}", Editor, route_body, 200),
         case(post.clone(), "/api/v1/status-pages/preview", Editor, status_page_body, 200),
         case(get.clone(), "/api/v1/status-subscribers", Editor, no_body, 200),
         case(Method::DELETE, "/api/v1/status-subscribers/{id}", Editor, no_body, 204),
@@ -256,8 +258,6 @@ fn report_cases() -> Vec<RouteCase> {
     use Role::{Editor, Viewer};
     vec![
         case(Method::GET, "/api/v1/reports", Viewer, no_body, 200),
-        case(Method::PUT, "/api/v1/objectives/{id}", Editor, objective_body, 200),
-        case(Method::PUT, "/api/v1/report-schedules/{id}", Editor, schedule_body, 200),
         case(Method::POST, "/api/v1/report-schedules/{id}/send", Editor, no_body, 200),
         case(Method::GET, "/api/v1/corrections", Viewer, no_body, 200),
         case(Method::POST, "/api/v1/corrections", Editor, correction_body, 201),
@@ -285,7 +285,7 @@ fn resource_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/secrets", Viewer, no_body, 200),
         case(post.clone(), "/api/v1/secrets", Admin, secret_body, 201),
         case(get.clone(), "/api/v1/secrets/{id}", Viewer, no_body, 200),
-        case(Method::PUT, "/api/v1/secrets/{id}", Admin, secret_body, 200),
+        case(Method::PUT, "/api/v1/secrets/{id}", Editor, secret_body, 200),
         case(Method::PATCH, "/api/v1/secrets/{id}", Editor, || json!({ "value": "new" }), 200),
         case(Method::DELETE, "/api/v1/secrets/{id}", Admin, no_body, 204),
     ];
@@ -305,6 +305,7 @@ fn resource_cases() -> Vec<RouteCase> {
             case(get.clone(), list_path, Viewer, no_body, 200),
             case(post.clone(), list_path, Editor, body, 201),
             case(get.clone(), item_path, Viewer, no_body, 200),
+            case(Method::PUT, item_path, Editor, body, 200),
             case(Method::PATCH, item_path, Editor, || json!({}), 200),
             case(Method::DELETE, item_path, Editor, no_body, 204),
         ]);
@@ -403,6 +404,7 @@ fn user_cases() -> Vec<RouteCase> {
         ),
         case(get.clone(), "/api/v1/people", Admin, no_body, 200),
         case(post.clone(), "/api/v1/people", Admin, invitation_body, 201),
+        case(get.clone(), "/api/v1/people/{id}", Admin, no_body, 200),
         case(Method::PATCH, "/api/v1/people/{id}", Admin, || json!({ "role": "editor" }), 204),
         case(Method::DELETE, "/api/v1/people/{id}", Admin, no_body, 204),
         case(Method::DELETE, "/api/v1/people/invitations/{email}", Admin, no_body, 204),
@@ -415,6 +417,7 @@ fn user_cases() -> Vec<RouteCase> {
         case(post.clone(), "/api/v1/api-tokens/{id}/take-over", Admin, no_body, 204),
         case(get.clone(), "/api/v1/api-tokens", Admin, no_body, 200),
         case(post, "/api/v1/api-tokens", Admin, api_token_body, 201),
+        case(get.clone(), "/api/v1/api-tokens/{id}", Admin, no_body, 200),
         case(Method::DELETE, "/api/v1/api-tokens/{id}", Admin, no_body, 204),
         case(get.clone(), "/api/v1/audit-log", Admin, no_body, 200),
         case(get, "/api/v1/audit-log/export", Admin, no_body, 200),
@@ -514,7 +517,7 @@ impl TenancyFixture {
         let resource = path.trim_start_matches("/api/v1").split('/').nth(1).unwrap();
         let (path, body) = match resource {
             "monitors" => ("/api/v1/monitors", monitor_body()),
-            "regions" => ("/api/v1/regions", json!({ "name": unique_name("r") })),
+            "regions" => ("/api/v1/regions", region_body()),
             "enrollment-tokens" => {
                 ("/api/v1/enrollment-tokens", json!({ "region": unique_name("r") }))
             }
@@ -580,6 +583,11 @@ impl TenancyFixture {
     pub(crate) async fn run_case(&self, case: &RouteCase, token: &str) -> (TestResponse, String) {
         let resource_id = self.create_resource(case.path).await;
         let path = case.path.replace("{id}", &resource_id).replace("{email}", &resource_id);
-        (self.app.request(case.method.clone(), &path, token, (case.body)()).await, resource_id)
+        let mut body = (case.body)();
+        if case.method == Method::PUT && case.path == "/api/v1/secrets/{id}" {
+            // An editor may replace a secret's value, but only an admin may rename the secret.
+            body["name"] = self.app.get(&path, &self.admin_token).await.json()["name"].take();
+        }
+        (self.app.request(case.method.clone(), &path, token, body).await, resource_id)
     }
 }
