@@ -16,7 +16,7 @@ use sha2::{Digest, Sha256};
 #[into_params(names("If-Match"), parameter_in = Header)]
 pub struct IfMatch(
     /// The `ETag` that you read. The request fails with HTTP 412 if the resource has changed since.
-    #[param(value_type = Option<String>, nullable = false)]
+    #[param(value_type = Option<String>, nullable = true)]
     Option<Vec<String>>,
 );
 

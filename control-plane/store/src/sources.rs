@@ -1,6 +1,8 @@
 //! Tracks which configuration source owns each resource that is managed as code.
 
-use super::{Column, StoreError, Tx, Value, encode_json_rows, encode_json_uuid, to_json_column};
+use super::{
+    Column, Dialect, StoreError, Tx, Value, encode_json_rows, encode_json_uuid, to_json_column,
+};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -24,6 +26,18 @@ pub struct Owner {
     pub source: String,
     /// The path of the Git remote. Older clients don't send this.
     pub repository: Option<String>,
+}
+
+/// Waits for the organisation's other applies, and excludes them until the transaction ends.
+///
+/// Row locks aren't enough, because an apply also depends on which resources don't exist.
+pub async fn lock_for_apply(tx: &mut Tx, organisation: OrganisationId) -> Result<(), StoreError> {
+    const SQL: &str = "SELECT pg_advisory_xact_lock(hashtextextended($1, 0))";
+    // SQLite has only one writer.
+    if tx.dialect() == Dialect::Postgres {
+        tx.execute(SQL, params![format!("apply/{organisation}")]).await?;
+    }
+    Ok(())
 }
 
 /// Records the owner of the given resources and the paths that they were applied from.

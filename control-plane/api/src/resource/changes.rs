@@ -1,7 +1,8 @@
 //! Loads, saves and deletes resources within a transaction, and audits each change.
 //!
 //! Single requests, bulk edits and `apply` share [`save`] and [`delete`]. These see the resource
-//! before and after the change, so checks of who owns a resource belong here.
+//! before and after the change, so checks of who owns a resource belong here. The only
+//! exception is that `apply` creates and prunes monitors in batches.
 
 use super::{Access, Context, Identity, Input, IssuedSecret, Kind, Resource, Stored, Writable};
 use crate::Problem;

@@ -19,10 +19,10 @@ use serde_json::{Map, Value};
 /// Unknown parameters are ignored, because released versions didn't read a `PATCH`'s query string.
 #[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
-pub(super) struct PatchQuery {
+pub(crate) struct PatchQuery {
     /// Set to `true` to apply the body as a JSON merge patch (RFC 7396), which merges nested objects
     /// and resets fields that are `null`. Otherwise nested objects are replaced, except in monitors.
-    merge: Option<bool>,
+    pub merge: Option<bool>,
 }
 
 enum Body<T> {

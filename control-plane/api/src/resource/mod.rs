@@ -15,8 +15,9 @@ pub(crate) mod table;
 
 pub(crate) use changes::{Loaded, Saved, delete, load, require, save};
 pub(crate) use endpoints::Endpoints;
+pub(crate) use handlers::PatchQuery;
 pub(crate) use kind::{Kind, Schemas};
-pub(crate) use patch::{PatchStyle, apply_patch, merge_patch};
+pub(crate) use patch::{PatchStyle, apply_patch, match_header_case, merge_patch};
 pub(crate) use request::{ParsedBody, ResourceRequest, immutable_field_errors};
 
 use crate::input::JsonBody;

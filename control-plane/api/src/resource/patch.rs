@@ -48,6 +48,27 @@ pub(crate) fn apply_patch<R: Writable>(
     Ok(Draft { value, problems: merge_problems(patch.problems, problems) })
 }
 
+/// Gives the names in the patch's `<section>.headers` the spelling that they have in `target`,
+/// because HTTP header names are case-insensitive.
+pub(crate) fn match_header_case(patch: &mut Map<String, Value>, target: &Value, section: &str) {
+    let headers = patch.get_mut(section).and_then(|section| section.get_mut("headers"));
+    let Some(headers) = headers.and_then(Value::as_object_mut) else { return };
+    let existing_names = target[section]["headers"].as_object().into_iter().flat_map(Map::keys);
+    for name in existing_names {
+        let patch_key = headers.keys().find(|key| key.eq_ignore_ascii_case(name) && *key != name);
+        if let Some(patch_key) = patch_key.cloned()
+            && let Some(value) = headers.remove(&patch_key)
+        {
+            // A patch that also sets the original spelling to `null` is renaming the header, so
+            // keep the value.
+            let entry = headers.entry(name.clone()).or_insert(Value::Null);
+            if entry.is_null() {
+                *entry = value;
+            }
+        }
+    }
+}
+
 /// Applies a JSON merge patch (RFC 7396). Recursion is bounded by the body parser's depth limit of
 /// 128.
 pub(crate) fn merge_patch(target: &mut Value, patch: Value) {

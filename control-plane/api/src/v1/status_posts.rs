@@ -4,6 +4,7 @@ use crate::caller::Editor;
 use crate::idempotency::PostRequest;
 use crate::input::{Id, JsonBody};
 use crate::page::{ListQuery, Paged};
+use crate::precondition::IfMatch;
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
     self, Access, Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, PatchStyle,
@@ -307,12 +308,13 @@ impl TableResource for types::StatusPost {
 /// Adds an update to a post and notifies subscribers. An update with the state `over` resolves the
 /// post and moves it to the page's history. Set `cancelled` to cancel scheduled maintenance.
 #[utoipa::path(post, path = "/status-posts/{id}/updates", tag = "status pages", operation_id = "add_status_update",
-    params(("id" = Uuid, Path, description = "The post")),
+    params(("id" = Uuid, Path, description = "The post"), IfMatch),
     request_body = types::NewStatusUpdate, responses((status = 200, body = types::StatusPost)))]
 async fn update(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id<StatusPostId>,
+    if_match: IfMatch,
     request: PostRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
@@ -321,6 +323,7 @@ async fn update(
     let mut ctx = Context::new(&api, &mut tx, caller).await?;
     let old_row =
         resource::require::<types::StatusPost>(&mut ctx, id.as_uuid(), Access::LOCK).await?.row;
+    if_match.require(old_row.revision)?;
 
     let update = build_update(new_update, ctx.now);
     let mut row = old_row.clone();

@@ -262,7 +262,7 @@ pub(super) async fn new_row(
 
     let suppression = Suppression {
         id: hyperverge_control_base::clock::new_id(),
-        kind: kind,
+        kind,
         text: request.text,
         matchers,
         incident_id: request.incident_id,

@@ -15,6 +15,7 @@ mod windows;
 
 use crate::admission::RequestMemory;
 use crate::caller::Viewer;
+use crate::input::query_pairs;
 use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
 use crate::resource::{Context, IssuedSecret};
 use crate::{Api, Problem, body};
@@ -23,6 +24,7 @@ use axum::response::Response;
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::audit::Changes;
+use hyperverge_control_store::sources::lock_for_apply;
 use kind::ResourceKind;
 use response::ResponseBuilder;
 use serde::de::IgnoredAny;
@@ -70,6 +72,13 @@ async fn apply(
     Viewer(caller): Viewer,
     request: Request,
 ) -> Result<Response, Problem> {
+    // Ignoring these would apply changes that the client only meant to preview or to guard.
+    for (name, _) in query_pairs(request.uri()) {
+        if name == "dry_run" || name == "strict" {
+            return Err(Problem::invalid_field(name, "must be in the body, not in the URL"));
+        }
+    }
+
     let memory = RequestMemory::for_request(&request, &api);
     let body = body::read(request, MAX_APPLY_BYTES, |bytes| memory.reserve(bytes)).await?;
     let settings = api.shared.settings();
@@ -110,6 +119,9 @@ async fn apply(
     let unchanged_monitors = &unchanged::find(&api, caller, &resources).await?;
 
     let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+    if !options.dry_run {
+        lock_for_apply(&mut tx, caller.organisation).await?;
+    }
     let mut ctx = Context::new(&api, &mut tx, caller).await?;
     let windows = &windows::match_all(&mut ctx, &options, &resources, &mut response).await?;
     let run = one::ApplyRun {

@@ -6,7 +6,7 @@ use super::unchanged::UnchangedMonitors;
 use super::{ApplyOptions, ResourceKind, UpsertOutcome, windows};
 use crate::Problem;
 use crate::input::JsonBody;
-use crate::resource::{self, Access, Context, Identity, Input, Resource, Writable};
+use crate::resource::{self, Access, Context, Identity, Input, Writable};
 use crate::v1::maintenance_windows::has_expired;
 use http::StatusCode;
 use hyperverge_api_types::Secret;
@@ -95,26 +95,36 @@ pub(super) async fn upsert(
     Ok(outcome)
 }
 
-/// Fails with HTTP 412 if the resource specifies a revision other than the stored one.
+/// Fails with HTTP 412 if the resource specifies an ID or revision other than the stored one.
 pub(super) async fn check_revision(
     ctx: &mut Context<'_>,
     run: ApplyRun<'_>,
     index: usize,
     resource: &RawResource,
 ) -> Result<(), Problem> {
-    let (Some(revision), Ok(kind)) = (resource.revision, resource.kind.parse()) else {
-        return Ok(());
+    let kind = match resource.kind.parse() {
+        Ok(kind) if resource.id.is_some() || resource.revision.is_some() => kind,
+        _ => return Ok(()),
     };
-    let current_revision = match find_existing(ctx, run, kind, index, resource).await? {
+    let stale = |field, message: &str| {
+        Err(Problem::invalid_field(field, message).with_status(StatusCode::PRECONDITION_FAILED))
+    };
+
+    let current_id = find_existing(ctx, run, kind, index, resource).await?;
+    if resource.id.is_some() && resource.id != current_id {
+        return stale("id", "is not the ID of the resource with this name");
+    }
+    let current_revision = match current_id {
         Some(id) => kind.lock_revision(ctx, id).await?,
         None => None,
     };
-    let message = match current_revision {
-        Some(current) if current == revision => return Ok(()),
-        Some(current) => format!("is outdated; the current revision is {current}"),
-        None => "is set, but the resource does not exist".to_owned(),
-    };
-    Err(Problem::invalid_field("revision", message).with_status(StatusCode::PRECONDITION_FAILED))
+    match (resource.revision, current_revision) {
+        (Some(_), None) => stale("revision", "is set, but the resource does not exist"),
+        (Some(revision), Some(current)) if revision != current => {
+            stale("revision", &format!("is outdated; the current revision is {current}"))
+        }
+        _ => Ok(()),
+    }
 }
 
 async fn find_existing(

@@ -24,6 +24,7 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::fmt;
 use strum::VariantArray;
+use uuid::Uuid;
 
 /// A resource as raw JSON, plus the fields needed to determine the order in which to apply it.
 pub(super) struct RawResource {
@@ -33,6 +34,7 @@ pub(super) struct RawResource {
     pub(super) depends_on: Vec<String>,
     /// For a secret, its `source` field.
     pub(super) secret_source: Option<String>,
+    pub(super) id: Option<Uuid>,
     pub(super) revision: Option<i64>,
     json: Bytes,
 }
@@ -174,6 +176,7 @@ impl RawResource {
             renamed_from,
             depends_on,
             secret_source,
+            id: string_field("id").and_then(|id| id.parse().ok()),
             revision,
             json: json.clone(),
         })

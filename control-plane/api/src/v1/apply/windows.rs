@@ -29,6 +29,7 @@ pub(super) type WindowMatches = BTreeMap<usize, Uuid>;
 /// A possible match. Candidates are ordered by similarity, and earlier fields matter more.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Candidate {
+    has_same_id: bool,
     is_own: bool,
     is_unfinished: bool,
     has_same_name: bool,
@@ -63,7 +64,8 @@ pub(super) async fn match_all(
             continue;
         }
         for name in resource.names() {
-            candidates.extend(find_candidates(ctx, options, index, name, &window).await?);
+            candidates
+                .extend(find_candidates(ctx, options, index, resource.id, name, &window).await?);
         }
     }
 
@@ -82,6 +84,7 @@ async fn find_candidates(
     ctx: &mut Context<'_>,
     options: &ApplyOptions,
     index: usize,
+    requested_id: Option<Uuid>,
     name: &str,
     window: &NewSuppression,
 ) -> Result<Vec<Candidate>, Problem> {
@@ -99,6 +102,7 @@ async fn find_candidates(
         let shares_monitors =
             has_same_monitors || matchers.monitors.iter().any(|name| monitors.contains(name));
         let candidate = Candidate {
+            has_same_id: requested_id == Some(id.as_uuid()),
             is_own: owners
                 .get(id)
                 .is_some_and(|owner| ownership_conflict(owner, options).is_none()),
@@ -113,7 +117,10 @@ async fn find_candidates(
             index,
         };
 
-        let is_related = candidate.is_own || candidate.has_same_scope || is_unambiguous_takeover;
+        let is_related = candidate.has_same_id
+            || candidate.is_own
+            || candidate.has_same_scope
+            || is_unambiguous_takeover;
         // An entry whose end has passed can only end the very window that it describes.
         let is_same_window =
             candidate.has_same_schedule && (candidate.is_own || candidate.has_same_start);

@@ -1,7 +1,7 @@
 //! Validates and stores channels.
 
 use super::{KIND, references, secrets};
-use crate::resource::{Context, Input, IssuedSecret, Stored, Writable};
+use crate::resource::{Context, Input, IssuedSecret, Stored, Writable, match_header_case};
 use crate::{Problem, limits};
 use hyperverge_api_types::{self as types, NewChannel};
 use hyperverge_control_base::clock;
@@ -21,8 +21,13 @@ impl Writable for types::Channel {
     type Request = NewChannel;
     type Prepared = ();
 
-    /// A custom channel's JSON templates are returned as strings, but may be patched as objects.
-    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>, _: bool) {
+    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
+        if !merge {
+            return;
+        }
+        match_header_case(patch, target, "config");
+
+        // A custom channel's JSON templates are returned as strings, but may be patched as objects.
         let fields = patch.get("config").and_then(Value::as_object).into_iter().flatten();
         for (field, _) in fields.filter(|(_, value)| value.is_object()) {
             if let Some(stored) = target["config"].get_mut(field)

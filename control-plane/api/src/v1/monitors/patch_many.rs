@@ -1,9 +1,9 @@
 //! `PATCH /monitors`: applies the same update to multiple monitors.
 
 use crate::caller::Editor;
-use crate::input::JsonBody;
+use crate::input::{JsonBody, Params};
 use crate::limits::{BULK_UPDATE_BATCH_SIZE, MAX_BULK_ERRORS, MAX_BULK_UPDATE_MONITORS};
-use crate::resource::{self, Access, Context, Input, Loaded, Saved};
+use crate::resource::{self, Access, Context, Input, Loaded, PatchQuery, Saved};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -69,10 +69,11 @@ struct RejectedMonitor {
 /// Applies the same update to as many as 1,000 monitors. Monitors that fail validation are skipped,
 /// and the rest are still updated.
 #[utoipa::path(patch, path = "/monitors", tag = "monitors", operation_id = "change_monitors",
-    request_body = BulkUpdateRequest, responses((status = 200, body = BulkUpdateResponse)))]
+    params(PatchQuery), request_body = BulkUpdateRequest, responses((status = 200, body = BulkUpdateResponse)))]
 pub(super) async fn patch_many(
     State(api): State<Api>,
     Editor(caller): Editor,
+    Params(PatchQuery { merge }): Params<PatchQuery>,
     body: JsonBody,
 ) -> Result<Json<BulkUpdateResponse>, Problem> {
     let BulkUpdateRequest { select, change, dry_run } = body.parse()?;
@@ -101,7 +102,7 @@ pub(super) async fn patch_many(
             };
 
             let name = monitor.row.spec.name.clone();
-            match patch_one(&mut ctx, monitor, change.clone()).await {
+            match patch_one(&mut ctx, monitor, change.clone(), merge == Some(true)).await {
                 Ok(saved) => response.changed += u32::from(saved.is_changed),
                 Err(problem) => {
                     let mut errors = problem.into_field_errors()?;
@@ -127,9 +128,10 @@ async fn patch_one(
     ctx: &mut Context<'_>,
     monitor: Loaded<Monitor>,
     patch: Map<String, Value>,
+    merge: bool,
 ) -> Result<Saved<Monitor>, Problem> {
     let draft =
-        resource::apply_patch(&monitor.view, Draft { value: patch, problems: Vec::new() }, false)?;
+        resource::apply_patch(&monitor.view, Draft { value: patch, problems: Vec::new() }, merge)?;
     resource::save(ctx, Some(monitor), Input { draft, is_patch: true, prepared: None }).await
 }
 

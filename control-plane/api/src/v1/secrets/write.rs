@@ -18,7 +18,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::secrets::{PropagateError, SourceValues, propagate_to_owners};
 use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
-use hyperverge_control_store::{Record, Table};
+use hyperverge_control_store::Table;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 

@@ -131,3 +131,19 @@ async fn editor_can_write_back_secret_but_only_change_its_value() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn merge_patch_matches_channel_headers_case_insensitively() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let config = json!({ "url": "https://a.test/", "body": {}, "headers": { "X-Key": "old" } });
+        let channel = json!({ "name": "chat", "kind": "custom", "config": config });
+        let path = client.create("/channels", &channel).await;
+
+        let patch = json!({ "config": { "headers": { "x-key": "new" } } });
+        let stored = client.patch(&format!("{path}?merge=true"), &patch).expect(200).await.json();
+        assert_eq!(stored["revision"], 2);
+        assert_eq!(stored["config"]["headers"], json!({ "X-Key": "__redacted__" }));
+    })
+    .await;
+}

@@ -129,3 +129,56 @@ async fn rename_does_not_make_revisions_in_same_request_stale() {
     })
     .await;
 }
+
+fn deploy_window(team: &str) -> Value {
+    json!({ "kind": "MaintenanceWindow", "name": "deploy", "matchers": { "labels": { "team": team } },
+        "starts_at": "2025-01-01T02:00:00Z", "ends_at": "2025-01-01T03:00:00Z",
+        "repeats": { "time_zone": "UTC" } })
+}
+
+#[tokio::test]
+async fn concurrent_applies_create_one_window() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let replica = client.replica();
+        let resources = json!([deploy_window("payments")]);
+        let first = apply(&client, &resources, &json!({ "strict": true }));
+        let second = apply(&replica, &resources, &json!({ "strict": true }));
+        tokio::join!(first.expect(200), second.expect(200));
+        assert_eq!(client.list("/maintenance-windows", "name").await, ["deploy"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn id_selects_among_windows_with_one_name() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let strict = json!({ "strict": true });
+        let resources = json!(["payments", "search"].map(deploy_window));
+        let result = apply(&client, &resources, &strict).expect(200).await.json();
+        let stored = column(&result["resources"], "resource");
+
+        let edited = json!([with(&deploy_window("billing"), &json!({ "id": stored[0]["id"] }))]);
+        let result = apply(&client, &edited, &strict).expect(200).await.json();
+        assert_eq!(
+            result["items"][0]["changes"]["matchers.labels.team"],
+            json!(["payments", "billing"])
+        );
+
+        // The replacement has another ID.
+        apply(&client, &edited, &strict).expect(412).await.assert_field_error("resources[0].id");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn dry_run_in_query_string_is_rejected() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let body = json!({ "source": "git", "resources": [monitor("shop")] });
+        client.post("/apply?dry_run=true", &body).expect(422).await;
+        client.get("/monitors/shop").expect(404).await;
+    })
+    .await;
+}
