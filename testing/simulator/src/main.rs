@@ -6,6 +6,10 @@ use hyperverge_sim::command::Arguments;
 use std::io::Write;
 use std::process::ExitCode;
 
+/// Uses mimalloc, because a simulation makes many small, short-lived allocations.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let mut out = std::io::stdout().lock();

@@ -21,9 +21,13 @@ pub struct Table<K, V> {
     locks: Vec<(K, u64)>,
 }
 
-/// A transaction's writes and locks on one table.
+/// A transaction's writes and locks on one table. A transaction leaves most tables untouched, so
+/// an empty log is kept small and cheap to move.
 #[derive(Debug)]
-pub struct RedoLog<K, V> {
+pub struct RedoLog<K, V>(Option<Box<RedoEntries<K, V>>>);
+
+#[derive(Debug)]
+struct RedoEntries<K, V> {
     writes: Vec<(K, Option<V>)>,
     locks: Vec<(K, u64)>,
 }
@@ -101,8 +105,12 @@ impl<K: Ord + Clone, V> Table<K, V> {
 
     /// Undoes all uncommitted writes and returns them as a redo log.
     pub fn roll_back(&mut self) -> RedoLog<K, V> {
+        if self.undo_log.is_empty() && self.locks.is_empty() {
+            return RedoLog(None);
+        }
+
         let mut writes = Vec::with_capacity(self.undo_log.len());
-        for (key, old) in std::mem::take(&mut self.undo_log).into_iter().rev() {
+        for (key, old) in self.undo_log.drain(..).rev() {
             let new = match old {
                 Some(old) => self.rows.insert(key.clone(), old),
                 None => self.rows.remove(&key),
@@ -110,16 +118,18 @@ impl<K: Ord + Clone, V> Table<K, V> {
             writes.push((key, new));
         }
         writes.reverse();
-        RedoLog { writes, locks: std::mem::take(&mut self.locks) }
+        RedoLog(Some(Box::new(RedoEntries { writes, locks: std::mem::take(&mut self.locks) })))
     }
 
     /// Returns `true` if none of the rows locked by `redo` have changed.
     pub fn is_unchanged(&self, redo: &RedoLog<K, V>) -> bool {
+        let Some(redo) = &redo.0 else { return true };
         redo.locks.iter().all(|(key, version)| self.versions.get(key) == Some(version))
     }
 
     /// Commits the writes in `redo`.
     pub fn apply(&mut self, redo: RedoLog<K, V>) {
+        let Some(redo) = redo.0 else { return };
         let locked_keys = redo.locks.iter().map(|(key, _)| key);
         for key in locked_keys.chain(redo.writes.iter().map(|(key, _)| key)) {
             if let Some(version) = self.versions.get_mut(key) {
@@ -138,7 +148,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
 impl<K, V> RedoLog<K, V> {
     /// Returns `true` if the log contains no writes.
     pub fn is_empty(&self) -> bool {
-        self.writes.is_empty()
+        self.0.as_ref().is_none_or(|entries| entries.writes.is_empty())
     }
 }
 
