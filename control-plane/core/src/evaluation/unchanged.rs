@@ -4,7 +4,7 @@
 //! time-dependent rules.
 
 use super::{MonitorChanges, MonitorSnapshot, RecheckAvailability, evaluate};
-use crate::correlation::{MonitorRegion, RegionState, StateRow, Verdict};
+use crate::correlation::{MonitorRegion, RegionState, StateRow, Thresholds, Verdict};
 use crate::incident::{EventKind, OpenIncident};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Kind;
@@ -58,6 +58,18 @@ pub fn unchanged_until(
         regions
             .filter(|region| region.region_id == Some(*region_id))
             .for_each(|region| region.row.clone_from(row));
+    }
+
+    // A failure after a gap in the results starts a new streak, but `OngoingOutage` would count it
+    // as a repeat of the failure before the gap.
+    let stale_after = Thresholds::from_spec(&monitor.spec).stale_after;
+    let has_stale_failure = |region: &MonitorRegion| {
+        let row = region.row.as_ref().filter(|row| row.state == RegionState::Down);
+        region.assignment.is_some()
+            && row.and_then(|row| row.observed_at).is_some_and(|at| now - at > stale_after)
+    };
+    if updated_snapshot.monitor.regions.iter().any(has_stale_failure) {
+        return None;
     }
 
     let is_steady = |region: &MonitorRegion| {
