@@ -79,6 +79,7 @@ impl Reconciler<'_> {
     pub(super) fn plan_realert(&self, alert: &Alert<'_>, has_step: bool) -> RealertPlan {
         let sent_levels = || alert.members.iter().map(|member| member.sent.level);
         let last_realerted_at = sent_levels().filter_map(|level| level.realerted_at).max();
+        let last_message_at = self.snapshot.outbox.get(&alert.key).map(|entry| entry.at);
         let mut plan = RealertPlan::default();
         plan.notice.count = sent_levels().map(|level| level.realerts).max().unwrap_or(0);
 
@@ -95,10 +96,13 @@ impl Reconciler<'_> {
             }
 
             plan.handled.insert(member.incident.id);
+            // An acknowledged relapse only gets an update, unless a message has already shown it.
+            let should_page = member.incident.state == IncidentState::Open;
+            let is_known = !should_page && last_message_at > Some(realert.relapse_at);
             // Members that go down together need only the first member's re-alert.
-            if last_realerted_at < Some(realert.relapse_at) {
+            if last_realerted_at < Some(realert.relapse_at) && !is_known {
                 plan.needs_message = true;
-                plan.notice.is_new |= member.incident.state == IncidentState::Open;
+                plan.notice.is_new |= should_page;
             }
         }
         plan.notice.count += u32::from(plan.notice.is_new);
