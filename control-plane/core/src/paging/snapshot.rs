@@ -156,13 +156,18 @@ pub struct ParentFacts {
 impl ParentFacts {
     /// Returns the monitor's state as it affects dependent monitors.
     pub fn state(&self) -> ParentState {
+        let confirming = |since: Timestamp| ParentState::Confirming {
+            until: since.saturating_add(PARENT_CONFIRMATION_TIMEOUT),
+        };
         match (self.verdict, self.last_outage) {
             (Verdict::Down, _) => return ParentState::Down,
             // The results went stale during an outage, and no region has reported a recovery since.
             (Verdict::Unknown, Some(outage)) if outage.is_ongoing => {
                 return ParentState::StaleWhileDown { since: self.since };
             }
-            (Verdict::Unknown, _) => return ParentState::Unknown,
+            (Verdict::Unknown, _) => {
+                return self.failing_since.map_or(ParentState::Unknown, confirming);
+            }
             (Verdict::Up | Verdict::Degraded, _) => {}
         }
 
@@ -175,9 +180,7 @@ impl ParentFacts {
         let last_healthy_at = self.last_healthy_at.map(|at| at.max(round_at(false).unwrap_or(at)));
         let unconfirmed_since = self.failing_since.filter(|at| Some(*at) > last_healthy_at);
         if let Some(at) = round_at(true).or(unconfirmed_since) {
-            return ParentState::Confirming {
-                until: at.saturating_add(PARENT_CONFIRMATION_TIMEOUT),
-            };
+            return confirming(at);
         }
 
         // The incident may still be open because a few regions are failing. In that case, use the
