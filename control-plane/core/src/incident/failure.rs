@@ -121,7 +121,7 @@ fn choose_notification(
         _ if !became_full_outage && (is_intermittent || !(reached_quorum || became_global)) => {
             (None, "it did not get worse")
         }
-        _ if reached_quorum && is_flapping() => {
+        _ if (reached_quorum || became_full_outage) && is_flapping() => {
             (None, "it fails and recovers too often to notify people each time")
         }
         // The monitor is down again. Delay the notification, so that it also covers regions that
