@@ -95,7 +95,8 @@ fn crash_loop(start: i64, random: &mut Random) -> Value {
     let down = notify_after - random.between(20, 50);
     let up = random.between(35, down / 3);
     // One scenario in four has a single crash, which must not alert.
-    let duration = if random.chance(0.25) { down } else { 4 * notify_after + down };
+    let periods = if random.chance(0.25) { 0 } else { random.between(4, 12) };
+    let duration = periods * notify_after + down;
 
     let mut api = monitor("api");
     api["policy"] = json!({ "notify_after": seconds(notify_after) });
@@ -183,6 +184,10 @@ fn two_teams(start: i64, random: &mut Random) -> Value {
 
 /// The agents or the control plane are away for several minutes in the middle of an outage.
 fn interrupted_outage(start: i64, random: &mut Random) -> Value {
+    if random.chance(0.5) {
+        return outage_with_missing_region(start, random);
+    }
+
     let absence = random.between(60, 300);
     let kinds = ["agent_crash", "partition", "control_crash", "database"];
     let mut interruption = json!({
@@ -196,5 +201,21 @@ fn interrupted_outage(start: i64, random: &mut Random) -> Value {
     json!({
         "monitors": [monitor("api"), monitor("docs")],
         "faults": [outage(random_kind(random), "api", start, absence + 330), interruption],
+    })
+}
+
+/// An outage starts while a region is offline, so it may stay unconfirmed until the region returns.
+fn outage_with_missing_region(start: i64, random: &mut Random) -> Value {
+    let absence = random.between(360, 480);
+    let interruption = json!({
+        "kind": random.choose(&["agent_crash", "partition"]),
+        "regions": REGIONS[..1],
+        "at": seconds(start),
+        "for": seconds(absence),
+    });
+    let outage_start = start + random.between(10, 120);
+    json!({
+        "monitors": [monitor("api"), monitor("docs")],
+        "faults": [outage(random_kind(random), "api", outage_start, absence + 150), interruption],
     })
 }

@@ -7,6 +7,7 @@ use crate::reference::CheckContext;
 use crate::world::topology::{MonitorIndex, Topology};
 use crate::world::truth::CheckResponse;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::Finding;
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::outcome::Outcome;
@@ -53,7 +54,8 @@ pub(super) struct Request {
     pub(super) has_failed: bool,
 }
 
-/// The start time that an outage's incident showed at some point.
+/// The start time that an outage's incident showed at some point, including while regions without
+/// data left the outage unconfirmed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ShownStart {
     pub(super) at: i64,
@@ -125,7 +127,7 @@ impl OnCallLog {
                 subject: (SubjectKind::Monitor, monitor),
                 ref row,
                 ..
-            } if row.verdict == Verdict::Down => {
+            } if Finding::from_stored(row.verdict, row.scope).is_outage() => {
                 let started_at = row.started_at.as_millis() - EPOCH_MS;
                 self.monitors[monitor].shown_starts.push(ShownStart { at, started_at });
             }
