@@ -86,8 +86,13 @@ impl GuaranteeChecker {
             }
             _ => notice.newly_announced.clone(),
         };
-        for child in monitors(&announced_incidents) {
-            violations.extend(self.find_down_parent(ctx, child).map(|parent| {
+        for row in announced_incidents.iter().filter_map(|id| ctx.control.db.incidents.get(id)) {
+            let (SubjectKind::Monitor, child) = row.subject else { continue };
+            // A group's update reports the members that joined since its previous message.
+            let joined = row.announcement.filter(|_| notice.kind == NoticeKind::Widened);
+            let decided_at =
+                joined.map_or(ctx.now, |joined| joined.at.as_millis() - ctx.control.clock(0));
+            violations.extend(self.find_down_parent(ctx, child, decided_at).map(|parent| {
                 let name = ctx.topology.monitors[child].name();
                 format!("{name} is told though {parent}, on which it depends, is down")
             }));
@@ -117,12 +122,17 @@ impl GuaranteeChecker {
         violations
     }
 
-    /// Returns the name of a dependency of `child` that has been down for longer than
-    /// `DECISION_LAG_MS`.
+    /// Returns the name of a dependency of `child` that had been down for longer than
+    /// `DECISION_LAG_MS` at `decided_at`.
     ///
     /// Dependencies that themselves depend on other monitors are ignored, because they may be part
     /// of a cycle. So are dependencies that are less severe than `child`.
-    fn find_down_parent<'a>(&self, ctx: &CheckContext<'a>, child: MonitorIndex) -> Option<&'a str> {
+    fn find_down_parent<'a>(
+        &self,
+        ctx: &CheckContext<'a>,
+        child: MonitorIndex,
+        decided_at: i64,
+    ) -> Option<&'a str> {
         let parents = &ctx.topology.monitors[child].spec.depends_on;
         let mut monitors = ctx.topology.monitors.iter().enumerate();
         let down_parent = monitors.find(|(index, parent)| {
@@ -130,7 +140,7 @@ impl GuaranteeChecker {
             parents.iter().any(|name| name == parent.name())
                 && parent.spec.depends_on.is_empty()
                 && !is_less_severe(parent, &ctx.topology.monitors[child])
-                && since.is_some_and(|since| ctx.now - since > DECISION_LAG_MS)
+                && since.is_some_and(|since| decided_at - since > DECISION_LAG_MS)
         });
         down_parent.map(|(_, parent)| parent.name())
     }

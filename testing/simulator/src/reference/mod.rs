@@ -242,6 +242,8 @@ impl ReferenceModel {
                     violations.extend(self.check_current_quorum(ctx, monitor));
                 }
             }
+            // A cosmetic edit keeps the verdict while the checks restart.
+            Verdict::Up if from == to && was_recently_changed(ctx, monitor) => {}
             Verdict::Up => violations.extend(self.missing_data.check_up_verdict(ctx, monitor)),
             Verdict::Degraded | Verdict::Unknown => {}
         }

@@ -196,6 +196,10 @@ impl NoticeChecker {
             }
         }
 
+        if notice.kind == NoticeKind::Widened {
+            return self.check_update(ctx, notice);
+        }
+
         let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
         // Only record the alert for the group's primary incident. Alerts for the other incidents
         // were recorded when they joined the group.
@@ -203,11 +207,46 @@ impl NoticeChecker {
             is_opening && notice.newly_announced.contains(&notice.incident);
         let violation =
             announces_primary_incident.then(|| self.mark_announced(ctx, notice.incident)).flatten();
-        let is_announcement = is_opening || notice.kind == NoticeKind::Widened;
         (
             violation.into_iter().collect(),
-            if is_announcement { notice.newly_announced.clone() } else { Vec::new() },
+            if is_opening { notice.newly_announced.clone() } else { Vec::new() },
         )
+    }
+
+    /// Checks the members that an update adds to an alert. Returns any violations, and the members
+    /// whose quorum still needs to be checked.
+    ///
+    /// A member's quorum is checked when it joins its group. The update can follow a minute later,
+    /// and must then show whether the member has recovered in the meantime.
+    fn check_update(
+        &self,
+        ctx: &CheckContext<'_>,
+        notice: &SentNotice,
+    ) -> (Vec<String>, Vec<IncidentId>) {
+        let group = notice.notice.as_ref().and_then(|notice| notice.group.as_ref());
+        let mut violations = Vec::new();
+        let mut unchecked_ids = Vec::new();
+        for id in &notice.newly_announced {
+            let tracked = self.incidents.get(id).filter(|tracked| tracked.announced_at.is_some());
+            let Some(((SubjectKind::Monitor, monitor), group)) =
+                tracked.map(|tracked| tracked.subject).zip(group)
+            else {
+                unchecked_ids.push(*id);
+                continue;
+            };
+
+            let name = ctx.topology.monitors[monitor].name();
+            let has_recovered =
+                self.up_since.get(&monitor).is_some_and(|at| ctx.now - at > MAX_NOTIFY_DELAY_MS);
+            let is_shown_as_failing = group
+                .details
+                .iter()
+                .any(|member| member.name == name && member.resolved_at.is_none());
+            if has_recovered && is_shown_as_failing {
+                violations.push(format!("an update shows {name} as failing, but it has recovered"));
+            }
+        }
+        (violations, unchecked_ids)
     }
 
     /// Records that an incident joined a group. Returns any invariant violation. Also returns the

@@ -23,6 +23,10 @@ const MAX_FUTURE_SKEW_MS: i64 = 10_000;
 const MAX_CONFIRMATION_DELAY_MS: i64 = 2_000;
 /// Maximum age of a result that still reflects the target's current state, in milliseconds.
 const RECENT_WINDOW_MS: i64 = 15_000;
+/// Checks that start within this many milliseconds of each other count as simultaneous.
+const SIMULTANEOUS_MS: i64 = 5_000;
+/// Maximum time that a verdict waits for proof that regions fail together, in milliseconds.
+const MAX_OVERLAP_WAIT_MS: i64 = 60_000;
 
 /// The state of one monitor in one region, derived from the results that arrived in time.
 #[derive(Debug, Clone, Copy, Default)]
@@ -300,6 +304,29 @@ impl Observations {
             state.is_down && fresh && !is_distrusted(ctx, monitor, **region)
         };
         config.regions.iter().filter(votes_down).copied().collect()
+    }
+
+    /// Returns `true` if the failing `regions` require a `down` verdict.
+    ///
+    /// They may have failed in turn, so a quorum of them must have been seen failing at the same
+    /// time, unless the wait for their next checks is over.
+    pub(super) fn proves_outage(
+        &self,
+        ctx: &CheckContext<'_>,
+        monitor: MonitorIndex,
+        regions: &[RegionIndex],
+    ) -> bool {
+        let config = &ctx.topology.monitors[monitor];
+        let states = || regions.iter().map(|region| &self.states[monitor][*region]);
+        let mut starts: Vec<i64> = states().filter_map(|state| state.streak_started_at).collect();
+        starts.sort_unstable();
+        let Some(&quorum_at) = starts.get(config.quorum.saturating_sub(1)) else { return false };
+
+        let overlapping =
+            states().filter(|state| state.last_conclusive_at >= Some(quorum_at - SIMULTANEOUS_MS));
+        config.thresholds.fail_after <= 1
+            || overlapping.count() >= config.quorum
+            || ctx.control.clock(ctx.now) - quorum_at >= config.interval.min(MAX_OVERLAP_WAIT_MS)
     }
 
     /// Returns `true` if the region's state comes from the currently assigned agent, and that agent

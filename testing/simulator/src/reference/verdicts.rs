@@ -102,14 +102,13 @@ impl VerdictChecker {
         let timers = &mut self.timers[monitor];
         let is_current = |region: &usize| observations.is_vote_current(ctx, monitor, *region);
         let votes = || {
-            observations.current_down_votes(
-                ctx,
-                monitor,
-                MaxVoteAge::PolicyWithMargin(-STALENESS_MARGIN_MS),
-            )
+            let max_age = MaxVoteAge::PolicyWithMargin(-STALENESS_MARGIN_MS);
+            let mut regions = observations.current_down_votes(ctx, monitor, max_age);
+            regions.retain(is_current);
+            regions
         };
-        let missed_quorum = verdict != Verdict::Down
-            && votes().iter().filter(|region| is_current(region)).count() >= quorum;
+        let missed_quorum =
+            verdict != Verdict::Down && observations.proves_outage(ctx, monitor, &votes());
         let is_false_outage = verdict == Verdict::Down
             && !control_plane_down
             && observations.down_votes(ctx, monitor, MaxVoteAge::PolicyWithMargin(0)).len()
