@@ -8,6 +8,7 @@ use crate::notification::NoticeKind;
 use crate::recovery::{IncidentCloseReason, ResolutionOutcome};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::probes::heartbeat::FAILED;
 use std::cmp::Ordering;
 
 /// Minimum time between updates that only change an incident's cause.
@@ -122,8 +123,10 @@ fn has_changed(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) 
     let percentages = open_incident.details.failure_percent.zip(failure.details.failure_percent);
     let failure_rate_increased =
         percentages.is_some_and(|(old, new)| new >= old + MIN_FAILURE_RATE_INCREASE);
-    ((failure_rate_increased || open_incident.cause != failure.cause)
-        && now - open_incident.changed_at >= MIN_CAUSE_UPDATE_INTERVAL)
+    // A job reports a failed run only once, so no later result would apply a postponed update.
+    let may_update_cause = now - open_incident.changed_at >= MIN_CAUSE_UPDATE_INTERVAL
+        || failure.cause.as_deref() == Some(FAILED.word);
+    ((failure_rate_increased || open_incident.cause != failure.cause) && may_update_cause)
         || open_incident.is_failure_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
         || open_incident.details.members != failure.details.members
         || open_incident.details.exempt_channels != failure.details.exempt_channels

@@ -340,6 +340,25 @@ fn incident_keeps_its_cause_when_regions_report_no_reason() {
 }
 
 #[test]
+fn failed_run_immediately_replaces_missed_deadline_as_cause() {
+    let failing_with = |reason: &str| {
+        let mut regions = evaluate_states(&[D]).regions;
+        regions[0].reason = Some(reason.to_owned());
+        evaluate(regions, Quorum::Majority)
+    };
+    let updated_cause = |first, second| {
+        let opening = plan(&incident_input(None, failing_with(first)), ts(2_000)).change.unwrap();
+        let input = incident_input(apply_change(None, &opening, 2_000), failing_with(second));
+        plan(&input, ts(3_000)).change.and_then(|change| change.cause)
+    };
+
+    let cause = updated_cause("heartbeat_missed", "heartbeat_failed");
+    assert_eq!(cause.as_deref(), Some("heartbeat_failed"));
+    assert_eq!(updated_cause("heartbeat_failed", "heartbeat_failed"), None);
+    assert_eq!(updated_cause("connect_refused", "status"), None, "checks are rate limited");
+}
+
+#[test]
 fn incident_opens_in_one_region_then_spreads_and_resolves() {
     let local_failure = plan_change(None, &[D, O, O], 10_000).unwrap();
     assert_eq!((local_failure.kind(), local_failure.scope), (EventKind::Opened, Scope::Local));
