@@ -27,7 +27,7 @@ pub enum CauseKind {
     Host,
     Address,
     Network,
-    /// The monitors are down in the same regions, and healthy in the other regions.
+    /// The monitors are down in the same regions, and not failing in the other regions.
     Region,
     /// An upgrade introduced notifications for degraded monitors and missing data, and these
     /// monitors were already in one of those states.
@@ -97,8 +97,14 @@ impl Cause {
 
     /// Describes an ongoing failure, for example
     /// `42 monitors on the host edge.example.com are down`. Pass `Up` as the `verdict` if too few
-    /// regions are failing for the monitors to count as down.
-    pub fn summary(&self, member_count: usize, verdict: Verdict) -> String {
+    /// regions are failing for the monitors to count as down. A region's network is only blamed if
+    /// `is_region_implicated` by the checks of at least one member.
+    pub fn summary(
+        &self,
+        member_count: usize,
+        verdict: Verdict,
+        is_region_implicated: bool,
+    ) -> String {
         let state = match verdict {
             Verdict::Down => "are down",
             Verdict::Degraded => "are degraded",
@@ -120,7 +126,7 @@ impl Cause {
                 )
             }
             CauseKind::Upgrade => format!("{member_count} monitors are {}", self.value),
-            CauseKind::Region if !self.value.contains(',') => {
+            CauseKind::Region if is_region_implicated && !self.value.contains(',') => {
                 format!("{sentence}; the network of {} is the likely cause", self.value)
             }
             _ => sentence,
@@ -157,6 +163,9 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
     let parents = candidate.parents.iter().filter(|parent| could_have_caused(parent, candidate));
     let parents = parents.map(|parent| &parent.name);
 
+    // An outage alerts without waiting for the other regions, so it must be grouped without them.
+    let may_share_region = !attributes.are_regions_unverified || candidate.verdict == Verdict::Down;
+
     let to_cause = |kind| move |value: &String| Cause::new(kind, value.clone());
     parents
         .map(to_cause(CauseKind::Parent))
@@ -165,7 +174,7 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
         .chain(attributes.host.iter().map(to_cause(CauseKind::Host)))
         .chain(attributes.addresses.iter().map(to_cause(CauseKind::Address)))
         .chain(attributes.networks.iter().map(to_cause(CauseKind::Network)))
-        .chain(region_cause(candidate).filter(|_| !attributes.are_regions_unverified))
+        .chain(region_cause(candidate).filter(|_| may_share_region))
         .collect()
 }
 

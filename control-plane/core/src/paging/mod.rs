@@ -239,7 +239,7 @@ pub struct GroupingAttributes {
     /// The regions that are down. Only set if no other region failed its latest check.
     pub regions: BTreeSet<String>,
     /// Whether no other region has been checked since the failure started. The incident is then no
-    /// evidence against `regions`, but can join a group that other incidents have established.
+    /// evidence against `regions`, and only starts a group for them if its monitor is down.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub are_regions_unverified: bool,
 }

@@ -58,6 +58,12 @@ pub(super) fn suspect_regions(monitor: &MonitorFacts, incident: &Incident) -> Su
     SuspectRegions { names, is_unverified }
 }
 
+/// Returns `true` if the monitor's latest checks point to its failing regions as the cause.
+pub(super) fn implicates_regions(monitor: &MonitorFacts, incident: &Incident) -> bool {
+    let regions = suspect_regions(monitor, incident);
+    !regions.names.is_empty() && !regions.is_unverified
+}
+
 /// Returns the incident's regions for a notification. A region that is `up` but hasn't passed a
 /// check since the failure started gets a reason that says so.
 pub(super) fn notice_regions(

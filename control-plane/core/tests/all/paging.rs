@@ -263,6 +263,27 @@ fn incidents_are_not_grouped_by_mostly_healthy_region() {
 }
 
 #[test]
+fn outages_in_one_region_are_grouped_before_other_regions_are_checked() {
+    let summary = |are_regions_unverified| {
+        let outage = |number| Candidate {
+            scope: Scope::Regional,
+            attributes: GroupingAttributes {
+                regions: BTreeSet::from(["eu".into()]),
+                are_regions_unverified,
+                ..GroupingAttributes::default()
+            },
+            ..down_candidate(number, "")
+        };
+        let plan = plan_candidates((1..4).map(outage).collect());
+        assert_eq!(plan.announcements.len(), 1);
+        plan.new_groups[0].summary.clone()
+    };
+
+    assert_eq!(summary(true), "3 monitors seen from eu are down");
+    assert!(summary(false).ends_with("the network of eu is the likely cause"));
+}
+
+#[test]
 fn pending_alert_is_not_sent_once_monitor_is_no_longer_down() {
     let plan_with_verdict =
         |verdict| plan_candidates(vec![Candidate { verdict, ..down_candidate(1, "a.example") }]);

@@ -84,13 +84,13 @@ async fn failure_shared_by_every_latest_check_blames_no_region() {
 }
 
 #[tokio::test]
-async fn unchecked_regions_do_not_establish_a_regional_cause() {
+async fn network_is_not_blamed_while_other_regions_are_unchecked() {
     on_both_databases(async |store| {
         let (mut api, _) = fail_in_first_region(store).await;
         api.flush_notifications().await;
         let outbox = api.env.outbox().await;
-        assert_eq!(outbox.len(), 3, "{outbox:?}");
-        assert!(outbox.iter().all(|(_, notice)| notice.group.is_none()), "{outbox:?}");
+        let [(_, notice)] = &outbox[..] else { panic!("expected one message: {outbox:?}") };
+        assert_eq!(notice.group.as_ref().unwrap().summary, "3 monitors seen from eu-west are down");
     })
     .await;
 }

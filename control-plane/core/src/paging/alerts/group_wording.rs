@@ -1,14 +1,15 @@
 //! Describes a group of incidents. Names, errors and times come only from the channel's own
 //! monitors, while the counts cover the whole group.
 
-use super::Reconciler;
 use super::difference::{Alert, Member};
+use super::{AlertSnapshot, Reconciler};
 use crate::correlation::Verdict;
 use crate::ids::IncidentId;
 use crate::incident::Incident;
 use crate::notification::limits::{MAX_NOTICE_ERRORS, MAX_NOTICE_MEMBERS};
 use crate::notification::{Notice, NoticeGroup, NoticeKind, NoticeMember};
 use crate::paging::cause::{format_dependants, group_verdict};
+use crate::paging::regions::implicates_regions;
 use crate::paging::{CauseKind, StoredGroup};
 use crate::recovery::StoredResolution;
 use std::cmp::Reverse;
@@ -99,8 +100,7 @@ impl<'a> Reconciler<'a> {
     /// Returns a one-sentence summary of the whole group, for the API and the console.
     pub(super) fn group_summary(&self, group: &StoredGroup, incidents: &[&Incident]) -> String {
         let latest_incidents = latest_per_subject(incidents.to_vec());
-        let (_, summary) =
-            title_and_summary(group, &latest_incidents, |incident| self.is_failing(incident));
+        let (_, summary) = title_and_summary(group, &latest_incidents, self.snapshot);
         let settling_incidents = latest_incidents.iter().filter(|incident| {
             incident.resolved_at.is_none() && incident.flaps && !self.is_failing(incident)
         });
@@ -113,8 +113,7 @@ impl<'a> Reconciler<'a> {
 
     fn build_notice_group(&self, view: GroupView<'a>, is_resolution: bool) -> NoticeGroup {
         let GroupView { group, counted, mut own, new_ids, context_ids } = view;
-        let (title, summary) =
-            title_and_summary(&group, &counted, |incident| self.is_failing(incident));
+        let (title, summary) = title_and_summary(&group, &counted, self.snapshot);
 
         // If the list will be truncated, sort new, failing and unrecovered members first so that
         // they remain visible.
@@ -233,9 +232,10 @@ fn is_suppressed_dependant(group: &StoredGroup, incident: &Incident) -> bool {
 fn title_and_summary(
     group: &StoredGroup,
     incidents: &[&Incident],
-    is_failing: impl Fn(&Incident) -> bool,
+    snapshot: &AlertSnapshot,
 ) -> (String, String) {
     let cause = &group.cause;
+    let is_failing = |incident: &Incident| snapshot.failure_ended_at(incident).is_none();
     let still_failing = |incident: &&&Incident| is_failing(incident);
     let is_parent = |incident: &&&Incident| {
         cause.kind == CauseKind::Parent && incident.subject_name == cause.value
@@ -271,14 +271,19 @@ fn title_and_summary(
         !is_outage,
         members.iter().all(|incident| incident.verdict == Verdict::Degraded),
     );
+    let is_region_implicated = members.iter().any(|incident| {
+        snapshot
+            .paging
+            .monitor(incident)
+            .is_some_and(|monitor| implicates_regions(monitor, incident))
+    });
+    let summary = cause.summary(count, verdict, is_region_implicated);
     match failing_count {
         0 => (cause.describe_members(count), cause.resolved_summary(count, verdict)),
-        _ if failing_count == count => {
-            (cause.describe_members(count), cause.summary(count, verdict))
-        }
+        _ if failing_count == count => (cause.describe_members(count), summary),
         _ => (
             format!("{failing_count} of {}", cause.describe_members(count)),
-            format!("{failing_count} of {}", cause.summary(count, verdict)),
+            format!("{failing_count} of {summary}"),
         ),
     }
 }

@@ -52,6 +52,7 @@ impl Planner<'_> {
                     low_priority,
                     candidates().all(|(_, member)| member.is_degraded()),
                 ),
+                candidates().any(|(_, member)| !member.attributes.are_regions_unverified),
             ),
             suppressed: dependant_ids,
             is_low_priority: low_priority,
