@@ -21,7 +21,7 @@ pub const RATE_LIMIT_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 /// Maximum number of times that one agent's failures can trigger confirmation checks per rate limit
 /// window. A dozen is enough to show whether the problem lies with the agent or its targets.
 pub const MAX_PER_AGENT: u32 = 12;
-/// Number of rounds per window that any target host may receive, however few monitors it has.
+/// Number of rounds per [`HOST_LOAD_WINDOW`] that any host may receive, however few monitors it has.
 pub const MAX_PER_HOST: u32 = 6;
 /// Beyond [`MAX_PER_HOST`], a host may receive this many extra checks for each scheduled check, so
 /// a minute never has more than three times the usual requests.
@@ -83,7 +83,7 @@ pub struct ConfirmationCounts {
     /// Confirmations triggered by this agent's failures.
     #[serde(rename = "of_origin")]
     pub agent_count: u32,
-    /// Confirmations that targeted this monitor's host.
+    /// Confirmations that targeted this monitor's host within the longer [`HOST_LOAD_WINDOW`].
     #[serde(rename = "of_host")]
     pub host_count: u32,
     #[serde(rename = "of_organisation")]

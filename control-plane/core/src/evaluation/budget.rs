@@ -140,11 +140,11 @@ impl ConfirmationBudget {
             let age = self.now - round.requested_at;
             let is_same_host = Some(&*round.host) == host;
             if is_same_host && age < HOST_LOAD_WINDOW {
+                counts.host_count += 1;
                 counts.host_checks = counts.host_checks.saturating_add(round.max_checks);
             }
             if age < RATE_LIMIT_WINDOW {
                 counts.agent_count += u32::from(round.origin == origin);
-                counts.host_count += u32::from(is_same_host);
                 counts.organisation_count += 1;
             }
         }
@@ -216,4 +216,32 @@ impl ConfirmationBudget {
 /// Returns the most checks that a round can run in `region_count` regions.
 pub fn max_checks(max_failures: u32, region_count: usize) -> u32 {
     max_failures.saturating_mul(u32::try_from(region_count).unwrap_or(u32::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn minimum_allowance_is_not_added_to_exhausted_host_budget() {
+        let round = |number| RecentRound {
+            monitor_id: MonitorId::from_u128(number),
+            origin: Trigger::HostOutage.as_str().to_owned(),
+            host: "edge.example".to_owned(),
+            max_checks: 4,
+            requested_at: Timestamp::UNIX_EPOCH,
+        };
+        let allows_recheck_after = |seconds| {
+            let budget = ConfirmationBudget {
+                now: Timestamp::from_secs(seconds),
+                recent_rounds: (0..40).map(round).collect(),
+                ..ConfirmationBudget::default()
+            };
+            let counts = budget.count(Origin::Trigger(Trigger::Recheck), Some("edge.example"));
+            ConfirmationCounts { usual_checks: 80, ..counts }.allows(Trigger::Recheck)
+        };
+
+        assert!(!allows_recheck_after(62), "the checks may have run less than a minute ago");
+        assert!(allows_recheck_after(80));
+    }
 }
