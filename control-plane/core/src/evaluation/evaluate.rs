@@ -192,7 +192,12 @@ fn invalidate_history(
     let resolved_incident = incident.as_ref().zip(changes.recovered_at);
     let recalculate_from = resolved_incident
         .map(|(open_incident, at)| open_incident.started_at.max(at - HISTORY_LOOKBACK));
-    for from in verdict_changed_at.into_iter().chain(recalculate_from) {
+    // A cosmetic edit keeps the verdict, but the previous revision's results no longer count
+    // towards it. Only the history can find an outage among them.
+    let may_hide_outage =
+        monitor.has_cosmetic_edit && incident.is_none() && was_recently_edited(monitor, now);
+    let edited_at = monitor.revised_at.filter(|_| may_hide_outage);
+    for from in [verdict_changed_at, recalculate_from, edited_at].into_iter().flatten() {
         changes.outdated_history =
             OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
     }

@@ -123,6 +123,19 @@ fn recovery_at_unknown_time_triggers_history_recomputation() {
 }
 
 #[test]
+fn cosmetic_edit_triggers_history_recomputation_although_verdict_is_unchanged() {
+    let outdated_history = |now| {
+        let mut healthy = MonitorSnapshot { incident: None, ..snapshot(now, true) };
+        healthy.monitor.has_cosmetic_edit = true;
+        evaluate(&mut healthy, &[], ms(0), now).outdated_history
+    };
+
+    let since_edit = OutdatedHistory { from: EDITED_AT, is_late: false };
+    assert_eq!(outdated_history(EDITED_AT + ms(3_000)), Some(since_edit));
+    assert_eq!(outdated_history(EDITED_AT + ms(600_000)), None);
+}
+
+#[test]
 fn recovery_without_timestamp_is_flagged_as_uncertain() {
     let now = EDITED_AT + ms(600_000);
     let is_uncertain = |(verdict, recovered_at)| {
