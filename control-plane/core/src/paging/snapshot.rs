@@ -315,7 +315,8 @@ impl PagingSnapshot {
             ended_at: incident.ended_at(),
             incident_id: incident.id,
             subject: incident.subject_kind,
-            name: incident.subject_name.clone(),
+            // The planner identifies monitors by name, but a resolved incident keeps its old one.
+            name: spec.map_or(&incident.subject_name, |spec| &spec.name).clone(),
             verdict: monitor.map_or(Verdict::Unknown, |monitor| monitor.verdict),
             scope: incident.scope,
             started_at: incident.started_at,

@@ -132,6 +132,29 @@ async fn outage_discovered_in_batches_sends_one_notification() {
 }
 
 #[tokio::test]
+async fn outages_before_and_after_rename_are_both_notified() {
+    on_both_databases(async |store| {
+        let mut fleet = fleet_with_channel(store, 1).await;
+        let monitor = fleet.add_monitor("shop").await;
+        for (seconds, outage) in [(0..10, 0..0), (90..99, 0..0), (10..50, 20..30), (50..90, 60..70)]
+        {
+            report(&mut fleet, 0, monitor, seconds, &outage).await;
+        }
+        recalculate_history(&fleet).await;
+        postpone_remaining_history(&fleet).await;
+        const USE_OLD_NAME: &str = "UPDATE incidents SET subject_name = 'store'
+            WHERE started_at = (SELECT MIN(started_at) FROM incidents)";
+        fleet.execute(USE_OLD_NAME).await;
+
+        let notices = send_notifications(&fleet).await;
+        let mut names = Vec::from_iter(notices.iter().map(|notice| &notice.subject.name));
+        names.sort_unstable();
+        assert_eq!(names, ["shop", "store"]);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn past_outage_does_not_wait_for_history_indefinitely() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_channel(store, 1).await;
