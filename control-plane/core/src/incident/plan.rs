@@ -194,6 +194,12 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
         flap::append_transition(&input.transitions, flap::Transition::new(now, is_outage))
     };
     let just_transitioned = input.transitions.last().is_some_and(|transition| transition.at == now);
+    let is_full_outage =
+        input.evaluation.verdict == Verdict::Down && !input.evaluation.is_failure_rate();
+    let is_down_again = |open_incident: &OpenIncident| {
+        reaches_quorum(open_incident, &input.evaluation)
+            || (open_incident.is_failure_rate() && is_full_outage)
+    };
     match (&input.open_incident, change.kind()) {
         (Some(open_incident), EventKind::Resolved)
             if is_exempt_from_flapping(input, open_incident, now) =>
@@ -215,7 +221,7 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
             flap::Transition::new(now, false),
         ),
         (Some(open_incident), _)
-            if open_incident.is_announced() && reaches_quorum(open_incident, &input.evaluation) =>
+            if open_incident.is_announced() && is_down_again(open_incident) =>
         {
             append(true)
         }
@@ -247,9 +253,11 @@ fn is_exempt_from_flapping(input: &Input, open_incident: &OpenIncident, now: Tim
     let duration = || recovered_at(input, now) - open_incident.started_at;
     let is_too_short = open_incident.details.crash_loop.is_none()
         && input.notify_after.is_some_and(|min_duration| duration() < min_duration);
+    // A flapping target can look like a failure rate for a while, which mustn't reset its count.
+    let has_flapped = input.flap.is_flapping(&input.transitions, flap::Transition::new(now, true));
     recovery_before_opening(open_incident, &input.evaluation).is_some()
         || repeats_previous_incident(input, open_incident)
-        || (open_incident.is_failure_rate() && !open_incident.has_open_warning)
+        || (open_incident.is_failure_rate() && !open_incident.has_open_warning && !has_flapped)
         || (open_incident.has_open_warning
             && !open_incident.is_alerting()
             && open_incident.details.crash_loop.is_none())

@@ -3,7 +3,7 @@
 use crate::units::{ms, ts};
 use RegionState::{Degraded as G, Down as D, Unknown as U, Up as O};
 use hyperverge_control_core::correlation::{
-    Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
+    Evaluation, FAILURE_RATE, RegionState, RegionView, Scope, Verdict, evaluate,
 };
 use hyperverge_control_core::incident::flap::{FlapRule, Transition};
 use hyperverge_control_core::incident::{
@@ -550,6 +550,25 @@ fn continuous_flapping_sends_only_three_notifications() {
     assert_eq!(fixture.observe(&[O, O, O], healthy_at + 10 * MINUTE), None);
     let notice = fixture.observe_and_notify(&[O, O, O], healthy_at + 19 * MINUTE);
     assert_eq!(notice, Some(NoticeKind::Resolved));
+}
+
+#[test]
+fn target_that_alternates_between_failure_rate_and_outage_flaps() {
+    let mut fixture = IncidentFixture::default();
+    fixture.observe(&[D, D, D], 2_000);
+    let mut observe_after_failure_rate = |states, now| {
+        fixture.open_incident.as_mut().unwrap().cause = Some(FAILURE_RATE.to_owned());
+        fixture.observe(states, now).unwrap()
+    };
+
+    let is_notified = [10_000, 20_000, 30_000, 40_000]
+        .map(|now| observe_after_failure_rate(&[D, D, D], now).intent.is_some());
+    assert_eq!(is_notified, [true, true, false, false]);
+    assert_eq!(observe_after_failure_rate(&[O, O, O], 50_000).kind(), EventKind::Resolved);
+
+    fixture.observe(&[D, D, D], 60_000);
+    let recovery = fixture.observe(&[O, O, O], 70_000).unwrap();
+    assert_eq!(recovery.kind(), EventKind::Delayed, "the earlier changes still count");
 }
 
 #[test]
