@@ -12,6 +12,7 @@ mod coverage;
 mod damping;
 mod explain;
 mod failure_rate;
+mod fixtures;
 mod hours;
 mod incident;
 mod late_results;
