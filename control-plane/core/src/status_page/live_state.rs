@@ -9,6 +9,9 @@ use crate::uptime::{MonitorHistory, State};
 
 /// How long an outage must last before its component is shown as disrupted.
 const DISRUPTION_DELAY: TimeDelta = TimeDelta::from_mins(2);
+/// An incident that opens this long after its outage started was detected late. This leaves time
+/// for a second scheduled check at the default interval and timeout.
+const LATE_DETECTION: TimeDelta = TimeDelta::from_secs(75);
 
 /// The monitor data needed to render a status page.
 #[derive(Debug, Clone)]
@@ -126,6 +129,7 @@ impl StatusMonitorData {
     fn outage_state(&self, now: Timestamp) -> PublicState {
         let outages =
             self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
+        let opened_at = outages.clone().map(|incident| incident.opened_at).min();
         let start = outages.map(|incident| incident.started_at).fold(self.since, Timestamp::min);
         let recorded_outage =
             self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
@@ -141,6 +145,10 @@ impl StatusMonitorData {
         match self.history.verdicts.state_at(before_outage) {
             State::Down | State::Unresolved => PublicState::Down,
             State::Degraded => PublicState::Degraded,
+            // The page had no data until late results filled the gap, and they mustn't turn it green.
+            _ if opened_at.is_some_and(|at| at - start >= LATE_DETECTION) => {
+                PublicState::Unresolved
+            }
             // Without data from just before the outage, it may have started much earlier.
             _ => Proof::from_history(&self.history.verdicts, before_outage)
                 .map_or(PublicState::Unresolved, PublicState::Up),

@@ -32,6 +32,7 @@ mod restart;
 mod results;
 mod series;
 mod slow;
+mod status_page;
 mod unchanged;
 mod units;
 mod uptime;

@@ -1,0 +1,45 @@
+//! Tests how open incidents affect a status page.
+
+use crate::fixtures::open_outage;
+use crate::units::{ms, ts};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::status_page::{
+    Component, ComponentGroup, ComponentStateOverride, StatusMonitorData, StatusPage,
+    build_snapshot,
+};
+use hyperverge_control_core::uptime::{MonitorHistory, Timeline};
+
+#[test]
+fn outage_that_is_detected_late_does_not_turn_page_green() {
+    let component = Component {
+        name: "Shop".into(),
+        monitors: vec!["shop".into()],
+        state: ComponentStateOverride::Automatic,
+    };
+    let groups = vec![ComponentGroup { name: "All".into(), components: vec![component] }];
+    let page = StatusPage { groups, ..StatusPage::default() };
+    let since = ts(1_800_000_000_000);
+    let changes = [(since - ms(600_000), Some(Verdict::Up)), (since, Some(Verdict::Down))];
+    let headline = |detection_ms, age_ms| {
+        let incident = Incident { opened_at: since + ms(detection_ms), ..open_outage(since) };
+        let monitor = StatusMonitorData {
+            verdict: Verdict::Down,
+            since,
+            is_paused: false,
+            is_deleted: false,
+            evaluation: None,
+            open_incidents: vec![incident],
+            history: MonitorHistory {
+                verdicts: Timeline::from_verdicts(&changes),
+                ..MonitorHistory::default()
+            },
+        };
+        let monitors = [("shop".to_owned(), monitor)].into();
+        build_snapshot(&page, &monitors, Vec::new(), since + ms(age_ms)).headline
+    };
+
+    assert_eq!(headline(61_000, 119_000), "Everything is up");
+    assert_eq!(headline(97_000, 119_000), "There is no data at the moment");
+    assert_eq!(headline(97_000, 120_000), "Shop is disrupted");
+}
