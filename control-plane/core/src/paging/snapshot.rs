@@ -147,6 +147,9 @@ pub struct ParentFacts {
     pub since: Timestamp,
     pub confirmation: Option<LastConfirmation>,
     pub last_outage: Option<LastOutage>,
+    /// When the outage in the monitor's open incident ended. If that outage never alerted,
+    /// `last_outage` omits it until the incident resolves.
+    pub recovered_at: Option<Timestamp>,
     /// When a region last reported the monitor as healthy.
     pub last_healthy_at: Option<Timestamp>,
     /// When a region most recently started failing, if its latest check failed too.
@@ -187,7 +190,7 @@ impl ParentFacts {
         // monitor's last status change as the recovery time.
         let recovered_at = self.last_outage.map(|outage| outage.resolved_at.unwrap_or(self.since));
         ParentState::Healthy {
-            since: recovered_at.unwrap_or(Timestamp::UNIX_EPOCH),
+            since: recovered_at.max(self.recovered_at).unwrap_or(Timestamp::UNIX_EPOCH),
             last_healthy_at,
         }
     }

@@ -303,6 +303,7 @@ async fn load_parents(
             labels: monitor.spec.labels.clone(),
             verdict: state.verdict,
             since: state.since,
+            recovered_at: state.recovered_at,
             confirmation: confirmations.get(&id).map(|(_, last)| *last),
             last_outage: outages.get(&id).copied(),
             last_healthy_at: monitor.last_healthy_at(now),

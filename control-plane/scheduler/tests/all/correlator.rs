@@ -228,6 +228,8 @@ async fn dependent_monitor_alerts_only_after_its_dependency_recovers() {
         // Backdate the parent's recovery, so that the child has been checked again since.
         let sql = "UPDATE incidents SET resolved_at = started_at WHERE subject_id = $1";
         tx.execute(sql, params![gateway.to_string()]).await.unwrap();
+        let sql = "UPDATE monitor_states SET recovered_at = NULL WHERE monitor_id = $1";
+        tx.execute(sql, params![gateway]).await.unwrap();
         // Backdate the child's failure, so that the parent has been checked since it started.
         let sql = "UPDATE incidents SET started_at = started_at - 90000 WHERE subject_id = $1";
         tx.execute(sql, params![child.to_string()]).await.unwrap();

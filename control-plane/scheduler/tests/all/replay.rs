@@ -415,6 +415,8 @@ async fn dependency_decisions_are_reproducible() {
         let mut tx = api.env.begin().await;
         let sql = "UPDATE incidents SET resolved_at = started_at WHERE subject_id = $1";
         tx.execute(sql, params![gateway.to_string()]).await.unwrap();
+        let sql = "UPDATE monitor_states SET recovered_at = NULL WHERE monitor_id = $1";
+        tx.execute(sql, params![gateway]).await.unwrap();
         tx.commit().await.unwrap();
         api.env.backdate_unnotified_incidents().await;
         api.env.set_failing_regions(&[early_child, late_child], &[0]).await;

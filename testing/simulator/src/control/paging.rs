@@ -219,6 +219,7 @@ fn load_parent_facts(
         labels: current.spec.labels.clone(),
         verdict: state.verdict,
         since: state.since,
+        recovered_at: state.recovered_at,
         confirmation: confirmation
             .map(|confirmation| confirmations::summarise_confirmation(confirmation, now)),
         last_outage: last_outage(db, monitor),

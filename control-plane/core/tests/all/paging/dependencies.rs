@@ -1,7 +1,7 @@
 //! Tests how a failing parent monitor suppresses the alerts of monitors that depend on it.
 
 use super::*;
-use hyperverge_control_core::paging::ParentFacts;
+use hyperverge_control_core::paging::{LastOutage, ParentFacts};
 
 #[test]
 fn dependent_monitor_alerts_are_merged_into_parent_alert() {
@@ -187,6 +187,7 @@ fn parent_whose_latest_check_failed_delays_children_for_a_minute() {
             since: ts(0),
             confirmation: None,
             last_outage: None,
+            recovered_at: None,
             last_healthy_at: healthy_ms.map(|age| NOW - ms(age)),
             failing_since: Some(NOW - ms(failed_ms)),
         };
@@ -195,4 +196,32 @@ fn parent_whose_latest_check_failed_delays_children_for_a_minute() {
     assert!(!is_child_notified(10_000, None));
     assert!(is_child_notified(60_000, None));
     assert!(is_child_notified(10_000, Some(1_000)), "another region has passed since");
+}
+
+#[test]
+fn recovery_of_parent_that_never_alerted_still_suppresses_children() {
+    let earlier_outage = LastOutage { is_ongoing: false, resolved_at: Some(ts(1_000)) };
+    for last_outage in [None, Some(earlier_outage)] {
+        let parent = ParentFacts {
+            checkable_id: None,
+            labels: Default::default(),
+            verdict: Verdict::Up,
+            since: NOW - ms(4_000),
+            confirmation: None,
+            last_outage,
+            recovered_at: Some(NOW - ms(4_000)),
+            last_healthy_at: Some(NOW),
+            failing_since: None,
+        };
+        let failing_child =
+            Candidate { started_at: NOW - ms(180_000), ..child_candidate(1, 2, parent.state()) };
+        let recovered_child = Candidate {
+            resolved: true,
+            pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
+            ..failing_child.clone()
+        };
+
+        assert_eq!(plan_candidates(vec![failing_child]).announcements, []);
+        assert_eq!(plan_candidates(vec![recovered_child]).announcements, []);
+    }
 }
