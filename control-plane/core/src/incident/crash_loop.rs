@@ -14,6 +14,9 @@ use serde::{Deserialize, Serialize};
 const WINDOW_PERIODS: i64 = 3;
 /// Maximum number of short outages stored for a monitor. Beyond that, neighbours are merged.
 const MAX_SHORT_OUTAGES: usize = 24;
+/// Time allowed for the check that follows `notify_after`. If that check passes, the outage sends
+/// no alert, although its recorded duration is slightly longer than `notify_after`.
+const FRESH_CHECK_MARGIN: TimeDelta = TimeDelta::from_secs(15);
 
 /// The downtime that made an incident alert before it had lasted for `notify_after`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,7 +78,7 @@ fn has_alerted(input: &Input) -> bool {
     input.open_incident.as_ref().is_some_and(OpenIncident::is_announced)
 }
 
-/// Returns the outage that ends with this evaluation, if it was shorter than `notify_after`.
+/// Returns the outage that ends with this evaluation, if it was too short to alert.
 fn ended_outage(input: &Input, notify_after: TimeDelta, now: Timestamp) -> Option<Transition> {
     let evaluation = &input.evaluation;
     let previous = input.previous.filter(|previous| {
@@ -84,7 +87,10 @@ fn ended_outage(input: &Input, notify_after: TimeDelta, now: Timestamp) -> Optio
     let ended_at = evaluation.verdict_ended_at(Verdict::Down).filter(|at| *at > previous.since);
     let ended_at = ended_at.unwrap_or(now).min(now);
     let downtime = ended_at - previous.since;
-    (downtime.is_positive() && downtime < notify_after).then_some(Transition {
+    // One outage must never cover half of the window on its own.
+    let is_short = downtime - notify_after < FRESH_CHECK_MARGIN
+        && downtime.saturating_mul(2) < notify_after.saturating_mul(WINDOW_PERIODS);
+    (downtime.is_positive() && is_short).then_some(Transition {
         at: ended_at,
         is_outage: false,
         downtime: Some(downtime),

@@ -315,6 +315,19 @@ fn crash_loop_alerts_once_despite_notify_after() {
 }
 
 #[test]
+fn outage_that_ends_as_notify_after_expires_counts_towards_crash_loop() {
+    for (down_secs, alert_count) in [(180, 1), (185, 1), (240, 0)] {
+        let mut driver = Driver::new(1, &json!({ "policy": { "notify_after": "3m" } }));
+        driver.run(DOWN, 30);
+        driver.snapshot.incident.as_mut().unwrap().phase = OutagePhase::Suppressed;
+        driver.run(DOWN, down_secs - 30);
+        driver.run(UP, 60);
+        driver.run(DOWN, 120);
+        assert_eq!(driver.alerts.len(), alert_count, "down for {down_secs} s");
+    }
+}
+
+#[test]
 fn outages_add_up_only_if_they_cover_half_of_the_time() {
     for (notify_after, up_secs, alert_count) in [("1m", 60, 0), ("1h", 40, 0), ("1h", 20, 1)] {
         let policy = json!({ "policy": { "notify_after": notify_after, "failure_rate": false } });
