@@ -154,6 +154,8 @@ fn updated_start(
     let resets_start = match finding {
         _ if was_unconfirmed => false,
         Finding::Unconfirmed if is_first_outage => return unconfirmed_start(input, started_at),
+        // A settling incident still shows the monitor as down if its regions recovered together.
+        Finding::Down if input.settle_until.is_some() => is_first_outage,
         Finding::Down => is_first_outage && reaches_quorum(open_incident, &input.evaluation),
         Finding::Degraded => is_notified && !open_incident.stays_warning,
         _ => false,

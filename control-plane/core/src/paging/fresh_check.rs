@@ -131,6 +131,21 @@ impl PagingSnapshot {
         })
     }
 
+    /// Returns `true` if the outage ended with its suppression, and only flap detection keeps the
+    /// incident open. Its alert must be dropped, or the next outage would inherit its start time.
+    pub(super) fn is_settling_after_suppression(
+        &self,
+        incident: &Incident,
+        phase: SuppressionPhase,
+    ) -> bool {
+        self.monitor(incident).zip(phase.ended_at()).is_some_and(|(monitor, ended_at)| {
+            monitor.settle_until.is_some()
+                && !monitor.is_intermittent
+                && incident.details.crash_loop.is_none()
+                && monitor.recovered_at.is_some_and(|at| at <= ended_at + FRESH_CHECK_TIMEOUT)
+        })
+    }
+
     /// Returns the checks that would end a notification's wait sooner than scheduled checks.
     pub(super) fn awaited_checks(
         &self,

@@ -229,14 +229,17 @@ impl PagingSnapshot {
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
             if is_down || !notifications.is_empty() || is_recent_warning(incident, now) {
                 let was_delayed = delayed_for_grouping.contains(&incident.id);
-                candidates.push(Candidate {
+                let mut candidate = Candidate {
                     has_waited_for_group: was_delayed,
                     suppression_phase: phases.get(&incident.id).copied().unwrap_or_default(),
                     awaits_related_outages: is_discovering_outages
                         && incident.resolved_at.is_some()
                         && (self.has_history_backlog || is_detected_late(incident)),
                     ..self.build_candidate(incident, notifications, has_pending_notifications, now)
-                });
+                };
+                candidate.is_recovering &=
+                    !self.is_settling_after_suppression(incident, candidate.suppression_phase);
+                candidates.push(candidate);
             }
         }
 

@@ -341,6 +341,20 @@ fn outages_add_up_only_if_they_cover_half_of_the_time() {
 }
 
 #[test]
+fn first_alert_of_settling_incident_starts_with_the_current_outage() {
+    for region_count in 1..=3 {
+        let mut driver = Driver::in_second_outage(region_count, &json!({}));
+        driver.run(UP, 120);
+        driver.snapshot.incident.as_mut().unwrap().phase = OutagePhase::None;
+        let started_at = driver.now();
+        driver.run(DOWN, 30);
+
+        let incident = driver.snapshot.incident.unwrap();
+        assert_eq!((incident.phase, incident.started_at), (OutagePhase::Announced, started_at));
+    }
+}
+
+#[test]
 fn returning_region_confirms_outage_without_moving_its_start() {
     for has_recent_check in [false, true] {
         let mut driver = Driver::new(2, &json!({}));

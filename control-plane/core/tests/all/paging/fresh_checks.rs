@@ -1,12 +1,16 @@
 //! Tests that an alert needs a new failed check once its suppression ends.
 
 use super::{NOW, child_candidate, down_candidate, pending_intent, plan_candidates};
+use crate::fixtures::open_outage;
 use crate::units::ms;
 use hyperverge_control_core::correlation::{LatestResults, Verdict};
+use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind::{Opened, Resolved};
 use hyperverge_control_core::paging::{
-    Candidate, ParentState, QUORUM_LOST_REASON, SuppressionPhase,
+    Candidate, MonitorFacts, PagingSnapshot, ParentState, QUORUM_LOST_REASON, QueuedNotification,
+    SuppressionPhase,
 };
+use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Returns an outage whose suppression ended `ended_ms` ago. The results are given by their age.
 fn released(number: u128, ended_ms: i64, failed_ms: i64, passed_ms: Option<i64>) -> Candidate {
@@ -101,4 +105,43 @@ fn dependant_is_checked_soon_after_its_dependency_recovers() {
     };
     assert_eq!(phase_after(29_000), SuppressionPhase::Active);
     assert_eq!(phase_after(30_000), SuppressionPhase::Ended(NOW));
+}
+
+#[test]
+fn suppressed_alert_is_dropped_once_its_incident_is_settling() {
+    let spec = br#"{ "name": "shop", "target": "https://example.com/" }"#;
+    let is_dropped = |settle_until, suppression_phase| {
+        let incident = open_outage(NOW - ms(130_000));
+        let monitor = MonitorFacts {
+            spec: MonitorSpec::from_json(spec).unwrap().into(),
+            verdict: Verdict::Up,
+            recovered_at: Some(NOW - ms(12_000)),
+            settle_until,
+            revised_at: None,
+            is_intermittent: false,
+            failed_at: None,
+            latest_results: LatestResults::default(),
+            addresses: Default::default(),
+            certificate: None,
+            latest_outcomes: Default::default(),
+            output: None,
+        };
+        let snapshot = PagingSnapshot {
+            pending_notifications: vec![QueuedNotification {
+                incident_id: incident.id,
+                pending: pending_intent(1, Opened, NOW),
+                suppression_reason: None,
+                suppression_phase,
+            }],
+            incidents: [(incident.id, incident)].into(),
+            monitors: [(MonitorId::nil(), monitor)].into(),
+            ..PagingSnapshot::default()
+        };
+        !plan_candidates(snapshot.planner_input(NOW).candidates).dismissals.is_empty()
+    };
+
+    let ended = SuppressionPhase::Ended(NOW - ms(6_000));
+    assert!(is_dropped(Some(NOW + ms(600_000)), ended));
+    assert!(!is_dropped(None, ended), "a region is still recovering");
+    assert!(!is_dropped(Some(NOW + ms(600_000)), SuppressionPhase::None));
 }
