@@ -8,6 +8,7 @@ use crate::notification::NoticeKind;
 use crate::recovery::{IncidentCloseReason, ResolutionOutcome};
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::probes::heartbeat::FAILED;
 use std::cmp::Ordering;
 
@@ -126,13 +127,29 @@ fn has_changed(open_incident: &OpenIncident, failure: &Failure, now: Timestamp) 
     // A job reports a failed run only once, so no later result would apply a postponed update.
     let may_update_cause = now - open_incident.changed_at >= MIN_CAUSE_UPDATE_INTERVAL
         || failure.cause.as_deref() == Some(FAILED.word);
-    ((failure_rate_increased || open_incident.cause != failure.cause) && may_update_cause)
+    let has_new_cause =
+        open_incident.cause != failure.cause || is_http_status_outdated(open_incident, failure);
+    ((failure_rate_increased || has_new_cause) && may_update_cause)
         || open_incident.is_failure_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
         || open_incident.details.members != failure.details.members
         || open_incident.details.exempt_channels != failure.details.exempt_channels
         || open_incident.details.definition != failure.details.definition
         || has_alerting_state_changed(&open_incident.details, &failure.details)
         || !failing_regions(&open_incident.regions).eq(failing_regions(&failure.regions))
+}
+
+/// Returns `true` if an outage reports an HTTP status that no region receives any longer. Other
+/// details, such as response times, aren't compared because they can differ in every check.
+fn is_http_status_outdated(open_incident: &OpenIncident, failure: &Failure) -> bool {
+    let http_status = |region: &RegionView| match region.failure.as_ref()?.observed {
+        Some(Observed::HttpStatus(status)) if region.state == RegionState::Down => Some(status),
+        _ => None,
+    };
+    let Some(reported) = open_incident.regions.iter().find_map(http_status) else { return false };
+    let mut statuses = failure.regions.iter().filter_map(http_status).peekable();
+    failure.verdict == Verdict::Down
+        && statuses.peek().is_some()
+        && statuses.all(|status| status != reported)
 }
 
 /// Returns `true` if state that later alerts depend on must be stored. An incident from an older

@@ -16,6 +16,7 @@ use hyperverge_control_core::incident::{
     Change, Details, EventKind, IncidentCloseReason, OpenIncident, OutagePhase,
 };
 use hyperverge_control_core::time::Timestamp;
+use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use serde_json::{Value, from_value, json};
@@ -33,6 +34,8 @@ struct Driver {
     /// The latest check of each region under the current revision.
     latest_checks: Vec<Option<LatestCheck>>,
     now_secs: i64,
+    /// The HTTP status that checks report.
+    http_status: Option<u16>,
     changes: Vec<Change>,
     /// When outages were announced, in seconds.
     alerts: Vec<i64>,
@@ -85,6 +88,7 @@ impl Driver {
             },
             latest_checks: vec![None; region_count],
             now_secs: 0,
+            http_status: None,
             changes: Vec::new(),
             alerts: Vec::new(),
             realerts: Vec::new(),
@@ -140,7 +144,7 @@ impl Driver {
             outcome,
             reason,
             message: None,
-            failure: None,
+            failure: self.http_status.map(|status| Box::new(Observed::HttpStatus(status).into())),
         };
         RegionReports {
             region_id: region.region_id.unwrap(),
@@ -371,6 +375,19 @@ fn returning_region_confirms_outage_without_moving_its_start() {
         assert_eq!((incident.verdict, incident.started_at), (Verdict::Down, started_at));
         assert!(driver.changes.iter().all(|change| change.kind() != EventKind::Resolved));
     }
+}
+
+#[test]
+fn outage_follows_new_http_status_without_alerting_again() {
+    let mut driver = Driver::new(2, &json!({}));
+    for status in [500, 404] {
+        driver.http_status = Some(status);
+        driver.run(DOWN, 180);
+    }
+
+    let [_, update] = &driver.changes[..] else { panic!("{:?}", driver.changes) };
+    assert!(update.summary.contains("404"), "{}", update.summary);
+    assert_eq!((update.kind(), update.intent), (EventKind::Changed, None));
 }
 
 #[test]
