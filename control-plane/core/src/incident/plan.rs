@@ -122,9 +122,9 @@ fn resolve_unless_flapping(
     let settle_deadline = now.saturating_add(input.flap.settle);
     let resolve_at = match input.settle_until {
         _ if input.settle_skipped_by.is_some() => None,
-        _ if open_incident.is_failure_rate() && !open_incident.has_open_warning => None,
         // Cap the stored deadline, in case the clock has moved backwards.
         Some(until) => Some(until.min(settle_deadline)).filter(|until| now < *until),
+        None if has_failure_rate_settled(input, open_incident, now) => None,
         None if is_exempt_from_flapping(input, open_incident, now) => None,
         None => {
             let transition = flap::Transition::new(now, open_incident.is_alerting());
@@ -144,6 +144,16 @@ fn resolve_unless_flapping(
         (Some(_), Some(_)) => Condition::Unchanged,
     };
     (condition, resolve_at)
+}
+
+/// A failure rate normally ends after many successful checks, so it needs no further wait. That
+/// doesn't hold if the monitor was in a full outage only a few checks ago.
+fn has_failure_rate_settled(input: &Input, open_incident: &OpenIncident, now: Timestamp) -> bool {
+    let was_just_down = input.transitions.iter().any(|transition| {
+        transition.is_outage
+            && input.recovery_window.is_some_and(|window| now - transition.at < window)
+    });
+    open_incident.is_failure_rate() && !open_incident.has_open_warning && !was_just_down
 }
 
 fn build_flapping_update(
