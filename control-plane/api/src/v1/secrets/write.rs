@@ -16,9 +16,9 @@ use hyperverge_control_core::secrets::named::{
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::secrets::{PropagateError, SourceValues, propagate_to_owners};
+use hyperverge_control_store::Table;
 use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
-use hyperverge_control_store::Table;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 
