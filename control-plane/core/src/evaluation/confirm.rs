@@ -7,7 +7,7 @@
 use super::budget::{ConfirmationBudget, Origin, PlannedRound};
 use super::{FailureStreak, MonitorChanges, MonitorWithRegions};
 use crate::correlation::confirmation::{
-    ConfirmationInput, Decision, SkipReason, decide, may_recheck,
+    ConfirmationCounts, ConfirmationInput, Decision, SkipReason, decide, may_recheck,
 };
 use crate::correlation::{Evaluation, Trigger};
 use crate::failure_rate::FailureRateRule;
@@ -68,12 +68,19 @@ impl FailureStreak {
 }
 
 impl ConfirmationBudget {
-    /// Returns `true` if the limits for agents and for the organisation allow a round for
-    /// `changes`. Only requires `recent_rounds` to be loaded.
-    pub fn has_capacity(&self, changes: &MonitorChanges) -> bool {
-        let is_allowed =
-            |streak: &FailureStreak| self.count(streak.origin(), None).reached_limit().is_none();
-        changes.failure_streaks.iter().any(is_allowed)
+    /// Returns `false` if `changes` can't start a round, whatever the load on the monitor's host.
+    /// Only requires `recent_rounds` to be loaded.
+    pub fn may_start_round(&self, monitor: &MonitorWithRegions, changes: &MonitorChanges) -> bool {
+        let Some(input) = &changes.input else { return false };
+        let may_confirm = |streak: &FailureStreak| {
+            let counts = self.count(streak.origin(), None);
+            counts.reached_limit().is_none()
+                && matches!(
+                    self.decide(monitor, &input.evaluation, streak, counts),
+                    Decision::Request { .. }
+                )
+        };
+        changes.failure_streaks.iter().any(may_confirm)
             || (changes.is_recheck_due && self.has_room_for(Trigger::Recheck))
     }
 
@@ -84,12 +91,27 @@ impl ConfirmationBudget {
         streak: &FailureStreak,
         new_id: &mut dyn FnMut() -> ConfirmationId,
     ) -> Result<PlannedRound, SkipReason> {
+        let counts = self.counts_for(monitor, streak.origin(), failures_to_confirm(monitor));
+        match self.decide(monitor, evaluation, streak, counts) {
+            Decision::Skip(reason) => Err(reason),
+            Decision::Request { max_failures, .. } => self
+                .start_round(monitor, streak.origin(), max_failures, new_id)
+                .ok_or(SkipReason::NoAgentAvailable),
+        }
+    }
+
+    fn decide(
+        &self,
+        monitor: &MonitorWithRegions,
+        evaluation: &Evaluation,
+        streak: &FailureStreak,
+        recent_counts: ConfirmationCounts,
+    ) -> Decision {
         let region =
             monitor.regions.iter().find(|region| region.region_id == Some(streak.region_id));
-        let fail_after = failures_to_confirm(monitor);
         let input = ConfirmationInput {
             confirm: monitor.spec.policy.confirm,
-            fail_after,
+            fail_after: failures_to_confirm(monitor),
             timeout: TimeDelta::from_std(monitor.spec.timeout().0),
             evaluation: evaluation.clone(),
             distrusted: region
@@ -97,15 +119,9 @@ impl ConfirmationBudget {
                 .is_some_and(|assignment| assignment.distrusted),
             last: self.last_confirmation(monitor),
             streak_started_at: streak.started_at,
-            recent_counts: self.counts_for(monitor, streak.origin(), fail_after),
+            recent_counts,
         };
-
-        match decide(&input, self.now) {
-            Decision::Skip(reason) => Err(reason),
-            Decision::Request { max_failures, .. } => self
-                .start_round(monitor, streak.origin(), max_failures, new_id)
-                .ok_or(SkipReason::NoAgentAvailable),
-        }
+        decide(&input, self.now)
     }
 
     /// Plans one extra check in every region, if the rate limits allow it.

@@ -57,11 +57,11 @@ pub async fn request_checks(
     let mut budget = load_budget(tx, organisation_id, now).await?;
     let eligible_monitors: Vec<&MonitorWithRegions> = candidates
         .clone()
-        .filter(|monitor| budget.has_capacity(&monitor.changes))
+        .filter(|monitor| budget.may_start_round(&monitor.snapshot.monitor, &monitor.changes))
         .map(|monitor| &monitor.snapshot.monitor)
         .collect();
     // Skip the lock if no monitor is eligible for a confirmation check. This is common in a large
-    // outage, where the rate limits have usually been reached already.
+    // outage, where the rate limits have been reached or the monitors are already down.
     if !eligible_monitors.is_empty() {
         budget = lock_budget(tx, organisation_id, &eligible_monitors, now).await?;
     }

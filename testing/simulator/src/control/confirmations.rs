@@ -41,7 +41,15 @@ pub(super) fn request_confirmations(
 
     let mut budget = load_budget(db, topology, &monitors, now);
     let pairs = || candidates().map(|(monitor, changes)| (monitor, changes));
+    let eligible_ids: BTreeSet<MonitorId> = pairs()
+        .filter(|(monitor, changes)| budget.may_start_round(monitor, changes))
+        .map(|(monitor, _)| monitor.monitor_id)
+        .collect();
     let decision = confirm(pairs(), &mut budget, &mut id_source(db));
+    debug_assert!(
+        decision.requested.iter().all(|(round, _)| eligible_ids.contains(&round.monitor_id)),
+        "the control plane only loads agents for monitors that may start a round"
+    );
     let suspected_hosts = budget.suspected_hosts(pairs(), &decision);
     store_rounds(db, topology, decision.requested, events);
     for skipped in decision.skipped {

@@ -12,7 +12,7 @@ use hyperverge_control_gateway::ingest::ingest_task;
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::confirmations::{self, ConfirmationRound};
-use hyperverge_control_store::{monitor_hosts, monitors};
+use hyperverge_control_store::{Dialect, monitor_hosts, monitors, organisations};
 use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use tokio_util::sync::CancellationToken;
@@ -93,6 +93,29 @@ async fn first_failure_requests_confirmation_from_all_regions() {
         let skipped_count =
             metrics.confirmations_skipped_total.with_label_values(&["asked_already"]).get();
         assert_eq!(skipped_count, 2, "the streak went on, and the other region's began");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn failure_of_down_monitor_does_not_wait_for_confirmation_budget() {
+    on_both_databases(async |store| {
+        let mut fleet = fleet_with_confirmations(store.clone(), 3).await;
+        let monitor = fleet.add_monitor("shop").await;
+        for (offset, agent) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+            fleet.report(agent, vec![row(monitor, fleet.slot + offset, Outcome::Fail)]).await;
+        }
+
+        // Another replica holds the budget's lock. SQLite has no concurrent writers.
+        let mut other_tx = store.begin().await.unwrap();
+        organisations::lock(&mut other_tx, fleet.organisation).await.unwrap();
+        let _other_tx = (store.dialect() == Dialect::Postgres).then_some(other_tx);
+
+        let skipped = &fleet.shared.metrics.confirmations_skipped_total;
+        let skipped = skipped.with_label_values(&["already_down"]);
+        let count_before = skipped.get();
+        fleet.report(2, vec![row(monitor, fleet.slot + 1, Outcome::Fail)]).await;
+        assert_eq!(skipped.get(), count_before + 1);
     })
     .await;
 }
