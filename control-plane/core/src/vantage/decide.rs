@@ -94,18 +94,38 @@ pub struct FleetSnapshot {
     pub assignments: Vec<AssignmentState>,
     /// Enabled monitors, keyed by ID.
     pub monitors: BTreeMap<MonitorId, FleetMonitor>,
-    /// The network of each monitor that is failing for any agent, where known.
+    /// The network of each [disputed monitor](Self::disputed_monitors), where known.
     pub networks: BTreeMap<MonitorId, String>,
     /// The open agent and region incidents, each as `(resource kind, resource ID, cause)`.
     pub incidents: Vec<(SubjectKind, String, Option<String>)>,
 }
 
 impl FleetSnapshot {
-    /// Returns the IDs of the monitors that are failing for at least one agent.
-    pub fn failing_monitors(&self) -> BTreeSet<MonitorId> {
-        let is_failing =
-            |entry: &&AssignmentState| entry.row.as_ref().is_some_and(|row| row.failures > 0);
-        self.assignments.iter().filter(is_failing).map(|entry| entry.monitor_id).collect()
+    /// Returns the monitors that are failing for one agent, and that another agent has since found
+    /// healthy. Only such failures count against an agent, so only their networks matter.
+    pub fn disputed_monitors(&self, now: Timestamp) -> Vec<MonitorId> {
+        let to_disputed_id = |assignments: &[AssignmentState]| {
+            assignments
+                .iter()
+                .find(|entry| entry.row.as_ref().is_some_and(|row| row.failures > 0))?;
+            let monitor_id = assignments.first()?.monitor_id;
+            let stale_after =
+                Thresholds::from_spec(&self.monitors.get(&monitor_id)?.spec).stale_after;
+            let observations: Vec<AgentObservation> = assignments
+                .iter()
+                .filter_map(|entry| entry.agent_observation(stale_after, now))
+                .collect();
+
+            let failing_since = observations.iter().filter_map(|peer| peer.failing_since).min()?;
+            let is_disputed = observations
+                .iter()
+                .any(|peer| peer.failing_since.is_none() && peer.observed_at >= failing_since);
+            is_disputed.then_some(monitor_id)
+        };
+        self.assignments
+            .chunk_by(|a, b| a.monitor_id == b.monitor_id)
+            .filter_map(to_disputed_id)
+            .collect()
     }
 
     /// Returns when a scheduled check last found each monitor healthy.

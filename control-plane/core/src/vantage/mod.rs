@@ -46,6 +46,7 @@ use compare::{ComparedResult, FleetComparison, count_unrelated};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use decide::{
@@ -250,7 +251,7 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
 
     // Compare again without the agents just found to be faulty, so that their results don't affect
     // decisions about other agents.
-    let updated_comparison = FleetComparison::new(input, &trusted_agents, now);
+    let updated_comparison = LazyCell::new(|| FleetComparison::new(input, &trusted_agents, now));
     for agent in &input.agents {
         let Some(distrusted_at) = agent.distrusted_at else { continue };
         if now - distrusted_at >= MIN_DISTRUST_DURATION

@@ -78,11 +78,10 @@ async fn evaluate_snapshot(
         .collect();
     fleet.agents = agents::list_trust_states(tx, organisation_id).await?;
 
-    let failing_monitor_ids = fleet.failing_monitors().into_iter().collect();
+    let disputed_ids = fleet.disputed_monitors(now);
     let cutoff = (now - MAX_ADDRESS_AGE).to_micros();
     let addresses =
-        target_observations::latest_addresses(tx, organisation_id, failing_monitor_ids, cutoff)
-            .await?;
+        target_observations::latest_addresses(tx, organisation_id, disputed_ids, cutoff).await?;
     let networks = addresses.into_iter().filter_map(|(monitor_id, addresses)| {
         Some((monitor_id, network_prefix(addresses.first()?)?))
     });

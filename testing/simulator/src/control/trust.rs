@@ -37,8 +37,19 @@ pub(super) fn update_agent_trust(
     now: Timestamp,
 ) {
     let mut fleet = load_fleet(db, topology);
+    let disputed_ids = fleet.disputed_monitors(now);
     fleet.networks = monitor_networks(topology);
+    fleet.networks.retain(|id, _| disputed_ids.contains(id));
     let changes = evaluate_trust(&fleet, now);
+    debug_assert_eq!(
+        changes.plan,
+        evaluate_trust(
+            &FleetSnapshot { networks: monitor_networks(topology), ..fleet.clone() },
+            now
+        )
+        .plan,
+        "the networks of undisputed monitors must not affect trust"
+    );
 
     let agent_index = |id: &String| topology.agents.iter().position(|agent| agent.name == *id);
     for agent in changes.plan.to_distrust.iter().filter_map(agent_index) {
