@@ -104,6 +104,10 @@ impl Task {
             (Backlog::Empty, Pause::AfterRound(backoff)) => {
                 idle(backoff.delay_for(elapsed).max(self.period))
             }
+            (Backlog::Empty, Pause::BeforeSignal(backoff)) => {
+                let pause = backoff.delay_for(elapsed);
+                RunDelay { pause, idle: self.period.saturating_sub(pause) }
+            }
             (Backlog::Empty, _) => idle(self.period),
             (Backlog::Deferrable, Pause::InLongBacklog(backoff))
                 if is_ingest_behind && *busy_time > YIELD_TO_INGEST_AFTER =>
@@ -142,7 +146,7 @@ async fn is_catching_up(store: &Store) -> Result<bool, StoreError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::table::{COMPACTION, OBJECTIVES, RECORD};
+    use crate::table::{COMPACTION, CORRELATOR, OBJECTIVES, RECORD};
 
     /// Returns the pause and the idle time that follow a run, in seconds.
     fn delay_secs(
@@ -171,6 +175,20 @@ mod tests {
             [10, 19, 120]
         );
         assert_eq!(delay_after(None, 60), (0, 10), "a failed round is repeated after the period");
+    }
+
+    #[test]
+    fn costly_run_defers_signals_without_extending_period() {
+        let delay_after = |millis| {
+            let summary = RunSummary {
+                backlog: Some(Backlog::Empty),
+                elapsed: Duration::from_millis(millis),
+                is_ingest_behind: false,
+            };
+            let delay = CORRELATOR.next_delay(summary, &mut Duration::default());
+            (delay.pause.as_millis(), delay.idle.as_millis())
+        };
+        assert_eq!([0, 10, 200].map(delay_after), [(0, 500), (90, 410), (500, 0)]);
     }
 
     #[test]

@@ -80,8 +80,9 @@ tasks! {
     ///
     /// A run locks the lease's database row, so no other process can take over even if the lease
     /// expires. After a slow run, [`correlator::pause`] adds a pause and extends the lease.
-    CORRELATOR = "correlator" every Duration::from_millis(500), TaskBody::Worker(correlator::worker),
-        signal: Some(|signals| &signals.correlator), lease: TimeDelta::from_secs(3);
+    CORRELATOR = "correlator" every CORRELATOR_PERIOD, TaskBody::Worker(correlator::worker),
+        signal: Some(|signals| &signals.correlator), lease: TimeDelta::from_secs(3),
+        pause: Pause::BeforeSignal(Cooldown { factor: 9, max: CORRELATOR_PERIOD });
     FOLLOW_UPS = "follow_ups" every seconds(1), stateless!(|context| correlator::follow_ups::run_once(&context.shared)),
         lease: TimeDelta::from_secs(30), pause: Pause::AfterRound(Cooldown { factor: 4, max: seconds(15) });
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
@@ -116,6 +117,8 @@ tasks! {
         is_enabled: |context| context.shared.store.dialect() == Dialect::Postgres;
     UPKEEP = "upkeep" every seconds(10), worker!(upkeep::AutomaticVacuum);
 }
+
+const CORRELATOR_PERIOD: Duration = Duration::from_millis(500);
 
 /// Throttles a task that is working through a backlog. The maximum pause must be shorter than the
 /// task's lease.

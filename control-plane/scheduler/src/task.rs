@@ -70,6 +70,9 @@ pub(crate) enum Pause {
     /// After each run, wait for the cooldown or the period, whichever is longer. A signal ends the
     /// wait early.
     AfterRound(Cooldown),
+    /// Signals can't start the next run until the cooldown has passed. A costly run then handles
+    /// several signals at once, and is still no later than it would be without them.
+    BeforeSignal(Cooldown),
     /// Pause between runs while working through a long, non-urgent backlog. The longest pause is
     /// used while the server is catching up on incoming results.
     InLongBacklog(Cooldown),
