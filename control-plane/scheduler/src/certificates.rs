@@ -75,7 +75,7 @@ async fn apply_changes(
     ids: Vec<MonitorId>,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut tx = shared.store.begin().await?;
-    states::lock(&mut tx, organisation_id, ids.clone()).await?;
+    states::lock_only(&mut tx, organisation_id, ids.clone()).await?;
     let mut summary = EvaluationSummary::default();
     let mut changes = Vec::new();
     for planned_change in plan_changes(&mut tx, shared, organisation_id, ids).await? {

@@ -54,7 +54,7 @@ impl PlannedHeartbeat {
     pub(super) async fn write(self, store: &Store, start: Timestamp) -> Result<()> {
         let Self { organisation_id, monitor_id, revision, interval } = self;
         let mut tx = store.begin().await?;
-        states::lock(&mut tx, organisation_id, vec![monitor_id]).await?;
+        states::lock_only(&mut tx, organisation_id, vec![monitor_id]).await?;
         let now = tx.now().await?;
         generated::backdate_revision(&mut tx, organisation_id, monitor_id, revision, start).await?;
 

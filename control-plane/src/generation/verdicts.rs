@@ -62,9 +62,10 @@ async fn compute_verdicts(
         ..(outage_range.end + margin).min(full_range.end);
     let read_range = (range.start - margin).max(full_range.start)..range.end;
     let mut window = Window { range, read_range, complete_through: full_range.end };
-    let mut loaded_inputs =
-        record::load_inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
-    let mut inputs = loaded_inputs.pop().unwrap_or_default();
+    let windows = &mut [(monitor_id, &mut window)];
+    let mut inputs =
+        record::load_context(tx, organisation_id, windows).await?.pop().unwrap_or_default();
+    inputs.arrivals = record::load_arrivals(tx, organisation_id, windows).await?.concat();
     inputs.revisions.clone_from(&monitor.revisions);
     Ok((spec, compute_history(inputs, &[(full_range.start, Some(Verdict::Up))], &window)))
 }

@@ -1,7 +1,7 @@
 //! Loads response times, individually for SLOs and as histograms for reports.
 
 use super::segments::body_column_error;
-use super::{StoreError, Tx, encode_json_rows, fetch_json_rows, json_agg_sql};
+use super::{StoreError, Tx, bulk_select_sql, encode_json_rows, fetch_bulk};
 use crate::limits::SUMMARY_BATCH_SIZE;
 use crate::params;
 use hyperverge_control_core::latency::Timing;
@@ -99,7 +99,7 @@ async fn load_uncompacted_timings(
     series_id: i64,
     range: &Range<Timestamp>,
 ) -> Result<Vec<Timing>, StoreError> {
-    let sql = json_agg_sql!(
+    let sql = bulk_select_sql!(
         tx,
         "due_us, outcome,
         CASE WHEN COALESCE(resolve_us, connect_us, tls_us, processing_us, transfer_us) IS NULL THEN total_us
@@ -109,12 +109,9 @@ async fn load_uncompacted_timings(
         uuids [],
         "FROM checks WHERE series = $1 AND due_us >= $2 AND due_us < $3 AND burst_index = 0"
     );
-    let rows = fetch_json_rows(
-        tx,
-        sql,
-        params![series_id, range.start.to_micros(), range.end.to_micros()],
-    )
-    .await?;
+    let rows =
+        fetch_bulk(tx, sql, params![series_id, range.start.to_micros(), range.end.to_micros()])
+            .await?;
     Ok(rows
         .into_iter()
         .filter_map(|(due_at, outcome, duration)| Timing::new(due_at, outcome, duration))

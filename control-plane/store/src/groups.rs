@@ -311,10 +311,8 @@ pub async fn add_timeline_notes(
     notes: &[TimelineNote],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let increment_event_number = crate::with_rows_sql!(tx, "$2", [incident_id uuid],
-        "UPDATE incidents SET last_event = incidents.last_event + 1
-        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id",
-        hint "incidents.id IN (SELECT incident_id FROM listed)");
+    let increment_event_number = crate::in_list_sql!(tx, "UPDATE incidents SET last_event = last_event + 1
+        WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let insert_events = crate::with_rows_sql!(tx, "$2",
         [incident_id uuid, kind text, summary text, evidence text],
         "INSERT INTO incident_events
@@ -326,8 +324,9 @@ pub async fn add_timeline_notes(
     let batches: Vec<_> =
         passes.iter().flat_map(|pass| pass.chunks(TIMELINE_NOTE_BATCH_SIZE)).collect();
     for batch in batches {
+        let ids: Vec<IncidentId> = batch.iter().map(|note| note.incident_id).collect();
+        tx.execute(increment_event_number, params![organisation_id, ids]).await?;
         let rows = encode_json_rows(batch.iter().map(|note| note_to_json(note)));
-        tx.execute(increment_event_number, params![organisation_id, &rows]).await?;
         tx.execute(insert_events, params![organisation_id, rows, now]).await?;
     }
     Ok(())

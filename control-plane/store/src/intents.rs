@@ -78,7 +78,8 @@ pub async fn insert_all(
 /// Returns the organisations that have work for the correlator: a notification that is due, an
 /// incident group that may have resolved, or agents that may have become faulty or recovered.
 ///
-/// Use `target_observations::needs_trust_evaluation` to confirm the last case.
+/// Use `target_observations::needs_trust_evaluation` to confirm the last case. This query also
+/// counts recovering regions, because skipping them would scan them all after a large outage.
 pub async fn organisations_with_work(
     tx: &mut Tx,
     now: Timestamp,
@@ -92,7 +93,7 @@ pub async fn organisations_with_work(
             UNION SELECT organisation_id FROM incidents
                 WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND cause = $4
             UNION SELECT organisation_id FROM organisations o WHERE (SELECT 1 FROM region_states
-            WHERE organisation_id = o.organisation_id AND streak_began IS NOT NULL AND failures > 0
+            WHERE organisation_id = o.organisation_id AND streak_began IS NOT NULL
             LIMIT 1 OFFSET $2 - 1) = 1
             UNION SELECT g.organisation_id FROM incident_groups g
                 WHERE g.state = 'open' AND NOT EXISTS (SELECT 1 FROM incidents i

@@ -111,6 +111,7 @@ pub mod users;
 pub mod votes;
 
 mod bulk;
+mod bulk_reads;
 mod error;
 mod migrator;
 mod older;
@@ -124,9 +125,10 @@ mod tx_connection;
 mod value;
 
 pub use bulk::BulkWrites;
+use bulk_reads::{bulk_select_sql, fetch_bulk, fetch_bulk_by_monitor};
 pub use error::StoreError;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
-use hyperverge_control_core::ids::{Id, MonitorId};
+use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::time::Timestamp;
 pub use postgres::RESET_SEARCH_PATH;
 pub use postgres::discovery::{DiscoveryError, find_writable as writable_postgres};
@@ -206,7 +208,7 @@ macro_rules! with_rows_sql {
                 " FROM jsonb_each(", $list, ")) ", $rest $(, " AND ", $hint)?
             ),
             $crate::Dialect::Postgres => concat!(
-                "WITH listed AS (SELECT * FROM jsonb_to_recordset(CAST(", $list, " AS jsonb)) AS r(",
+                "WITH listed AS (SELECT * FROM json_to_recordset(CAST(", $list, " AS json)) AS r(",
                 stringify!($first), " ", stringify!($sql_type),
                 $(", ", stringify!($name), " ", stringify!($sql_types),)* ")) ", $rest
             ),
@@ -221,68 +223,6 @@ macro_rules! with_rows_sql {
     (@column $name:ident $sql_type:ident) => {
         concat!("value ->> '", stringify!($name), "' AS ", stringify!($name))
     };
-}
-
-/// Builds a query that aggregates its rows into one JSON value, for use with [`fetch_json_rows`].
-/// On SQLite, this reads thousands of rows in a third of the time.
-///
-/// For example: `json_agg_sql!(tx, "c.slot, c.reason", bytes ["c.details"], uuids ["c.burst_id"],
-/// "FROM …")`. Byte and UUID columns come last and are hex-encoded. To filter by a list of IDs,
-/// end with `"FROM … id ", in_list "$2"`. The row order is unspecified.
-macro_rules! json_agg_sql {
-    ($tx:expr, $columns:literal, bytes $bytes:tt, uuids $uuids:tt, $before:literal, in_list $list:literal) => {
-        match $tx.dialect() {
-            $crate::Dialect::Sqlite => $crate::json_agg_sql!($tx, $columns, bytes $bytes, uuids $uuids,
-                concat!($before, "IN (SELECT unhex(value) FROM json_each(", $list, "))")),
-            $crate::Dialect::Postgres => $crate::json_agg_sql!($tx, $columns, bytes $bytes, uuids $uuids,
-                concat!($before, "= ANY(", $list, ")")),
-        }
-    };
-    ($tx:expr, $columns:literal, bytes [$($bytes:literal),*], uuids [$($uuid:literal),*], $rest:expr) => {
-        match $tx.dialect() {
-            $crate::Dialect::Sqlite => concat!(
-                "SELECT json_group_array(json_array(", $columns, $(", hex(", $bytes, ")",)*
-                $(", hex(", $uuid, ")",)* ")) AS gathered ", $rest
-            ),
-            $crate::Dialect::Postgres => concat!(
-                "SELECT CAST(json_agg(json_build_array(", $columns, $(", encode(", $bytes, ", 'hex')",)*
-                $(", CAST(", $uuid, " AS TEXT)",)* ")) AS TEXT) AS gathered ", $rest
-            ),
-        }
-    };
-}
-pub(crate) use json_agg_sql;
-
-/// Runs a query built by [`json_agg_sql!`] and deserialises its rows.
-async fn fetch_json_rows<T: serde::de::DeserializeOwned>(
-    tx: &mut Tx,
-    sql: &'static str,
-    params: Vec<Value>,
-) -> Result<Vec<T>, StoreError> {
-    let row = tx.fetch_optional(sql, params).await?;
-    let json: Option<String> = row.map_or(Ok(None), |row| row.get("gathered"))?;
-    let rows = json.map_or(Ok(Vec::new()), |json| serde_json::from_str(&json));
-    rows.map_err(|error| StoreError::Column { column: "gathered", source: Box::new(error) })
-}
-
-/// Like [`fetch_json_rows`], but for any number of monitors. Each batch of distinct IDs is bound as
-/// the parameter after `params`.
-async fn fetch_json_rows_by_monitor<T: serde::de::DeserializeOwned>(
-    tx: &mut Tx,
-    sql: &'static str,
-    params: Vec<Value>,
-    mut monitor_ids: Vec<MonitorId>,
-) -> Result<Vec<T>, StoreError> {
-    monitor_ids.sort_unstable();
-    monitor_ids.dedup();
-
-    let mut rows = Vec::new();
-    for batch in monitor_ids.chunks(limits::JSON_READ_BATCH_SIZE) {
-        let mut values = params.clone();
-        values.push(Value::from(batch.to_vec()));
-        rows.extend(fetch_json_rows::<T>(tx, sql, values).await?);
-    }
-    Ok(rows)
 }
 
 /// The database engine behind a [`Store`].

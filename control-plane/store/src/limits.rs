@@ -155,8 +155,8 @@ pub const MASS_FAILURE_THRESHOLD: i64 = 500;
 pub const TIMELINE_NOTE_BATCH_SIZE: usize = 50;
 /// Approximate memory limit for parsed monitor specifications.
 pub const SPEC_CACHE_BYTES: usize = 24 * 1024 * 1024;
-/// Maximum number of monitors whose rows are aggregated into one JSON value by a batched read.
-pub const JSON_READ_BATCH_SIZE: usize = 2_000;
+/// Maximum number of monitors per statement of a bulk read, which SQLite returns as one JSON value.
+pub const BULK_READ_BATCH_SIZE: usize = 2_000;
 /// The correlator samples an organisation's monitors once it has more than this many.
 pub const SAMPLING_THRESHOLD: i64 = 2_000;
 /// Approximate number of monitors in a sample.

@@ -15,6 +15,7 @@ use hyperverge_control_core::vantage::FleetMonitor;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Maximum number of recently deleted monitors to scan when looking up a name.
 const MAX_DELETED_MONITORS_SCANNED: i64 = 10_000;
@@ -423,6 +424,16 @@ pub async fn latest_specs(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, MonitorSpec>, StoreError> {
+    let specs = latest_shared_specs(tx, organisation, ids).await?;
+    Ok(specs.into_iter().map(|(id, spec)| (id, Arc::unwrap_or_clone(spec))).collect())
+}
+
+/// Like [`latest_specs`], but doesn't copy the specifications out of the cache.
+pub async fn latest_shared_specs(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Arc<MonitorSpec>>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT r.monitor_id, r.open_spec FROM monitor_revisions r
         WHERE r.organisation_id = $1 AND r.revision = (SELECT MAX(n.revision)
                 FROM monitor_revisions n WHERE n.organisation_id = r.organisation_id
@@ -433,7 +444,7 @@ pub async fn latest_specs(
     let mut specs = BTreeMap::new();
     for row in &rows {
         if let Ok(spec) = spec_cache::get_or_parse(row) {
-            specs.insert(row.get("monitor_id")?, MonitorSpec::clone(&spec));
+            specs.insert(row.get("monitor_id")?, spec);
         }
     }
     Ok(specs)

@@ -1,6 +1,6 @@
 //! Samples an organisation's monitors when reading all of them would be too slow.
 
-use super::{StoreError, Tx, fetch_json_rows, json_agg_sql, monitors};
+use super::{StoreError, Tx, bulk_select_sql, fetch_bulk, monitors};
 use crate::limits::{
     RECENT_FAILURE_SAMPLES, SAMPLES_PER_AGENT, SAMPLING_THRESHOLD, TARGET_SAMPLE_SIZE,
 };
@@ -54,12 +54,12 @@ async fn sample_ids(
 ) -> Result<Vec<MonitorId>, StoreError> {
     // Use Fibonacci hashing rather than a fixed stride, which could coincide with a pattern in
     // generated monitors.
-    let sql = json_agg_sql!(tx, "place", bytes [], uuids ["id"],
+    let sql = bulk_select_sql!(tx, "place", bytes [], uuids ["id"],
         "FROM (SELECT id, ROW_NUMBER() OVER (ORDER BY id) AS place
             FROM monitors WHERE organisation_id = $1) AS numbered
         WHERE (place + $3) * 2654435761 % 4294967296 < 4294967296 / $2");
     let mut rows: Vec<(i64, MonitorId)> =
-        fetch_json_rows(tx, sql, params![organisation_id, weight, offset]).await?;
+        fetch_bulk(tx, sql, params![organisation_id, weight, offset]).await?;
     rows.sort_unstable();
     Ok(rows.into_iter().map(|(_, id)| id).collect())
 }

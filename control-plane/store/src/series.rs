@@ -2,7 +2,7 @@
 //!
 //! Result rows refer to their series and agent by numeric ID.
 
-use super::{StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, json_agg_sql};
+use super::{StoreError, Tx, bulk_select_sql, encode_json_rows, encode_json_uuid, fetch_bulk};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Micros;
@@ -104,11 +104,11 @@ async fn load_existing(
     region_id: RegionId,
     monitor_ids: &BTreeSet<MonitorId>,
 ) -> Result<HashMap<MonitorId, SeriesInfo>, StoreError> {
-    let sql = json_agg_sql!(tx, "id, limit_us, certificate_expires_s", bytes [], uuids ["monitor_id"],
+    let sql = bulk_select_sql!(tx, "id, limit_us, certificate_expires_s", bytes [], uuids ["monitor_id"],
         "FROM series s LEFT JOIN bands b ON b.series = s.id
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", in_list "$3");
     let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();
-    let rows = fetch_json_rows(tx, sql, params![organisation_id, region_id, ids]).await?;
+    let rows = fetch_bulk(tx, sql, params![organisation_id, region_id, ids]).await?;
     let to_entry = |(id, latency_limit, certificate_expires_s, monitor_id)| {
         (monitor_id, SeriesInfo { id, latency_limit, certificate_expires_s })
     };

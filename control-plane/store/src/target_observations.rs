@@ -1,7 +1,7 @@
 //! Loads recent check data about monitored targets, which is used to group related incidents and to
 //! detect agents that report false failures.
 
-use super::{StoreError, Tx, fetch_json_rows_by_monitor, json_agg_sql};
+use super::{StoreError, Tx, bulk_select_sql, fetch_bulk_by_monitor};
 use crate::params;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{RegionAssignment, StateRow};
@@ -49,7 +49,7 @@ pub async fn latest_addresses(
     monitor_ids: Vec<MonitorId>,
     since: TimestampMicros,
 ) -> Result<BTreeMap<MonitorId, BTreeSet<String>>, StoreError> {
-    let sql = json_agg_sql!(tx, "(SELECT c.address FROM checks c
+    let sql = bulk_select_sql!(tx, "(SELECT c.address FROM checks c
             WHERE c.series = (SELECT s.id FROM series s WHERE s.organisation_id = $1
                     AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id)
                 AND c.due_us >= $2 AND c.address IS NOT NULL
@@ -57,7 +57,7 @@ pub async fn latest_addresses(
         "FROM assignments a WHERE a.organisation_id = $1 AND a.ended_at IS NULL
             AND a.monitor_id ", in_list "$3");
     let rows: Vec<(Option<String>, MonitorId)> =
-        fetch_json_rows_by_monitor(tx, sql, params![organisation_id, since], monitor_ids).await?;
+        fetch_bulk_by_monitor(tx, sql, params![organisation_id, since], monitor_ids).await?;
 
     let mut addresses_by_monitor: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
     for (address, monitor_id) in rows {
@@ -111,7 +111,7 @@ pub async fn load_assignment_states(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<AssignmentState>, StoreError> {
-    let sql = json_agg_sql!(tx, "a.agent_id, a.revision, a.first_slot,
+    let sql = bulk_select_sql!(tx, "a.agent_id, a.revision, a.first_slot,
             a.anchor_ms, a.interval_ms, a.first_due_ms, g.complete_through, g.discredited_at",
         bytes [], uuids ["a.monitor_id", "a.region_id"], "FROM assignments a CROSS JOIN agents g
         WHERE g.organisation_id = a.organisation_id AND g.id = a.agent_id AND g.state = 'enrolled'
@@ -122,7 +122,7 @@ pub async fn load_assignment_states(
         rows.into_iter().map(|(monitor, region, row)| ((monitor, region), row)).collect();
     let successes = load_confirmation_successes(tx, organisation_id).await?;
     let mut rows: Vec<AssignmentRow> =
-        fetch_json_rows_by_monitor(tx, sql, params![organisation_id], monitor_ids).await?;
+        fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids).await?;
     rows.sort_by_key(|row| (row.monitor_id, row.region_id));
     Ok(rows
         .into_iter()

@@ -2,7 +2,7 @@
 
 use super::history::{MonitorSpan, spans_to_json};
 use super::{
-    Dialect, StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, json_agg_sql,
+    Dialect, StoreError, Tx, bulk_select_sql, encode_json_rows, encode_json_uuid, fetch_bulk,
 };
 use crate::params;
 use hyperverge_control_core::correlation::Verdict;
@@ -31,7 +31,7 @@ pub async fn load_changes(
 
     macro_rules! select {
         ($monitors_query:literal) => {
-            json_agg_sql!(
+            bulk_select_sql!(
                 tx,
                 "v.since, v.verdict",
                 bytes [],
@@ -54,7 +54,7 @@ pub async fn load_changes(
         Dialect::Postgres => select!("SELECT unnest($4::uuid[]) AS monitor_id"),
     };
     let values = params![organisation_id, range.start, range.end, monitor_ids];
-    let rows: Vec<(Timestamp, String, MonitorId)> = fetch_json_rows(tx, sql, values).await?;
+    let rows: Vec<(Timestamp, String, MonitorId)> = fetch_bulk(tx, sql, values).await?;
 
     let mut changes_by_monitor: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
     for (since, stored_verdict, monitor_id) in rows {

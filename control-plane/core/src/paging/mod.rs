@@ -84,7 +84,7 @@ pub use network::network_prefix;
 pub use parents::{Parent, ParentState, outage_suppresses};
 pub use parts::{BatchedPlan, DeferredBatches, PlanBatch};
 pub use recipients::{ChannelTarget, MonitorRouting, RecipientResolver};
-pub use regions::needs_cross_check;
+pub use regions::regions_to_cross_check;
 pub use snapshot::{
     AlertDeliveryStatus, LastOutage, MAX_NOTIFICATION_DELAY, MonitorFacts, MonitorPopulation,
     PagingSnapshot, ParentFacts, QueuedNotification, RECENT_WARNING_WINDOW, causes_to_count,

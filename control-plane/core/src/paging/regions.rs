@@ -20,9 +20,19 @@ pub(super) struct SuspectRegions {
     pub(super) is_unverified: bool,
 }
 
-/// Returns `true` if the incident lists both failing and responding regions. Only these incidents
-/// need [`MonitorFacts::latest_outcomes`].
-pub fn needs_cross_check(incident: &Incident) -> bool {
+/// Returns the names of the regions that the incident needs in [`MonitorFacts::latest_outcomes`].
+pub fn regions_to_cross_check(incident: &Incident) -> Vec<&str> {
+    if !needs_cross_check(incident) {
+        return Vec::new();
+    }
+    let is_responding = |region: &&NoticeRegion| {
+        matches!(region_state(region), RegionState::Up | RegionState::Degraded)
+    };
+    incident.regions.iter().filter(is_responding).map(|region| region.region.as_str()).collect()
+}
+
+/// Returns `true` if the incident lists both failing and responding regions.
+fn needs_cross_check(incident: &Incident) -> bool {
     let states = || incident.regions.iter().map(region_state);
     let has_state = |wanted| states().any(|state| state == wanted);
     let known_states = [RegionState::Up, RegionState::Degraded, RegionState::Down];

@@ -130,7 +130,7 @@ pub struct MonitorFacts {
     /// SHA-256 fingerprint of the target's certificate, if the failure concerns the certificate.
     pub certificate: Option<String>,
     /// The result of the latest check in each region, keyed by region name. Only loaded if the
-    /// incident [needs it](super::needs_cross_check).
+    /// incident [needs it](super::regions_to_cross_check).
     pub latest_outcomes: BTreeMap<String, LatestOutcome>,
     /// The tail of a failed job's output.
     pub output: Option<String>,

@@ -88,7 +88,7 @@ impl AlertPlan {
         tx: &mut Tx,
         organisation_id: OrganisationId,
     ) -> Result<(), StoreError> {
-        states::lock(tx, organisation_id, self.monitors.clone()).await.map(drop)
+        states::lock_only(tx, organisation_id, self.monitors.clone()).await
     }
 
     /// Applies the plan and returns the number of deliveries enqueued.

@@ -36,6 +36,9 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let mut result = Ok(());
     for (organisation_id, mut incidents) in due_incidents {
         incidents.remove(&IncidentId::nil());
+        if !acquire_lease_if_needed(shared, organisation_id).await? {
+            continue;
+        }
         let group_sizes = load_group_sizes(shared, organisation_id, &incidents).await?;
         while !incidents.is_empty() && acquire_lease_if_needed(shared, organisation_id).await? {
             let batch = large_groups::take_batch(&mut incidents, &group_sizes);

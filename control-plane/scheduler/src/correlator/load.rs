@@ -199,11 +199,14 @@ async fn load_open_groups(
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
 ) -> Result<BTreeMap<GroupId, (StoredGroup, u32)>, StoreError> {
-    let group_ids: BTreeSet<GroupId> =
+    let mut group_ids: BTreeSet<GroupId> =
         incidents.values().filter_map(|incident| incident.group_id).collect();
     let limit = limits::MAX_CORRELATED_GROUPS;
     let mut loaded_groups = groups::list_open(tx, organisation_id, limit).await?;
     loaded_groups.extend(groups::list_ready_to_close(tx, organisation_id, limit).await?);
+    for group in &loaded_groups {
+        group_ids.remove(&group.id);
+    }
     if !group_ids.is_empty() {
         let referenced_groups =
             groups::get_many(tx, organisation_id, group_ids.into_iter().collect()).await?;

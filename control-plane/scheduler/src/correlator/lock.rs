@@ -46,7 +46,7 @@ pub(super) async fn lock_monitors(
     if monitor_ids.is_empty() {
         return Ok(ChangedIncidents::default());
     }
-    states::lock(tx, organisation_id, monitor_ids.into_iter().collect()).await?;
+    states::lock_only(tx, organisation_id, monitor_ids.into_iter().collect()).await?;
 
     let monitor_incidents = pending_incidents.filter(|incident| incident.monitor_id().is_some());
     let ids: Vec<IncidentId> = monitor_incidents.clone().map(|incident| incident.id).collect();

@@ -242,7 +242,7 @@ async fn update_states(
     // Lock all the monitors at once. Separate batches wouldn't be in ID order, and could deadlock.
     let mut ids = [postponed_ids.as_slice(), up_monitor_ids.as_slice()].concat();
     ids.extend(plan.to_end.iter().filter(|end| end.agent_distrusted).map(|end| end.monitor_id));
-    states::lock(tx, organisation_id, ids).await?;
+    states::lock_only(tx, organisation_id, ids).await?;
 
     reset_unreliable_region_states(tx, organisation_id, plan).await?;
     states::request_evaluation(tx, organisation_id, postponed_ids).await?;

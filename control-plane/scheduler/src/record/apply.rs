@@ -106,8 +106,12 @@ async fn lock_computed_monitors(
     let computed_steps = steps.iter().filter(|(_, step)| {
         matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_))
     });
-    states::lock(tx, organisation_id, computed_steps.map(|(claim, _)| claim.monitor_id).collect())
-        .await?;
+    states::lock_only(
+        tx,
+        organisation_id,
+        computed_steps.map(|(claim, _)| claim.monitor_id).collect(),
+    )
+    .await?;
     Ok(())
 }
 

@@ -100,6 +100,7 @@ pub(super) async fn compute_steps(
         true
     });
     ready_segments.extend(load_inputs(&mut tx, organisation_id, segments_to_widen).await?);
+    load_context(&mut tx, organisation_id, &mut ready_segments).await?;
     drop(tx);
 
     steps.extend(
@@ -178,15 +179,10 @@ async fn load_inputs(
 
     let ids = segments.iter().map(|segment| segment.claim.monitor_id).collect();
     let mut stored_changes = uptime::load_changes(tx, organisation_id, ids, &overall_range).await?;
-    let mut windows: Vec<_> = segments
-        .iter_mut()
-        .map(|segment| (segment.claim.monitor_id, &mut segment.window))
-        .collect();
-    let inputs = record::load_inputs(tx, organisation_id, &mut windows).await?;
+    let arrivals = record::load_arrivals(tx, organisation_id, &mut windows(&mut segments)).await?;
 
-    for (segment, inputs) in segments.iter_mut().zip(inputs) {
-        segment.history =
-            History { revisions: std::mem::take(&mut segment.history.revisions), ..inputs };
+    for (segment, arrivals) in segments.iter_mut().zip(arrivals) {
+        segment.history.arrivals = arrivals;
         let range = required_range(&segment.window);
         let mut changes = stored_changes.remove(&segment.claim.monitor_id).unwrap_or_default();
         changes.retain(|(at, _)| *at < range.end);
@@ -194,4 +190,22 @@ async fn load_inputs(
         segment.stored_verdicts = changes.split_off(first_after_start.saturating_sub(1));
     }
     Ok(segments)
+}
+
+/// Loads the remaining inputs, such as assignments, once each segment's window is final.
+async fn load_context(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    segments: &mut [PendingSegment],
+) -> Result<(), StoreError> {
+    let contexts = record::load_context(tx, organisation_id, &windows(segments)).await?;
+    for (segment, context) in segments.iter_mut().zip(contexts) {
+        let History { revisions, arrivals, .. } = std::mem::take(&mut segment.history);
+        segment.history = History { revisions, arrivals, ..context };
+    }
+    Ok(())
+}
+
+fn windows(segments: &mut [PendingSegment]) -> Vec<(MonitorId, &mut Window)> {
+    segments.iter_mut().map(|segment| (segment.claim.monitor_id, &mut segment.window)).collect()
 }

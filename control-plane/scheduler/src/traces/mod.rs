@@ -44,6 +44,7 @@ pub async fn run_once(
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let failing_monitors = traces::list_failing_monitors(&mut tx, MAX_TRACE_CANDIDATES).await?;
+    let has_unsigned_requests = !traces::list_unsigned(&mut tx, now).await?.is_empty();
     drop(tx);
 
     last_examined.retain(|_, examined_at| now - *examined_at < TRACE_RECHECK_INTERVAL);
@@ -52,6 +53,9 @@ pub async fn run_once(
         failing_monitors.into_iter().filter(|monitor| !last_examined.contains_key(monitor));
     for monitor in unexamined_monitors.take(TRACE_BATCH_SIZE) {
         monitors_by_organisation.entry(monitor.organisation_id).or_default().push(monitor);
+    }
+    if monitors_by_organisation.is_empty() && !has_unsigned_requests {
+        return Ok(());
     }
 
     for (organisation_id, monitors) in monitors_by_organisation {

@@ -150,3 +150,30 @@ async fn unconfirmed_failure_is_reported_without_changing_the_verdict() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn unconfirmed_failures_span_dashboard_pages_in_order() {
+    on_both_databases(async |store| {
+        let api = ApiFixture::new(store, 2).await;
+        let mut ids = Vec::new();
+        for name in ["a", "b", "c", "d", "e", "f", "g"] {
+            ids.push(api.env.create_monitor(name, "shop.example", json!({})).await);
+        }
+        api.env.set_failing_regions(&ids, &[]).await;
+        for index in [1, 2, 4, 6] {
+            fail_once(&api, ids[index], "status").await;
+        }
+
+        let mut names = String::new();
+        let mut path = Some("board/page?limit=1".to_owned());
+        while let Some(page_path) = path {
+            let page = api.get(&page_path).await;
+            names.push_str(page["items"][0]["name"].as_str().unwrap());
+            path = page["next_cursor"]
+                .as_str()
+                .map(|cursor| format!("board/page?limit=1&cursor={cursor}"));
+        }
+        assert_eq!(names, "bcegadf");
+    })
+    .await;
+}

@@ -4,7 +4,7 @@ use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::incident::fleet::is_offline_cause;
-use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts, needs_cross_check};
+use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts, regions_to_cross_check};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{
@@ -12,7 +12,6 @@ use hyperverge_control_store::{
 };
 use hyperverge_protocol::monitor::Kind;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// Loads the monitors for the given incidents.
 ///
@@ -27,11 +26,11 @@ pub async fn load_monitor_facts(
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
     let ids: BTreeSet<MonitorId> = incidents.values().filter_map(Incident::monitor_id).collect();
     let ids: Vec<MonitorId> = ids.into_iter().collect();
-    let specs = monitors::latest_specs(tx, organisation_id, ids.clone()).await?;
-    let states = states::load_verdicts(tx, organisation_id, ids).await?;
+    let states = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
     let mut verdicts: BTreeMap<MonitorId, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
 
+    let mut specs = BTreeMap::new();
     let mut intermittent_ids = BTreeSet::new();
     let mut revision_times = BTreeMap::new();
     let mut failure_times = BTreeMap::new();
@@ -43,7 +42,10 @@ pub async fn load_monitor_facts(
         failure_times.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
         latest_results.insert(monitor.monitor_id, monitor.latest_results(now));
         verdicts.insert(monitor.monitor_id, monitor.current_verdict(now));
+        specs.insert(monitor.monitor_id, monitor.spec);
     }
+    let other_ids = ids.into_iter().filter(|id| !specs.contains_key(id)).collect();
+    specs.extend(monitors::latest_shared_specs(tx, organisation_id, other_ids).await?);
 
     let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
     let mut outputs =
@@ -51,7 +53,7 @@ pub async fn load_monitor_facts(
 
     let facts = specs.into_iter().map(|(id, spec)| {
         let facts = MonitorFacts {
-            spec: Arc::new(spec),
+            spec,
             verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
             settle_until: states.get(&id).and_then(|state| state.settle_until),
@@ -69,22 +71,27 @@ pub async fn load_monitor_facts(
     Ok(facts.collect())
 }
 
-/// Loads each region's latest result into `facts`, for incidents that affect only some regions.
+/// Loads the other regions' latest results into `facts`, for incidents that affect only some regions.
 pub async fn load_latest_outcomes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
     facts: &mut BTreeMap<MonitorId, MonitorFacts>,
 ) -> Result<(), StoreError> {
-    let partial_failures = incidents.values().filter(|incident| needs_cross_check(incident));
-    let ids: Vec<MonitorId> = partial_failures.filter_map(Incident::monitor_id).collect();
-    if ids.is_empty() {
-        return Ok(());
+    let mut ids_by_region: BTreeMap<&str, Vec<MonitorId>> = BTreeMap::new();
+    for incident in incidents.values() {
+        for region in regions_to_cross_check(incident) {
+            ids_by_region.entry(region).or_default().extend(incident.monitor_id());
+        }
     }
 
-    for ((id, _), result) in results::load_current(tx, organisation_id, ids).await? {
-        if let Some(monitor) = facts.get_mut(&id) {
-            monitor.latest_outcomes.insert(result.region.clone(), result.latest_outcome());
+    for (region, ids) in ids_by_region {
+        for (id, outcome) in
+            results::load_current_outcomes(tx, organisation_id, region, ids).await?
+        {
+            if let Some(monitor) = facts.get_mut(&id) {
+                monitor.latest_outcomes.insert(region.to_owned(), outcome);
+            }
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 //!
 //! Ingest reads one assignment row per result, so the query selects as few columns as possible.
 
-use crate::{StoreError, Tx, fetch_json_rows, json_agg_sql, params};
+use crate::{StoreError, Tx, bulk_select_sql, fetch_bulk, params};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::AssignedSlots;
@@ -33,11 +33,11 @@ pub async fn load_by_agent(
         return Ok(assignments_by_agent);
     }
 
-    let sql = json_agg_sql!(tx, "agent_id, revision, first_slot, last_slot, anchor_ms, interval_ms, first_due_ms, refusal,
+    let sql = bulk_select_sql!(tx, "agent_id, revision, first_slot, last_slot, anchor_ms, interval_ms, first_due_ms, refusal,
         CASE WHEN able_at IS NOT NULL THEN NULL WHEN has_refused THEN 1 ELSE 0 END", bytes [], uuids ["monitor_id"],
         "FROM assignments WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", in_list "$3");
     let mut rows: Vec<AssignmentRow> =
-        fetch_json_rows(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
+        fetch_bulk(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
     rows.sort_unstable_by_key(|row| (row.monitor_id, row.revision, row.first_slot));
 
     for row in rows {

@@ -18,7 +18,7 @@ mod manual;
 mod orders;
 mod responses;
 
-use super::{StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows, json_agg_sql};
+use super::{StoreError, Tx, bulk_select_sql, encode_json_rows, encode_json_uuid, fetch_bulk};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::confirmation::LastConfirmation;
 use hyperverge_control_core::correlation::{RecentRound, Trigger};
@@ -68,9 +68,9 @@ pub async fn load_recent(
     organisation_id: OrganisationId,
     since: Timestamp,
 ) -> Result<Vec<RecentRound>, StoreError> {
-    let sql = json_agg_sql!(tx, "agent_id, host, max_checks, asked_at", bytes [], uuids ["monitor_id"],
+    let sql = bulk_select_sql!(tx, "agent_id, host, max_checks, asked_at", bytes [], uuids ["monitor_id"],
         "FROM bursts WHERE organisation_id = $1 AND asked_at > $2");
-    let rows = fetch_json_rows(tx, sql, params![organisation_id, since]).await?;
+    let rows = fetch_bulk(tx, sql, params![organisation_id, since]).await?;
     let to_round = |(origin, host, max_checks, requested_at, monitor_id)| RecentRound {
         monitor_id,
         origin,

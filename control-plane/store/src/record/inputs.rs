@@ -5,7 +5,7 @@ use crate::history::{self, MIN_UNIX_TIME, MonitorSpan, group_by_monitor, spans_t
 use crate::results::{self, Direction};
 use crate::{StoreError, Tx, series};
 use crate::{from_row, params};
-use hyperverge_control_core::history::{CountedSuccesses, History};
+use hyperverge_control_core::history::{CountedSuccesses, History, ReceivedReport};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::Window;
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
@@ -83,24 +83,14 @@ pub async fn next_check_at(
     Ok(due_times.into_iter().min())
 }
 
-/// Loads all recalculation inputs except revisions for each monitor's window.
-///
-/// A window that contains too many checks is shortened in place.
-pub async fn load_inputs(
+/// Loads the checks in each monitor's window. A window that contains too many checks is shortened
+/// in place.
+pub async fn load_arrivals(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     windows: &mut [(MonitorId, &mut Window)],
-) -> Result<Vec<History>, StoreError> {
-    let mut spans = Vec::new();
-    for (monitor_id, Window { read_range, .. }) in windows.iter() {
-        spans.push(MonitorSpan {
-            organisation_id,
-            monitor_id: *monitor_id,
-            from: read_range.start,
-            until: read_range.end,
-        });
-    }
-
+) -> Result<Vec<Vec<ReceivedReport>>, StoreError> {
+    let spans = read_spans(organisation_id, windows);
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
     let all_series = series::list_for_monitors(tx, organisation_id, monitor_ids).await?;
     let mut ranges = Vec::new();
@@ -116,10 +106,9 @@ pub async fn load_inputs(
     let checks =
         results::load_ranges(tx, &ranges, Direction::OldestFirst, MAX_CHECKS_PER_REGION).await?;
 
-    let mut histories = history::load_context(tx, &spans).await?;
-    let mut successes = load_aggregated_successes(tx, organisation_id, &spans).await?;
+    let mut all_arrivals = vec![Vec::new(); windows.len()];
     let mut checks = ranges.iter().map(|(series, _)| series).zip(checks).peekable();
-    for ((monitor_id, window), history) in windows.iter_mut().zip(&mut histories) {
+    for ((monitor_id, window), arrivals) in windows.iter_mut().zip(&mut all_arrivals) {
         while let Some((series, checks)) =
             checks.next_if(|(series, _)| series.monitor_id == *monitor_id)
         {
@@ -132,13 +121,44 @@ pub async fn load_inputs(
                     .max(window.range.start + TimeDelta::MILLISECOND);
             }
             let timestamped_checks = checks.into_iter().filter(|check| !check.is_undated());
-            history.arrivals.extend(
+            arrivals.extend(
                 timestamped_checks.map(|check| history::arrival_from_check(series, check, true)),
             );
         }
-        history.successes = successes.remove(monitor_id).unwrap_or_default();
+    }
+    Ok(all_arrivals)
+}
+
+/// Loads all recalculation inputs except revisions and checks for each monitor's window.
+pub async fn load_context(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    windows: &[(MonitorId, &mut Window)],
+) -> Result<Vec<History>, StoreError> {
+    if windows.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    let spans = read_spans(organisation_id, windows);
+    let mut histories = history::load_context(tx, &spans).await?;
+    let mut successes = load_aggregated_successes(tx, organisation_id, &spans).await?;
+    for (span, history) in spans.iter().zip(&mut histories) {
+        history.successes = successes.remove(&span.monitor_id).unwrap_or_default();
     }
     Ok(histories)
+}
+
+fn read_spans(
+    organisation_id: OrganisationId,
+    windows: &[(MonitorId, &mut Window)],
+) -> Vec<MonitorSpan> {
+    let to_span = |(monitor_id, window): &(MonitorId, &mut Window)| MonitorSpan {
+        organisation_id,
+        monitor_id: *monitor_id,
+        from: window.read_range.start,
+        until: window.read_range.end,
+    };
+    windows.iter().map(to_span).collect()
 }
 
 /// Loads the successful checks that agents reported only as counts because their spool was full.

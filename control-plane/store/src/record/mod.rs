@@ -26,7 +26,7 @@ pub use claims::{finish_claims, lock_valid_claims};
 pub use completeness::{is_incomplete, load_completeness};
 pub use corrections::{correction_at, write_history};
 pub use incidents::{correct_incident, load_incidents, requeue_alert, set_recovered_at};
-pub use inputs::{load_inputs, load_watermarks, next_check_at, retention_start};
+pub use inputs::{load_arrivals, load_context, load_watermarks, next_check_at, retention_start};
 pub use marks::{
     ClaimedRecalculation, RecalculationReason, any_due, claim, has_late_results_due,
     mark_all_outdated, mark_outdated,

@@ -40,8 +40,6 @@ pub async fn defer_recoveries(
         return Ok(());
     }
 
-    let select_late = crate::in_list_sql!(tx, "SELECT monitor_id FROM outdated_records
-        WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
     // Add the delay to the existing due time instead of replacing it. When the delay is lifted, a
     // new incident's notification must still wait to be grouped with related incidents.
     let defer_notifications = crate::in_list_sql!(tx, "UPDATE page_intents SET hold_reason = $4,
@@ -50,9 +48,7 @@ pub async fn defer_recoveries(
 
     let monitor_ids: Vec<MonitorId> =
         incidents.iter().map(|incident| incident.monitor_id).collect();
-    let rows = tx.fetch_all(select_late, params![organisation_id, monitor_ids]).await?;
-    let late_monitor_ids = rows.iter().map(|row| row.get::<MonitorId>("monitor_id"));
-    let late_monitor_ids = late_monitor_ids.collect::<Result<BTreeSet<MonitorId>, _>>()?;
+    let late_monitor_ids = find_with_late_results(tx, organisation_id, monitor_ids).await?;
 
     let deferred_incidents = incidents.iter().filter(|incident| {
         incident.is_uncertain || late_monitor_ids.contains(&incident.monitor_id)
@@ -68,6 +64,21 @@ pub async fn defer_recoveries(
         prioritise_recalculation(tx, organisation_id, monitor_ids).await?;
     }
     Ok(())
+}
+
+/// Returns the given monitors that have late results which their history doesn't include yet.
+pub(super) async fn find_with_late_results(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeSet<MonitorId>, StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id FROM outdated_records
+        WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
 pub(super) async fn prioritise_recalculation(

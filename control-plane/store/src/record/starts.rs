@@ -1,5 +1,6 @@
 //! Finds open incidents whose start time may still be corrected by late results.
 
+use super::recoveries::{find_with_late_results, prioritise_recalculation};
 use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, from_row, params};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -28,6 +29,8 @@ pub async fn load_uncertain_starts(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<Vec<UncertainStart>, StoreError> {
+    // Late results are rare, and the query below is expensive even to plan.
+    let monitor_ids = find_with_late_results(tx, organisation_id, monitor_ids.to_vec()).await?;
     if monitor_ids.is_empty() {
         return Ok(Vec::new());
     }
@@ -79,5 +82,5 @@ pub async fn prioritise_uncertain_starts(
         return Ok(());
     }
     let monitor_ids = starts.iter().map(|start| start.monitor_id).collect();
-    super::recoveries::prioritise_recalculation(tx, organisation_id, monitor_ids).await
+    prioritise_recalculation(tx, organisation_id, monitor_ids).await
 }

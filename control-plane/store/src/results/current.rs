@@ -1,14 +1,39 @@
 //! Loads the latest result from each of a monitor's regions.
 
+use crate::bulk_reads::decode_hex_column;
 use crate::history::decode_outcome;
-use crate::states::phases_from_row;
-use crate::{Row, StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, fetch_bulk, fetch_bulk_by_monitor, params};
 use hyperverge_control_core::correlation::LatestOutcome;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::outcome::{Outcome, Phases};
+use serde::Deserialize;
 use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// Builds a bulk query over the latest check `c` of each series `s`, for the monitors
+/// in `$2`. `$tables` must include `s`, and `$filter` restricts the checks that count.
+///
+/// The latest check is the one due last. Among confirmation checks, the last to start wins.
+macro_rules! latest_checks_sql {
+    ($tx:expr, $columns:literal, bytes $bytes:tt, uuids $uuids:tt, $tables:literal, $filter:literal, $conditions:literal) => {
+        match $tx.dialect() {
+            $crate::Dialect::Sqlite => $crate::bulk_select_sql!($tx, $columns, bytes $bytes, uuids $uuids,
+                concat!("FROM ", $tables, " CROSS JOIN checks c WHERE c.rowid = (SELECT rowid ",
+                    latest_checks_sql!($filter), ") AND ", $conditions, " AND s.monitor_id "),
+                in_list "$2"),
+            $crate::Dialect::Postgres => $crate::bulk_select_sql!($tx, $columns, bytes $bytes, uuids $uuids,
+                concat!("FROM ", $tables, " CROSS JOIN LATERAL (SELECT * ",
+                    latest_checks_sql!($filter), ") c WHERE ", $conditions, " AND s.monitor_id "),
+                in_list "$2"),
+        }
+    };
+    ($filter:literal) => {
+        concat!("FROM checks WHERE series = s.id AND burst_index >= 0 AND ", $filter,
+            " ORDER BY due_us DESC, revision DESC, burst_index DESC LIMIT 1")
+    };
+}
+pub(crate) use latest_checks_sql;
 
 /// A monitor's latest result in one region.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,36 +75,98 @@ pub async fn load_current(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<(MonitorId, RegionId), CurrentResult>, StoreError> {
-    // Select the result with the latest due time. Among confirmation checks, the last to start
-    // wins.
-    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, s.region_id, g.name AS region,
-            a.agent_id AS assigned_agent, c.reason,
-            c.due_us + c.late_us AS started_us, c.due_us + c.late_us + c.total_us AS ended_us,
-            c.outcome, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,
-            c.transfer_us, c.address, c.status, c.certificate_expires_s, c.details
-        FROM assignments a
-            JOIN regions g ON g.organisation_id = a.organisation_id AND g.id = a.region_id
-            JOIN series s ON s.organisation_id = a.organisation_id
-                AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id
-            JOIN checks c ON c.series = s.id AND c.revision = a.revision AND c.burst_index >= 0
-                AND c.due_us = (SELECT n.due_us FROM checks n
-                    WHERE n.series = s.id AND n.revision = a.revision AND n.burst_index >= 0
-                    ORDER BY n.due_us DESC LIMIT 1)
-        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ",
-        uuids "$2", " ORDER BY c.burst_index");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(((row.get("monitor_id")?, row.get("region_id")?), current_result_from_row(row)?))
-        })
-        .collect()
+    let sql = latest_checks_sql!(tx, "g.name, a.agent_id, c.due_us + c.late_us, c.total_us, c.outcome,
+            c.reason, c.resolve_us, c.connect_us, c.tls_us, c.processing_us, c.transfer_us,
+            c.address, c.status, c.certificate_expires_s",
+        bytes ["c.details"], uuids ["s.monitor_id", "s.region_id"],
+        "series s CROSS JOIN assignments a CROSS JOIN regions g", "+revision = a.revision",
+        "s.organisation_id = $1 AND g.organisation_id = $1 AND g.id = s.region_id
+            AND a.organisation_id = $1 AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
+            AND a.ended_at IS NULL");
+    let rows: Vec<CurrentRow> =
+        fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids).await?;
+    rows.into_iter().map(|row| Ok(((row.monitor_id, row.region_id), row.into_result()?))).collect()
 }
 
-fn current_result_from_row(row: &Row) -> Result<CurrentResult, StoreError> {
-    Ok(from_row!(row => CurrentResult {
-        get: region, assigned_agent, started_us, ended_us, reason, address, status,
-            certificate_expires_s, details;
-        .. outcome: decode_outcome(row.get("outcome")?),
-        phases: phases_from_row(row)?,
-    }))
+/// A row read by [`load_current`]. The field order must match the query's column order.
+#[derive(Deserialize)]
+struct CurrentRow {
+    region: String,
+    assigned_agent: String,
+    started_at: TimestampMicros,
+    total: Micros,
+    outcome: i64,
+    reason: Option<String>,
+    resolve: Option<Micros>,
+    connect: Option<Micros>,
+    tls: Option<Micros>,
+    processing: Option<Micros>,
+    transfer: Option<Micros>,
+    address: Option<String>,
+    status: Option<i64>,
+    certificate_expires_s: Option<i64>,
+    details: Option<String>,
+    monitor_id: MonitorId,
+    region_id: RegionId,
+}
+
+impl CurrentRow {
+    fn into_result(self) -> Result<CurrentResult, StoreError> {
+        Ok(CurrentResult {
+            region: self.region,
+            assigned_agent: self.assigned_agent,
+            started_us: self.started_at,
+            ended_us: self.started_at + self.total,
+            outcome: decode_outcome(self.outcome),
+            reason: self.reason,
+            phases: to_phases([
+                self.resolve,
+                self.connect,
+                self.tls,
+                self.processing,
+                self.transfer,
+            ]),
+            address: self.address,
+            status: self.status,
+            certificate_expires_s: self.certificate_expires_s,
+            details: decode_hex_column("details", self.details)?,
+        })
+    }
+}
+
+/// Converts the five phase columns, in the order in which the phases run.
+pub(crate) fn to_phases(columns: [Option<Micros>; 5]) -> Phases {
+    let to_duration =
+        |micros: Micros| Duration::from_micros(micros.as_micros().max(0).unsigned_abs());
+    let [resolve, connect, tls, processing, transfer] = columns.map(|phase| phase.map(to_duration));
+    Phases { resolve, connect, tls, processing, transfer }
+}
+
+/// Like [`load_current`], but returns only the outcomes, and only from the named region.
+pub async fn load_current_outcomes(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    region: &str,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, LatestOutcome>, StoreError> {
+    #[derive(Deserialize)]
+    struct OutcomeRow {
+        started_at: TimestampMicros,
+        outcome: i64,
+        reason: Option<String>,
+        monitor_id: MonitorId,
+    }
+
+    let sql = latest_checks_sql!(tx, "c.due_us + c.late_us, c.outcome, c.reason",
+        bytes [], uuids ["s.monitor_id"], "series s CROSS JOIN assignments a", "+revision = a.revision",
+        "s.organisation_id = $1
+            AND s.region_id = (SELECT id FROM regions WHERE organisation_id = $1 AND name = $3)
+            AND a.organisation_id = $1 AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
+            AND a.ended_at IS NULL");
+    let rows = fetch_bulk(tx, sql, params![organisation_id, monitor_ids, region]).await?;
+    let to_entry = |OutcomeRow { started_at, outcome, reason, monitor_id }| {
+        let outcome = decode_outcome(outcome);
+        (monitor_id, LatestOutcome::from_result(started_at.to_millis(), outcome, reason.as_deref()))
+    };
+    Ok(rows.into_iter().map(to_entry).collect())
 }

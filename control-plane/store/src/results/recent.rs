@@ -3,9 +3,10 @@
 use super::span::Selection;
 use super::spans::{SeriesRange, ranges_to_json};
 use super::{Direction, OutcomeSet};
+use crate::bulk_reads::decode_hex_column;
 use crate::params;
 use crate::series::Series;
-use crate::{Dialect, StoreError, Tx, fetch_json_rows, json_agg_sql};
+use crate::{Dialect, StoreError, Tx, bulk_select_sql, fetch_bulk};
 use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
@@ -73,7 +74,7 @@ macro_rules! select {
         ))
     };
     ($tx:expr, $rows:expr) => {
-        json_agg_sql!(
+        bulk_select_sql!(
             $tx,
             "c.series, c.due_us, c.late_us, c.total_us, c.revision, c.burst_index, c.slot, c.outcome,
             c.arrival_ms, c.behind_ms, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,
@@ -99,7 +100,7 @@ pub(super) async fn load_all_recent(
             WHERE k.series = l.value ->> 'series'
                 AND k.due_us BETWEEN l.value ->> 'from_us' AND l.value ->> 'until_us'"),
         Dialect::Postgres => select!(tx, "SELECT k.*
-            FROM jsonb_to_recordset(CAST($1 AS jsonb)) AS l(series bigint, from_us bigint, until_us bigint),
+            FROM json_to_recordset(CAST($1 AS json)) AS l(series bigint, from_us bigint, until_us bigint),
             LATERAL (SELECT * FROM checks
                 WHERE series = l.series AND due_us BETWEEN l.from_us AND l.until_us OFFSET 0) k"),
     };
@@ -107,7 +108,7 @@ pub(super) async fn load_all_recent(
     let monitor_by_series: BTreeMap<_, _> =
         ranges.iter().map(|(series, _)| (series.id, series.monitor_id)).collect();
     let mut checks_by_series: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
-    for row in fetch_json_rows::<CheckRow>(tx, sql, params![ranges_to_json(ranges)]).await? {
+    for row in fetch_bulk::<CheckRow>(tx, sql, params![ranges_to_json(ranges)]).await? {
         let monitor_id = monitor_by_series.get(&row.series).copied().unwrap_or_default();
         checks_by_series.entry(row.series).or_default().push(row.into_check(monitor_id)?);
     }
@@ -140,10 +141,10 @@ pub(super) async fn select_recent(
     // range.
     let rows: Vec<CheckRow> = if outcomes == OutcomeSet::ALL {
         let sql = select!(tx, direction, "");
-        fetch_json_rows(tx, sql, params![series.id, start, end, limit]).await?
+        fetch_bulk(tx, sql, params![series.id, start, end, limit]).await?
     } else {
         let sql = select!(tx, direction, "AND (($5 >> CAST(outcome AS INTEGER)) & 1) = 1");
-        fetch_json_rows(tx, sql, params![series.id, start, end, limit, outcomes.0]).await?
+        fetch_bulk(tx, sql, params![series.id, start, end, limit, outcomes.0]).await?
     };
 
     let checks = rows.into_iter().map(|row| row.into_check(series.monitor_id));
@@ -194,18 +195,6 @@ impl CheckRow {
             },
         })
     }
-}
-
-/// Decodes a hex-encoded column. An empty string means `NULL`, because these columns never store
-/// empty values.
-fn decode_hex_column(
-    column: &'static str,
-    digits: Option<String>,
-) -> Result<Option<Vec<u8>>, StoreError> {
-    let digits = digits.filter(|digits| !digits.is_empty());
-    digits
-        .map(|digits| hex::decode(digits).map_err(|error| column_error(column, error)))
-        .transpose()
 }
 
 fn column_error(

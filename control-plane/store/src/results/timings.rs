@@ -3,7 +3,7 @@
 
 use super::NewResult;
 use crate::params;
-use crate::{Dialect, StoreError, Tx, encode_json_rows, fetch_json_rows, json_agg_sql};
+use crate::{Dialect, StoreError, Tx, bulk_select_sql, encode_json_rows, fetch_bulk};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ type TimingRow = (
 
 macro_rules! select {
     ($tx:expr, $from:literal) => {
-        json_agg_sql!(
+        bulk_select_sql!(
             $tx,
             "due_us, revision, outcome, total_us, resolve_us, connect_us, tls_us, processing_us,
             transfer_us, certificate_expires_s, k.series",
@@ -51,7 +51,7 @@ pub async fn load_timings(
         "FROM checks k WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index = 0"
     );
     let mut rows: Vec<TimingRow> =
-        fetch_json_rows(tx, sql, params![series, *range.start(), *range.end()]).await?;
+        fetch_bulk(tx, sql, params![series, *range.start(), *range.end()]).await?;
     rows.sort_unstable_by_key(|row| row.0);
     Ok(rows.into_iter().map(result_from_row).collect())
 }
@@ -72,14 +72,14 @@ pub async fn load_timings_since(
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!(tx, "FROM json_each($1) l CROSS JOIN checks k
             WHERE k.series = l.value ->> 'series' AND due_us >= l.value ->> 'from_us' AND burst_index = 0"),
-        Dialect::Postgres => select!(tx, "FROM jsonb_to_recordset(CAST($1 AS jsonb)) AS l(series bigint, from_us bigint),
+        Dialect::Postgres => select!(tx, "FROM json_to_recordset(CAST($1 AS json)) AS l(series bigint, from_us bigint),
             LATERAL (SELECT * FROM checks WHERE series = l.series AND due_us >= l.from_us AND burst_index = 0 OFFSET 0) k"),
     };
 
     let series_json = encode_json_rows(
         start_by_series.iter().map(|(series, start)| json!({ "series": series, "from_us": start })),
     );
-    let mut rows: Vec<TimingRow> = fetch_json_rows(tx, sql, params![series_json]).await?;
+    let mut rows: Vec<TimingRow> = fetch_bulk(tx, sql, params![series_json]).await?;
     rows.sort_unstable_by_key(|row| row.0);
     rows.into_iter()
         .for_each(|row| timings_by_series.entry(row.10).or_default().push(result_from_row(row)));

@@ -29,7 +29,6 @@ pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
 pub use lagging::{LaggingMonitors, apply_display_verdicts, load_display_verdicts, max_result_lag};
 pub use new_verdicts::{mark_unmonitored, set_verdict, set_verdicts};
 pub use ongoing::{find_failing_in_region, update_region_states};
-pub(crate) use overview::phases_from_row;
 pub use overview::{MonitorOverview, RegionItem, load_overview, load_overviews};
 pub use recent::{
     EvaluationHints, find_postponed, load_recent_checks, request_evaluation, save_evaluation_hints,
@@ -40,7 +39,9 @@ pub use rows::{
     reset_region_states, upsert_region_state, upsert_region_states,
 };
 pub use stamps::{MonitorFingerprint, load_fingerprints};
-pub use verdicts::{find_up_monitors, load_verdicts, lock, lock_available, lock_with_outages};
+pub use verdicts::{
+    find_up_monitors, load_verdicts, lock, lock_available, lock_only, lock_with_outages,
+};
 pub use worst::{Position, Rank, Ranking};
 
 /// Maximum number of rows written per statement.

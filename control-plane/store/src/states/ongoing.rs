@@ -2,7 +2,7 @@
 
 use super::{RegionStateKey, WRITE_BATCH_SIZE, upsert_region_states};
 use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
-use crate::{fetch_json_rows, json_agg_sql, params};
+use crate::{bulk_select_sql, fetch_bulk, params};
 use hyperverge_control_core::correlation::StateRow;
 use hyperverge_control_core::evaluation::OngoingOutage;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -79,9 +79,9 @@ pub async fn find_failing_in_region(
     region_id: RegionId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeSet<(MonitorId, i64)>, StoreError> {
-    let sql = json_agg_sql!(tx, "revision", bytes [], uuids ["monitor_id"], "FROM region_states
+    let sql = bulk_select_sql!(tx, "revision", bytes [], uuids ["monitor_id"], "FROM region_states
         WHERE organisation_id = $1 AND region_id = $2 AND failures > 0 AND monitor_id ", in_list "$3");
     let rows: Vec<(i64, MonitorId)> =
-        fetch_json_rows(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
+        fetch_bulk(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
     Ok(rows.into_iter().map(|(revision, monitor_id)| (monitor_id, revision)).collect())
 }

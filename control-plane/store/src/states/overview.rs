@@ -1,8 +1,9 @@
 //! Loads monitor verdicts and per-region states for display.
 
 use super::{MonitorWithRegions, load_display_verdicts, load_monitors};
-use crate::params;
-use crate::{Row, StoreError, Tx};
+use crate::bulk_reads::decode_hex_column;
+use crate::results::{latest_checks_sql, to_phases};
+use crate::{Row, StoreError, Tx, fetch_bulk_by_monitor, params};
 use hyperverge_control_core::correlation::{
     CrossCheck, MonitorRegion, RegionState, RegionView, Scope, Thresholds, Verdict, VoteExclusion,
     unverified_regions, view,
@@ -12,9 +13,9 @@ use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Phases;
+use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// A monitor's verdict and region states, as displayed to users.
 #[derive(Debug, Clone)]
@@ -180,40 +181,34 @@ async fn load_latest_results(
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<LatestResults, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, s.region_id, c.revision,
-            c.due_us + c.late_us AS started_us, c.details, c.resolve_us, c.connect_us, c.tls_us,
-            c.processing_us, c.transfer_us
-        FROM series s CROSS JOIN checks c
-        WHERE c.series = s.id AND c.burst_index >= 0 AND c.due_us = (SELECT n.due_us FROM checks n
-                WHERE n.series = s.id AND n.burst_index >= 0 ORDER BY n.due_us DESC LIMIT 1)
-            AND s.organisation_id = $1 AND s.monitor_id ", uuids "$2",
-        " ORDER BY c.burst_index");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
-    rows.iter()
-        .map(|row| {
-            let result = LatestResult {
-                started_at: row.get("started_us")?,
-                phases: phases_from_row(row)?,
-                details: row.get("details")?,
-            };
-            Ok(((row.get("monitor_id")?, row.get("region_id")?, row.get("revision")?), result))
-        })
-        .collect()
+    let sql = latest_checks_sql!(tx, "c.revision, c.due_us + c.late_us,
+            c.resolve_us, c.connect_us, c.tls_us, c.processing_us, c.transfer_us",
+        bytes ["c.details"], uuids ["s.monitor_id", "s.region_id"], "series s", "TRUE",
+        "s.organisation_id = $1");
+    let rows =
+        fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids.to_vec()).await?;
+    let to_entry = |row: LatestRow| {
+        let result = LatestResult {
+            started_at: row.started_at,
+            phases: to_phases([row.resolve, row.connect, row.tls, row.processing, row.transfer]),
+            details: decode_hex_column("details", row.details)?,
+        };
+        Ok(((row.monitor_id, row.region_id, row.revision), result))
+    };
+    rows.into_iter().map(to_entry).collect()
 }
 
-/// Reads a check's timing breakdown from the five phase columns.
-pub(crate) fn phases_from_row(row: &Row) -> Result<Phases, StoreError> {
-    let read_phase =
-        |column| Ok::<_, StoreError>(row.get::<Option<Micros>>(column)?.map(duration_from_micros));
-    Ok(Phases {
-        resolve: read_phase("resolve_us")?,
-        connect: read_phase("connect_us")?,
-        tls: read_phase("tls_us")?,
-        processing: read_phase("processing_us")?,
-        transfer: read_phase("transfer_us")?,
-    })
-}
-
-fn duration_from_micros(micros: Micros) -> Duration {
-    Duration::from_micros(micros.as_micros().max(0).unsigned_abs())
+/// A row read by [`load_latest_results`]. The field order must match the query's column order.
+#[derive(Deserialize)]
+struct LatestRow {
+    revision: i64,
+    started_at: TimestampMicros,
+    resolve: Option<Micros>,
+    connect: Option<Micros>,
+    tls: Option<Micros>,
+    processing: Option<Micros>,
+    transfer: Option<Micros>,
+    details: Option<String>,
+    monitor_id: MonitorId,
+    region_id: RegionId,
 }

@@ -3,7 +3,7 @@
 use super::edits::find_cosmetic_edits;
 use super::load_region_states;
 use crate::{
-    StoreError, Tx, assignments, comparisons, fetch_json_rows, heartbeats, json_agg_sql, votes,
+    StoreError, Tx, assignments, bulk_select_sql, comparisons, fetch_bulk, heartbeats, votes,
 };
 use crate::{params, spec_cache};
 use hyperverge_control_core::assignment::{Slots, voting_region_names};
@@ -246,12 +246,12 @@ async fn load_assignments(
     monitor_ids: &[MonitorId],
 ) -> Result<(BTreeMap<MonitorRegionKey, RegionAssignment>, BTreeSet<MonitorRegionKey>), StoreError>
 {
-    let sql = json_agg_sql!(tx, "a.revision, a.first_slot, a.anchor_ms, a.interval_ms, a.first_due_ms, a.predecessor_through,
+    let sql = bulk_select_sql!(tx, "a.revision, a.first_slot, a.anchor_ms, a.interval_ms, a.first_due_ms, a.predecessor_through,
         a.able_at, g.complete_through, g.discredited_at", bytes [], uuids ["a.monitor_id", "a.region_id"],
         "FROM assignments a JOIN agents g ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", in_list "$2");
     let rows: Vec<AssignmentRow> =
-        fetch_json_rows(tx, sql, params![organisation_id, monitor_ids.to_vec()]).await?;
+        fetch_bulk(tx, sql, params![organisation_id, monitor_ids.to_vec()]).await?;
 
     let mut current_assignments = BTreeMap::new();
     let mut regions_with_results = BTreeSet::new();

@@ -3,7 +3,7 @@
 
 use super::{RegionStateKey, WRITE_BATCH_SIZE, failure};
 use crate::{
-    StoreError, Tx, encode_json_rows, encode_json_uuid, fetch_json_rows_by_monitor, json_agg_sql,
+    StoreError, Tx, bulk_select_sql, encode_json_rows, encode_json_uuid, fetch_bulk_by_monitor,
     params,
 };
 use hyperverge_control_core::correlation::{ConfirmationDedup, RegionState, StateRow};
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 /// Builds a query for [`StoredState`] rows.
 macro_rules! select_states {
     ($tx:expr, $from:literal, $list:literal) => {
-        json_agg_sql!($tx, "revision, state, since, failures, successes, streak_began, newest_slot,
+        bulk_select_sql!($tx, "revision, state, since, failures, successes, streak_began, newest_slot,
             newest_at, broken_at, burst_index, burst_below, observed_at, reason, message, failure",
             bytes [], uuids ["burst_id", "monitor_id", "region_id"], $from, in_list $list)
     };
@@ -31,7 +31,7 @@ pub async fn load_region_states(
     let sql =
         select_states!(tx, "FROM region_states WHERE organisation_id = $1 AND monitor_id ", "$2");
     let mut rows: Vec<StoredState> =
-        fetch_json_rows_by_monitor(tx, sql, params![organisation_id], monitor_ids).await?;
+        fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids).await?;
     rows.sort_unstable_by_key(|row| (row.monitor_id, row.region_id));
     Ok(rows.into_iter().map(|row| (row.monitor_id, row.region_id, row.into_state())).collect())
 }
@@ -49,7 +49,7 @@ pub async fn load_states_in_region(
         "$3"
     );
     let values = params![organisation_id, region_id];
-    let rows: Vec<StoredState> = fetch_json_rows_by_monitor(tx, sql, values, monitor_ids).await?;
+    let rows: Vec<StoredState> = fetch_bulk_by_monitor(tx, sql, values, monitor_ids).await?;
     Ok(rows.into_iter().map(|row| (row.monitor_id, row.into_state())).collect())
 }
 

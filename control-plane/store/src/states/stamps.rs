@@ -2,7 +2,7 @@
 
 use super::{LaggingMonitors, unconfirmed};
 use crate::params;
-use crate::{StoreError, Tx, fetch_json_rows, json_agg_sql};
+use crate::{StoreError, Tx, bulk_select_sql, fetch_bulk};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -25,13 +25,13 @@ pub async fn load_fingerprints(
     organisation_id: OrganisationId,
 ) -> Result<BTreeMap<MonitorId, MonitorFingerprint>, StoreError> {
     // Use two queries instead of a join, so that the query plan doesn't depend on table statistics.
-    let select_revisions = json_agg_sql!(tx, "revision", bytes [], uuids ["id"],
+    let select_revisions = bulk_select_sql!(tx, "revision", bytes [], uuids ["id"],
         "FROM monitors WHERE organisation_id = $1");
-    let select_verdicts = json_agg_sql!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
+    let select_verdicts = bulk_select_sql!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
         "FROM monitor_states WHERE organisation_id = $1");
 
     let revision_rows: Vec<(i64, MonitorId)> =
-        fetch_json_rows(tx, select_revisions, params![organisation_id]).await?;
+        fetch_bulk(tx, select_revisions, params![organisation_id]).await?;
     let revisions: BTreeMap<MonitorId, i64> =
         revision_rows.into_iter().map(|(revision, id)| (id, revision)).collect();
 
@@ -47,6 +47,6 @@ pub async fn load_fingerprints(
                 MonitorFingerprint { revision, verdict, scope, since, has_unconfirmed_failure },
             ))
         };
-    let verdicts = fetch_json_rows(tx, select_verdicts, params![organisation_id]).await?;
+    let verdicts = fetch_bulk(tx, select_verdicts, params![organisation_id]).await?;
     Ok(verdicts.into_iter().filter_map(to_fingerprint).collect())
 }

@@ -2,7 +2,7 @@
 
 use super::{find_up_monitors, load_monitors};
 use crate::limits::MAX_VERIFIED_UNCONFIRMED_FAILURES;
-use crate::{StoreError, Tx, params};
+use crate::{StoreError, Tx, bulk_select_sql, fetch_bulk, params};
 use hyperverge_control_core::correlation::{Verdict, is_inconclusive};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use std::collections::BTreeSet;
@@ -17,22 +17,17 @@ pub(super) async fn find_candidates(
     monitor_ids: Option<&[MonitorId]>,
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
     // The condition on `streak_began` selects the index `region_states_failing`.
-    const SELECT_ALL: &str = "SELECT monitor_id, reason FROM region_states
-        WHERE organisation_id = $1 AND streak_began IS NOT NULL AND state = 'up' AND failures > 0";
-    let select_listed = crate::in_list_sql!(tx, "SELECT monitor_id, reason FROM region_states
-        WHERE organisation_id = $1 AND state = 'up' AND failures > 0 AND monitor_id ", uuids "$2", "");
-    let rows = match monitor_ids {
-        Some(ids) => tx.fetch_all(select_listed, params![organisation_id, ids.to_vec()]).await?,
-        None => tx.fetch_all(SELECT_ALL, params![organisation_id]).await?,
+    let select_all = bulk_select_sql!(tx, "reason", bytes [], uuids ["monitor_id"], "FROM region_states
+        WHERE organisation_id = $1 AND streak_began IS NOT NULL AND state = 'up' AND failures > 0");
+    let select_listed = bulk_select_sql!(tx, "reason", bytes [], uuids ["monitor_id"], "FROM region_states
+        WHERE organisation_id = $1 AND state = 'up' AND failures > 0 AND monitor_id ", in_list "$2");
+    let mut rows: Vec<(Option<String>, MonitorId)> = match monitor_ids {
+        Some(ids) => fetch_bulk(tx, select_listed, params![organisation_id, ids.to_vec()]).await?,
+        None => fetch_bulk(tx, select_all, params![organisation_id]).await?,
     };
 
-    let mut candidates = BTreeSet::new();
-    for row in &rows {
-        if !row.get::<Option<String>>("reason")?.as_deref().is_some_and(is_inconclusive) {
-            candidates.insert(row.get("monitor_id")?);
-        }
-    }
-    Ok(candidates)
+    rows.retain(|(reason, _)| !reason.as_deref().is_some_and(is_inconclusive));
+    Ok(rows.into_iter().map(|(_, monitor_id)| monitor_id).collect())
 }
 
 /// Returns the monitors whose stored verdict is `up` although a region has an unconfirmed failure.

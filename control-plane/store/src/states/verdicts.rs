@@ -35,6 +35,20 @@ pub async fn lock(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], monitor_state_from_row).await
 }
 
+/// Like [`lock`], but doesn't load the states. SQLite's only writer needs no statement for this.
+pub async fn lock_only(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<(), StoreError> {
+    const SQL: &str = "SELECT FROM monitor_states
+        WHERE organisation_id = $1 AND monitor_id = ANY($2) ORDER BY monitor_id FOR UPDATE";
+    if tx.dialect() == Dialect::Postgres {
+        tx.execute(SQL, params![organisation_id, monitor_ids]).await?;
+    }
+    Ok(())
+}
+
 /// Like [`lock`], but skips monitors that are locked by another transaction.
 ///
 /// Waiting for one monitor would keep the rest locked, which would block result ingest.

@@ -4,6 +4,7 @@ use super::LaggingMonitors;
 use super::unconfirmed::find_unconfirmed_failures;
 use crate::{Dialect, Row, StoreError, Tx, Value, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use std::cmp::Ordering;
 
 /// A monitor's dashboard status, most severe first. The discriminants are also used in the SQL
 /// below and in pagination cursors.
@@ -30,7 +31,7 @@ pub struct Ranking {
     organisation_id: OrganisationId,
     paused_ids: Vec<MonitorId>,
     lagging_ids: Vec<MonitorId>,
-    /// The monitors that are shown as up, but have an unconfirmed failure.
+    /// The monitors that are shown as up, but have an unconfirmed failure, sorted by ID.
     unconfirmed_ids: Vec<MonitorId>,
 }
 
@@ -86,14 +87,15 @@ impl Ranking {
         self.unconfirmed_ids.len()
     }
 
-    /// Returns the number of monitors with each rank, omitting ranks with no monitors.
+    /// Returns the number of monitors with each rank, omitting ranks with no monitors. Monitors
+    /// with only an unconfirmed failure count as [`Rank::Up`].
     pub async fn counts(&self, tx: &mut Tx) -> Result<Vec<(Rank, i64)>, StoreError> {
         let sql = ranked_monitors_sql!(
             tx,
             "SELECT CAST(place AS BIGINT) AS rank, COUNT(*) AS n FROM ranked GROUP BY place"
         );
         let parse_row = |row: &Row| Ok((row.get::<i64>("rank")?, row.get("n")?));
-        let counts = tx.fetch_as(sql, self.base_params(), parse_row).await?;
+        let counts = tx.fetch_as(sql, self.base_params(&[]), parse_row).await?;
         let count_for_rank = |rank: &Rank| {
             counts.iter().find(|(code, _)| *code == *rank as i64).map(|(_, n)| (*rank, *n))
         };
@@ -114,18 +116,27 @@ impl Ranking {
             WHERE $5 < 0 OR (rank, age, monitor_id) > ($5, $6, $7) ORDER BY rank, age, monitor_id LIMIT $8"
         );
         let (rank, age, id) = cursor.unwrap_or((-1, 0, MonitorId::nil()));
-        let mut values = self.base_params();
+        // If the unconfirmed failures after the cursor fill the page, the others can't appear on it.
+        let next_ids = match rank.cmp(&(Rank::BelowQuorum as i64)) {
+            Ordering::Less => &self.unconfirmed_ids[..],
+            Ordering::Equal => {
+                &self.unconfirmed_ids[self.unconfirmed_ids.partition_point(|other| *other <= id)..]
+            }
+            Ordering::Greater => &[],
+        };
+        let page_ids = next_ids.get(..usize::try_from(limit).unwrap_or(usize::MAX));
+        let mut values = self.base_params(page_ids.unwrap_or(&self.unconfirmed_ids));
         values.extend(params![rank, age, id, limit]);
         let parse_row = |row: &Row| Ok((row.get("rank")?, row.get("age")?, row.get("monitor_id")?));
         tx.fetch_as(sql, values, parse_row).await
     }
 
-    fn base_params(&self) -> Vec<Value> {
+    fn base_params(&self, unconfirmed_ids: &[MonitorId]) -> Vec<Value> {
         params![
             self.organisation_id,
             self.paused_ids.clone(),
             self.lagging_ids.clone(),
-            self.unconfirmed_ids.clone()
+            unconfirmed_ids.to_vec()
         ]
     }
 }

@@ -172,3 +172,48 @@ async fn latest_check_lookup_ignores_other_revisions_and_regions() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn current_result_is_last_confirmation_of_assigned_revision() {
+    on_both_databases(async |store| {
+        let fleet = create_test_fleet(&store, 2).await;
+        let organisation = fleet.organisation_id;
+        let mut tx = store.begin().await.unwrap();
+        let monitor = insert_assigned_monitor(&mut tx, &fleet, 0).await;
+        let confirmation = NewResult {
+            confirmation_id: new_id(),
+            confirmation_index: 2,
+            started: TimestampMicros::from_micros(3_500_000),
+            ended: TimestampMicros::from_micros(3_600_000),
+            reason: Some("\"quoted\" ü".into()),
+            connect: Some(Micros::from_micros(7)),
+            certificate_expires_s: Some(-5),
+            details: Some(vec![0, 255, 16]),
+            ..result(monitor, 3)
+        };
+        let other_revision = NewResult { revision: 2, ..result(monitor, 4) };
+        let rows = [confirmation.clone(), result(monitor, 2), result(monitor, 3), other_revision];
+        results::insert(&mut tx, &origin(&fleet, 0), &rows).await.unwrap();
+        results::insert(&mut tx, &origin(&fleet, 1), &[result(monitor, 1)]).await.unwrap();
+
+        let current = results::load_current(&mut tx, organisation, vec![monitor]).await.unwrap();
+        let first = &current[&(monitor, fleet.regions[0])];
+        assert_eq!((first.started_us, first.ended_us), (confirmation.started, confirmation.ended));
+        assert_eq!(first.reason, confirmation.reason);
+        assert_eq!(first.details, confirmation.details);
+        assert_eq!(first.certificate_expires_s, Some(-5));
+        assert_eq!(
+            (first.phases.resolve, first.phases.connect),
+            (None, Some(Duration::from_micros(7)))
+        );
+        assert_eq!(current[&(monitor, fleet.regions[1])].details, None);
+
+        for check in current.values() {
+            let outcomes =
+                results::load_current_outcomes(&mut tx, organisation, &check.region, vec![monitor])
+                    .await;
+            assert_eq!(outcomes.unwrap(), [(monitor, check.latest_outcome())].into());
+        }
+    })
+    .await;
+}

@@ -55,7 +55,7 @@ impl PendingRename {
         // Lock the monitor states, so that incident evaluation never sees a mix of old and new
         // names.
         ids.push(monitor.id);
-        states::lock(tx, organisation, ids).await?;
+        states::lock_only(tx, organisation, ids).await?;
         Ok(Some(Self {
             monitor_id: monitor.id,
             old_name,

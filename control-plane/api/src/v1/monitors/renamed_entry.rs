@@ -28,7 +28,7 @@ pub(in crate::v1) async fn rename_in_monitors(
     let ids: Vec<MonitorId> = referrers.iter().map(|(id, _)| *id).collect();
     let locked_monitors = monitors::lock_all(ctx.tx, organisation, ids.clone()).await?;
     // Lock the monitor states, so that incident evaluation never sees a mix of old and new names.
-    states::lock(ctx.tx, organisation, ids).await?;
+    states::lock_only(ctx.tx, organisation, ids).await?;
 
     for (id, name) in &locked_monitors {
         let Some(monitor) = monitors::get(ctx.tx, organisation, *id).await? else { continue };
