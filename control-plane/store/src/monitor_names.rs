@@ -48,9 +48,13 @@ pub async fn load_history(
     let sql = match tx.dialect() {
         Dialect::Sqlite => select!("r.open_spec", "IN (SELECT unhex(value) FROM json_each($4))"),
         // PostgreSQL rejects JSON containing NUL, which may appear in a check's payload. Replacing
-        // it is safe, because names and labels never contain NUL.
+        // it is safe, because names and labels never contain NUL. Escaped backslashes are
+        // rewritten first, so that they aren't mistaken for the start of an escape.
         Dialect::Postgres => {
-            select!(r"CAST(REPLACE(r.open_spec, E'\\u0000', E'\\u0001') AS json)", "= ANY($4)")
+            select!(
+                r"CAST(REPLACE(REPLACE(r.open_spec, E'\\\\', E'\\u005c'), E'\\u0000', E'\\u0001') AS json)",
+                "= ANY($4)"
+            )
         }
     };
 

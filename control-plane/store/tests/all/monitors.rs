@@ -4,7 +4,9 @@ use crate::at;
 use crate::keys::random_keys;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_store::{Dialect, StoreError, Tx, assignments, monitors, params};
+use hyperverge_control_store::{
+    Dialect, StoreError, Tx, assignments, monitor_names, monitors, params,
+};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_servers::back_ends::on_both_databases;
 
@@ -188,6 +190,23 @@ async fn rejection_does_not_queue_monitor_that_is_being_edited() {
 
         let queued = assignments::list_unplanned(&mut ingest, organisation, 10).await.unwrap();
         assert_eq!(queued.iter().map(|entry| entry.monitor_id).collect::<Vec<_>>(), [other]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn label_history_preserves_text_that_looks_like_an_escape() {
+    on_both_databases(async |store| {
+        let organisation = clock::new_id();
+        let id = clock::new_id();
+        let mut spec = spec("a", &["*"]);
+        spec.labels.insert("path".into(), r"C:\u0000\\u0000".into());
+        let mut tx = store.begin().await.unwrap();
+        monitors::insert(&mut tx, &random_keys(), organisation, id, &spec, at(5)).await.unwrap();
+
+        let history =
+            monitor_names::load_history(&mut tx, organisation, vec![id], &(at(0)..at(9))).await;
+        assert_eq!(history.unwrap()[&id][0].labels, spec.labels);
     })
     .await;
 }
