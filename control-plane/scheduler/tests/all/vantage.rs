@@ -2,9 +2,11 @@
 
 use hyperverge_control_core::correlation::{RegionState, StateRow};
 use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::incident::correct_span;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::incidents::Incident;
@@ -242,6 +244,19 @@ async fn region_with_only_faulty_agents_gets_one_incident() {
         let mut tx = env.begin().await;
         let trust_states = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
         assert_eq!(trust_states.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 2);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn withdrawn_incident_is_not_extended_until_agent_recovers() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        make_second_agent_unreliable(&mut env).await;
+        let incident = env.incident_for("m0").await;
+
+        let trusted_at = incident.resolved_at.unwrap() + TimeDelta::from_mins(4);
+        assert_eq!(correct_span(&incident, None, Some(trusted_at), true, None), None);
     })
     .await;
 }
