@@ -1,6 +1,6 @@
 //! Loads the latest result from each of a monitor's regions.
 
-use crate::bulk_reads::decode_hex_column;
+use crate::bulk_reads::deserialize_nullable_bytes;
 use crate::history::decode_outcome;
 use crate::{StoreError, Tx, fetch_bulk, fetch_bulk_by_monitor, params};
 use hyperverge_control_core::correlation::LatestOutcome;
@@ -85,7 +85,7 @@ pub async fn load_current(
             AND a.ended_at IS NULL");
     let rows: Vec<CurrentRow> =
         fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids).await?;
-    rows.into_iter().map(|row| Ok(((row.monitor_id, row.region_id), row.into_result()?))).collect()
+    Ok(rows.into_iter().map(|row| ((row.monitor_id, row.region_id), row.into_result())).collect())
 }
 
 /// A row read by [`load_current`]. The field order must match the query's column order.
@@ -105,14 +105,15 @@ struct CurrentRow {
     address: Option<String>,
     status: Option<i64>,
     certificate_expires_s: Option<i64>,
-    details: Option<String>,
+    #[serde(deserialize_with = "deserialize_nullable_bytes")]
+    details: Option<Vec<u8>>,
     monitor_id: MonitorId,
     region_id: RegionId,
 }
 
 impl CurrentRow {
-    fn into_result(self) -> Result<CurrentResult, StoreError> {
-        Ok(CurrentResult {
+    fn into_result(self) -> CurrentResult {
+        CurrentResult {
             region: self.region,
             assigned_agent: self.assigned_agent,
             started_us: self.started_at,
@@ -129,8 +130,8 @@ impl CurrentRow {
             address: self.address,
             status: self.status,
             certificate_expires_s: self.certificate_expires_s,
-            details: decode_hex_column("details", self.details)?,
-        })
+            details: self.details,
+        }
     }
 }
 

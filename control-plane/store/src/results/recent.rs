@@ -3,7 +3,7 @@
 use super::span::Selection;
 use super::spans::{SeriesRange, ranges_to_json};
 use super::{Direction, OutcomeSet};
-use crate::bulk_reads::decode_hex_column;
+use crate::bulk_reads::{deserialize_nullable_bytes, deserialize_nullable_id};
 use crate::params;
 use crate::series::Series;
 use crate::{Dialect, StoreError, Tx, bulk_select_sql, fetch_bulk};
@@ -53,9 +53,12 @@ struct CheckRow {
     certificate_expires_s: Option<i64>,
     agent_id: String,
     /// This field and those below are hex-encoded, with `NULL` read as an empty string.
-    details: Option<String>,
-    sample: Option<String>,
-    burst_id: Option<String>,
+    #[serde(deserialize_with = "deserialize_nullable_bytes")]
+    details: Option<Vec<u8>>,
+    #[serde(deserialize_with = "deserialize_nullable_bytes")]
+    sample: Option<Vec<u8>>,
+    #[serde(deserialize_with = "deserialize_nullable_id")]
+    burst_id: Option<ConfirmationId>,
 }
 
 macro_rules! select {
@@ -110,7 +113,7 @@ pub(super) async fn load_all_recent(
     let mut checks_by_series: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
     for row in fetch_bulk::<CheckRow>(tx, sql, params![ranges_to_json(ranges)]).await? {
         let monitor_id = monitor_by_series.get(&row.series).copied().unwrap_or_default();
-        checks_by_series.entry(row.series).or_default().push(row.into_check(monitor_id)?);
+        checks_by_series.entry(row.series).or_default().push(row.into_check(monitor_id));
     }
     Ok(checks_by_series)
 }
@@ -148,19 +151,16 @@ pub(super) async fn select_recent(
     };
 
     let checks = rows.into_iter().map(|row| row.into_check(series.monitor_id));
-    let mut checks: Vec<StoredCheck> = checks.collect::<Result<_, _>>()?;
+    let mut checks: Vec<StoredCheck> = checks.collect();
     checks.sort_by_key(StoredCheck::sort_key);
     Ok(checks)
 }
 
 impl CheckRow {
-    fn into_check(self, monitor_id: MonitorId) -> Result<StoredCheck, StoreError> {
+    fn into_check(self, monitor_id: MonitorId) -> StoredCheck {
         let started_at = self.due_at + self.start_delay;
         let received_at = self.due_at.floor_millis() + self.arrival_delay;
-        let confirmation_id_hex = self.burst_id.filter(|digits| !digits.is_empty());
-        let parsed_confirmation_id =
-            confirmation_id_hex.map_or(Ok(ConfirmationId::nil()), |digits| digits.parse());
-        Ok(StoredCheck {
+        StoredCheck {
             agent_id: self.agent_id,
             received_at,
             complete_through: match self.reporting_lag {
@@ -171,8 +171,7 @@ impl CheckRow {
                 monitor_id,
                 revision: self.revision,
                 slot: self.slot,
-                confirmation_id: parsed_confirmation_id
-                    .map_err(|error| column_error("burst_id", error))?,
+                confirmation_id: self.burst_id.unwrap_or(ConfirmationId::nil()),
                 confirmation_index: self.burst_index,
                 due: self.due_at,
                 started: started_at,
@@ -188,18 +187,11 @@ impl CheckRow {
                 address: self.address,
                 status: self.status,
                 certificate_expires_s: self.certificate_expires_s,
-                sample: decode_hex_column("sample", self.sample)?,
+                sample: self.sample,
                 redirects: self.redirects.unwrap_or(0),
                 body_bytes: self.body_bytes,
-                details: decode_hex_column("details", self.details)?,
+                details: self.details,
             },
-        })
+        }
     }
-}
-
-fn column_error(
-    column: &'static str,
-    error: impl std::error::Error + Send + Sync + 'static,
-) -> StoreError {
-    StoreError::Column { column, source: Box::new(error) }
 }

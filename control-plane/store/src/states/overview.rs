@@ -1,7 +1,7 @@
 //! Loads monitor verdicts and per-region states for display.
 
 use super::{MonitorWithRegions, load_display_verdicts, load_monitors};
-use crate::bulk_reads::decode_hex_column;
+use crate::bulk_reads::deserialize_nullable_bytes;
 use crate::results::{latest_checks_sql, to_phases};
 use crate::{Row, StoreError, Tx, fetch_bulk_by_monitor, params};
 use hyperverge_control_core::correlation::{
@@ -191,11 +191,11 @@ async fn load_latest_results(
         let result = LatestResult {
             started_at: row.started_at,
             phases: to_phases([row.resolve, row.connect, row.tls, row.processing, row.transfer]),
-            details: decode_hex_column("details", row.details)?,
+            details: row.details,
         };
-        Ok(((row.monitor_id, row.region_id, row.revision), result))
+        ((row.monitor_id, row.region_id, row.revision), result)
     };
-    rows.into_iter().map(to_entry).collect()
+    Ok(rows.into_iter().map(to_entry).collect())
 }
 
 /// A row read by [`load_latest_results`]. The field order must match the query's column order.
@@ -208,7 +208,8 @@ struct LatestRow {
     tls: Option<Micros>,
     processing: Option<Micros>,
     transfer: Option<Micros>,
-    details: Option<String>,
+    #[serde(deserialize_with = "deserialize_nullable_bytes")]
+    details: Option<Vec<u8>>,
     monitor_id: MonitorId,
     region_id: RegionId,
 }

@@ -2,12 +2,13 @@
 //! passing.
 
 use super::{RegionStateKey, WRITE_BATCH_SIZE, failure};
+use crate::bulk_reads::deserialize_nullable_id;
 use crate::{
     StoreError, Tx, bulk_select_sql, encode_json_rows, encode_json_uuid, fetch_bulk_by_monitor,
     params,
 };
 use hyperverge_control_core::correlation::{ConfirmationDedup, RegionState, StateRow};
-use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::ids::{ConfirmationId, Id, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -165,8 +166,11 @@ struct StoredState {
     reason: Option<String>,
     message: Option<String>,
     failure: Option<String>,
-    /// SQLite returns an empty string instead of `NULL`.
-    burst_id: Option<String>,
+    #[serde(
+        serialize_with = "serialize_nullable_id",
+        deserialize_with = "deserialize_nullable_id"
+    )]
+    burst_id: Option<ConfirmationId>,
     #[serde(serialize_with = "serialize_id")]
     monitor_id: MonitorId,
     #[serde(serialize_with = "serialize_id")]
@@ -175,6 +179,13 @@ struct StoredState {
 
 fn serialize_id<S: serde::Serializer>(id: &impl Id, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&encode_json_uuid(*id))
+}
+
+fn serialize_nullable_id<S: serde::Serializer>(
+    id: &Option<impl Id>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    id.map(encode_json_uuid).serialize(serializer)
 }
 
 impl StoredState {
@@ -195,14 +206,13 @@ impl StoredState {
             reason: row.reason.clone(),
             message: row.message.clone(),
             failure: failure::encode(row),
-            burst_id: row.confirmation.map(|confirmation| encode_json_uuid(confirmation.id)),
+            burst_id: row.confirmation.map(|confirmation| confirmation.id),
             monitor_id: key.monitor_id,
             region_id: key.region_id,
         }
     }
 
     fn into_state(self) -> StateRow {
-        let confirmation_id = self.burst_id.and_then(|id| id.parse().ok());
         StateRow {
             revision: self.revision,
             state: self.state,
@@ -213,7 +223,7 @@ impl StoredState {
             latest_slot: self.newest_slot,
             latest_check_at: self.newest_at,
             streak_broken_at: self.broken_at,
-            confirmation: confirmation_id.map(|id| ConfirmationDedup {
+            confirmation: self.burst_id.map(|id| ConfirmationDedup {
                 id,
                 highest_index: self.burst_index.unwrap_or(0),
                 bitmap: self.burst_below.unwrap_or(0).cast_unsigned(),

@@ -3,20 +3,24 @@
 //! SQLite's driver passes each row between threads, so aggregating the rows into one JSON value
 //! takes a third of the time. PostgreSQL is slow at building JSON, and returns plain rows instead.
 
+mod nullable;
+mod postgres_row;
+
 use crate::limits::BULK_READ_BATCH_SIZE;
 use crate::value::RowKind;
 use crate::{Row, StoreError, Tx, Value};
 use hyperverge_control_core::ids::MonitorId;
 use serde::de::DeserializeOwned;
+use sqlx::Row as _;
 use sqlx::error::BoxDynError;
-use sqlx::postgres::{PgRow, PgValueRef};
-use sqlx::{Column, Decode, Postgres, Row as _, TypeInfo, ValueRef};
+
+pub(crate) use nullable::{deserialize_nullable_bytes, deserialize_nullable_id};
 
 /// Builds a query for [`fetch_bulk`].
 ///
 /// For example: `bulk_select_sql!(tx, "c.slot, c.reason", bytes ["c.details"],
 /// uuids ["c.burst_id"], "FROM …")`. The first columns must be integers or text. Byte and UUID
-/// columns come last and are read as hex strings. To filter by a list of IDs, end with
+/// columns come last (see also [`nullable`]). To filter by a list of IDs, end with
 /// `"FROM … id ", in_list "$2"`. The row order is unspecified.
 macro_rules! bulk_select_sql {
     ($tx:expr, $columns:literal, bytes $bytes:tt, uuids $uuids:tt, $before:expr, in_list $list:literal) => {
@@ -75,47 +79,10 @@ pub(crate) async fn fetch_bulk_by_monitor<T: DeserializeOwned + Send>(
     Ok(rows)
 }
 
-/// Decodes a byte column. SQLite returns an empty string for `NULL`, so the column must never store
-/// empty values.
-pub(crate) fn decode_hex_column(
-    column: &'static str,
-    digits: Option<String>,
-) -> Result<Option<Vec<u8>>, StoreError> {
-    let bytes = digits.filter(|digits| !digits.is_empty()).map(hex::decode).transpose();
-    bytes.map_err(|error| StoreError::Column { column, source: Box::new(error) })
-}
-
 fn append_rows<T: DeserializeOwned>(row: &Row, rows: &mut Vec<T>) -> Result<(), BoxDynError> {
     match &row.0 {
         RowKind::Sqlite(row) => *rows = serde_json::from_str(row.try_get(0)?)?,
-        RowKind::Postgres(row) => rows.push(serde_json::from_value(decode_row(row)?)?),
+        RowKind::Postgres(row) => rows.push(postgres_row::deserialize(row)?),
     }
     Ok(())
-}
-
-/// Converts a row to the array that SQLite would return.
-fn decode_row(row: &PgRow) -> Result<serde_json::Value, BoxDynError> {
-    let mut fields = Vec::with_capacity(row.len());
-    for column in row.columns() {
-        let value = row.try_get_raw(column.ordinal())?;
-        fields.push(match column.type_info().name() {
-            _ if value.is_null() => serde_json::Value::Null,
-            "INT8" | "INT4" | "INT2" => decode_integer(value)?.into(),
-            "TEXT" => value.as_str()?.into(),
-            "UUID" | "BYTEA" => encode_hex(value.as_bytes()?)?.into(),
-            other => return Err(format!("{} has unsupported type {other}", column.name()).into()),
-        });
-    }
-    Ok(serde_json::Value::Array(fields))
-}
-
-fn decode_integer(value: PgValueRef<'_>) -> Result<i64, BoxDynError> {
-    Decode::<Postgres>::decode(value)
-}
-
-/// Faster than `hex::encode`, which appends one character at a time.
-fn encode_hex(bytes: &[u8]) -> Result<String, BoxDynError> {
-    let mut digits = vec![0; 2 * bytes.len()];
-    hex::encode_to_slice(bytes, &mut digits)?;
-    Ok(String::from_utf8(digits)?)
 }
