@@ -1,7 +1,7 @@
 //! Corrects an incident's start and end times to match the verdict history.
 
 use super::late::format_time_range;
-use super::{Details, DetectionDelay, Incident, IncidentCloseReason, sentence};
+use super::{Details, DetectionDelay, Incident, sentence};
 use crate::time::{TimeDelta, Timestamp};
 
 /// Corrections smaller than this don't add an event to the timeline.
@@ -33,11 +33,10 @@ pub fn correct_span(
         .filter(|at| *at < incident.started_at || !incident.details.was_unconfirmed)
         .unwrap_or(incident.started_at);
     // The history continues an outage while its regions have no data. That must not extend an
-    // incident that was withdrawn because only unreliable agents saw it.
+    // incident that was closed without a recovery, such as one that only unreliable agents saw.
     let close_reason = incident.details.end.and_then(|resolution| resolution.reason);
-    let recovered_at = recovered_at.filter(|at| {
-        close_reason != Some(IncidentCloseReason::Distrusted) || Some(*at) <= incident.resolved_at
-    });
+    let recovered_at =
+        recovered_at.filter(|at| close_reason.is_none() || Some(*at) <= incident.resolved_at);
     let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
     let mut summary = incident.summary.clone();
     let mut details = incident.details.clone();

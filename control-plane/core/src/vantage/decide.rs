@@ -94,13 +94,20 @@ pub struct FleetSnapshot {
     pub assignments: Vec<AssignmentState>,
     /// Enabled monitors, keyed by ID.
     pub monitors: BTreeMap<MonitorId, FleetMonitor>,
-    /// The network of each [disputed monitor](Self::disputed_monitors), where known.
+    /// Known networks. Decisions only need those of the [disputed monitors](Self::disputed_monitors).
     pub networks: BTreeMap<MonitorId, String>,
     /// The open agent and region incidents, each as `(resource kind, resource ID, cause)`.
     pub incidents: Vec<(SubjectKind, String, Option<String>)>,
 }
 
 impl FleetSnapshot {
+    /// Returns the IDs of the monitors that are failing for at least one agent.
+    pub fn failing_monitors(&self) -> BTreeSet<MonitorId> {
+        let is_failing =
+            |entry: &&AssignmentState| entry.row.as_ref().is_some_and(|row| row.failures > 0);
+        self.assignments.iter().filter(is_failing).map(|entry| entry.monitor_id).collect()
+    }
+
     /// Returns the monitors that are failing for one agent, and that another agent has since found
     /// healthy. Only such failures count against an agent, so only their networks matter.
     pub fn disputed_monitors(&self, now: Timestamp) -> Vec<MonitorId> {

@@ -14,6 +14,7 @@ use hyperverge_control_store::{
     Store, StoreError, Tx, agents, samples, states, target_observations,
 };
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Maximum age of a result whose IP address is used to identify a target's network.
 const MAX_ADDRESS_AGE: TimeDelta = TimeDelta::from_mins(15);
@@ -78,15 +79,31 @@ async fn evaluate_snapshot(
         .collect();
     fleet.agents = agents::list_trust_states(tx, organisation_id).await?;
 
-    let disputed_ids = fleet.disputed_monitors(now);
+    fleet.networks = load_networks(tx, organisation_id, fleet.disputed_monitors(now), now).await?;
+    let changes = evaluate_trust(fleet, now);
+    if changes.plan.is_empty() {
+        return Ok(changes);
+    }
+
+    // An incident's evidence also lists the failures that didn't affect the decision.
+    let failing_ids = Vec::from_iter(fleet.failing_monitors());
+    fleet.networks = load_networks(tx, organisation_id, failing_ids, now).await?;
+    Ok(evaluate_trust(fleet, now))
+}
+
+async fn load_networks(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    now: Timestamp,
+) -> Result<BTreeMap<MonitorId, String>, StoreError> {
     let cutoff = (now - MAX_ADDRESS_AGE).to_micros();
     let addresses =
-        target_observations::latest_addresses(tx, organisation_id, disputed_ids, cutoff).await?;
+        target_observations::latest_addresses(tx, organisation_id, monitor_ids, cutoff).await?;
     let networks = addresses.into_iter().filter_map(|(monitor_id, addresses)| {
         Some((monitor_id, network_prefix(addresses.first()?)?))
     });
-    fleet.networks = networks.collect();
-    Ok(evaluate_trust(fleet, now))
+    Ok(networks.collect())
 }
 
 /// Stores which agents have been flagged as unreliable, and which have been cleared.

@@ -12,7 +12,7 @@ use serde_json::json;
 
 /// Stores results in which each region most recently reached `address` and was served the
 /// certificate `leaf`.
-async fn store_results(
+pub(crate) async fn store_results(
     env: &MultiRegionFixture,
     monitor: MonitorId,
     address: &str,

@@ -1,8 +1,9 @@
 //! Tests that a faulty agent produces a single agent incident rather than alerts for its monitors.
 
+use crate::causes::store_results;
 use hyperverge_control_core::correlation::{RegionState, StateRow};
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::incident::correct_span;
+use hyperverge_control_core::incident::{IncidentCloseReason, correct_span};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::subject::SubjectKind;
@@ -249,14 +250,36 @@ async fn region_with_only_faulty_agents_gets_one_incident() {
 }
 
 #[tokio::test]
-async fn withdrawn_incident_is_not_extended_until_agent_recovers() {
+async fn incident_closed_without_recovery_is_not_extended() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 3).await;
         make_second_agent_unreliable(&mut env).await;
-        let incident = env.incident_for("m0").await;
+        let mut incident = env.incident_for("m0").await;
 
         let trusted_at = incident.resolved_at.unwrap() + TimeDelta::from_mins(4);
         assert_eq!(correct_span(&incident, None, Some(trusted_at), true, None), None);
+
+        incident.details.end.as_mut().unwrap().reason = Some(IncidentCloseReason::RegionsRemoved);
+        assert_eq!(correct_span(&incident, None, Some(trusted_at), true, None), None);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn evidence_includes_network_of_undisputed_failure() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let monitor = env.create_monitor("shop", "www.shop.example", json!({})).await;
+        store_results(&env, monitor, "198.51.100.7", None).await;
+        env.set_failing_regions(&[monitor], &[0, 1, 2]).await;
+        make_second_agent_unreliable(&mut env).await;
+
+        let sql =
+            "SELECT e.evidence FROM incident_events e JOIN incidents i ON i.id = e.incident_id
+            WHERE i.subject_kind = 'agent' AND e.number = 1";
+        let rows = env.begin().await.fetch_all(sql, params![]).await.unwrap();
+        let evidence: String = rows[0].get("evidence").unwrap();
+        assert!(evidence.contains("198.51.100.0/24"), "{evidence}");
     })
     .await;
 }
