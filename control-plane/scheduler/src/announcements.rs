@@ -60,7 +60,7 @@ async fn plan_announcement_changes(
         monitors::ids_by_name(tx, organisation, Vec::from_iter(stored_page.page.monitor_names()))
             .await?;
     let specs = monitors::latest_specs(tx, organisation, ids.into_values().collect()).await?;
-    let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
+    let labels = specs.values().map(|spec| (spec.name.clone(), spec.labels.clone())).collect();
 
     let announced_occurrences = announcements::list_for_page(tx, key).await?;
     Ok(plan_changes(&stored_page.page, &labels, &windows, &announced_occurrences, now))

@@ -423,16 +423,6 @@ pub async fn latest_specs(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
-) -> Result<BTreeMap<MonitorId, MonitorSpec>, StoreError> {
-    let specs = latest_shared_specs(tx, organisation, ids).await?;
-    Ok(specs.into_iter().map(|(id, spec)| (id, Arc::unwrap_or_clone(spec))).collect())
-}
-
-/// Like [`latest_specs`], but doesn't copy the specifications out of the cache.
-pub async fn latest_shared_specs(
-    tx: &mut Tx,
-    organisation: OrganisationId,
-    ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, Arc<MonitorSpec>>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT r.monitor_id, r.open_spec FROM monitor_revisions r
         WHERE r.organisation_id = $1 AND r.revision = (SELECT MAX(n.revision)

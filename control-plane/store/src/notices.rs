@@ -17,5 +17,5 @@ pub async fn monitor_target(
         return Ok(None);
     }
     let specs = monitors::latest_specs(tx, organisation_id, vec![id]).await?;
-    Ok(specs.into_values().next().map(|spec| spec.target))
+    Ok(specs.get(&id).map(|spec| spec.target.clone()))
 }

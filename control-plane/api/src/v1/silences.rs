@@ -158,7 +158,7 @@ async fn limit_to_own_members(
     request.incident_id = None;
     let specs = monitors::latest_specs(ctx.tx, ctx.organisation, ids).await?;
     let mut names = BTreeSet::from_iter(request.matchers.monitors.drain(..));
-    names.extend(specs.into_values().map(|spec| spec.name));
+    names.extend(specs.values().map(|spec| spec.name.clone()));
     request.matchers.monitors = Vec::from_iter(names);
     Ok(())
 }

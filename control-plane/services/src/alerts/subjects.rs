@@ -45,7 +45,7 @@ pub async fn load_monitor_facts(
         specs.insert(monitor.monitor_id, monitor.spec);
     }
     let other_ids = ids.into_iter().filter(|id| !specs.contains_key(id)).collect();
-    specs.extend(monitors::latest_shared_specs(tx, organisation_id, other_ids).await?);
+    specs.extend(monitors::latest_specs(tx, organisation_id, other_ids).await?);
 
     let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
     let mut outputs =

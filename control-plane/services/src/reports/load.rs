@@ -44,7 +44,7 @@ pub(super) async fn load_monitors<'a>(
     let mut histories = uptime_history::load(tx, organisation, &ids, &history_range).await?;
     let mut incidents = uptime_history::outage_incidents(tx, organisation, &ids, period).await?;
     let mut specs_at_end = uptime_history::specs_before(tx, organisation, &ids, period.end).await?;
-    let mut current_specs = monitors::latest_specs(tx, organisation, ids.clone()).await?;
+    let current_specs = monitors::latest_specs(tx, organisation, ids.clone()).await?;
     let all_series = series::list_for_monitors(tx, organisation, ids).await?;
 
     let mut loaded_monitors = Vec::new();
@@ -61,7 +61,7 @@ pub(super) async fn load_monitors<'a>(
         }
         loaded_monitors.push(LoadedMonitor {
             member,
-            title: current_specs.remove(id).and_then(|spec| spec.title),
+            title: current_specs.get(id).and_then(|spec| spec.title.clone()),
             target: specs_at_end.remove(id).map(|spec| spec.target),
             history: histories.remove(id).unwrap_or_default(),
             incidents: incidents.remove(id).unwrap_or_default(),
