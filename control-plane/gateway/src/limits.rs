@@ -58,6 +58,7 @@ pub const INGEST_QUEUE_CAPACITY: usize = 256;
 /// Maximum number of batches that one commit takes from each queue (live and backlog).
 pub const MAX_GROUP_BATCHES: usize = 256;
 /// Soft limit on the number of rows that one commit takes from each queue (live and backlog).
+/// Commits must stay short, because they hold locks that heartbeats and notifications need.
 pub const MAX_GROUP_ROWS: usize = 12_000;
 /// Weight of an unsuccessful result relative to a successful one, reflecting the cost of evaluating
 /// its monitor. With this weight, a commit stops taking batches after 500 failures.
@@ -79,10 +80,6 @@ pub const MAX_CONFIRMATION_ORDERS_PER_POLL: i64 = 20_000;
 
 /// Agents aren't marked offline while heartbeat writes are delayed by at least this long.
 pub const HEARTBEAT_DELAY_THRESHOLD: Duration = Duration::from_secs(8);
-/// An ingest commit that takes longer than this halves the row limit for the next commit.
-pub const SLOW_COMMIT_THRESHOLD: Duration = Duration::from_secs(2);
-/// Lower bound for the per-commit row limit, which shrinks after slow commits.
-pub const MIN_GROUP_ROWS: usize = 3_000;
 
 /// Timeout for storing a fallback report. The session responds to no heartbeats in the meantime.
 pub(crate) const FALLBACK_REPORT_TIMEOUT: Duration = Duration::from_secs(3);

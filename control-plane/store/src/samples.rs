@@ -20,11 +20,6 @@ pub struct Sample {
     pub weight: u32,
 }
 
-/// Returns `true` if the organisation has enough monitors to require sampling.
-pub async fn is_needed(tx: &mut Tx, organisation_id: OrganisationId) -> Result<bool, StoreError> {
-    Ok(monitors::count(tx, organisation_id).await? > SAMPLING_THRESHOLD)
-}
-
 /// Draws a sample of monitors that changes every second. For a small organisation, returns all
 /// monitors.
 pub async fn draw(

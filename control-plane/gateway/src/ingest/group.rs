@@ -29,7 +29,7 @@ pub(super) async fn run(
     mut queue: mpsc::Receiver<PendingBatch>,
     stop: CancellationToken,
 ) {
-    let mut pending_batches = LaneQueues::new();
+    let mut pending_batches = LaneQueues::default();
     loop {
         if pending_batches.is_empty() {
             let first = tokio::select! {
@@ -49,9 +49,7 @@ pub(super) async fn run(
         }
 
         pending_batches.fill_from(&mut queue);
-        let started_at = clock::monotonic();
         commit_group(&shared, pending_batches.next_group()).await;
-        pending_batches.record_commit_duration(started_at.elapsed());
     }
 }
 

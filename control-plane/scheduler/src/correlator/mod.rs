@@ -66,9 +66,6 @@ const TRUST_CHECK_BACKOFF: (TimeDelta, TimeDelta) =
 /// Maximum interval between scans for unreliable agents in a large organisation, where each scan
 /// samples a thousand monitors.
 const SAMPLED_TRUST_CHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(30);
-/// How long the write transaction may reuse the result of an earlier read-only scan for unreliable
-/// agents.
-const TRUST_PRECHECK_TTL: TimeDelta = TimeDelta::from_secs(2);
 
 /// Correlator state that is kept in memory between runs.
 #[derive(Debug)]
@@ -227,11 +224,6 @@ pub async fn correlate_organisation(
     let started_at = clock::monotonic();
     let organisation_id = lease.organisation_id;
     let group_wait = shared.settings().correlator.group_wait();
-    let precheck = if check_trust {
-        trust::precheck_trust(&shared.store, organisation_id).await?
-    } else {
-        None
-    };
 
     let mut tx = shared.store.begin().await?;
     let Some(current_lease) =
@@ -241,11 +233,8 @@ pub async fn correlate_organisation(
     };
     let now = tx.now().await?;
 
-    let precheck = precheck
-        .filter(|(checked_at, _)| (*checked_at..*checked_at + TRUST_PRECHECK_TTL).contains(&now));
-    let needs_trust_check = check_trust && precheck.is_none();
-    let mut lazy_fleet = precheck.map(|(_, lazy_fleet)| lazy_fleet).unwrap_or_default();
-    let trust_changes = if needs_trust_check {
+    let mut lazy_fleet = LazyFleet::default();
+    let trust_changes = if check_trust {
         trust::plan_trust_changes(&mut tx, organisation_id, &mut lazy_fleet, now).await?
     } else {
         TrustChanges::default()

@@ -10,9 +10,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{FleetSnapshot, TrustChanges, TrustPlan, evaluate_trust};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_control_store::{
-    Store, StoreError, Tx, agents, samples, states, target_observations,
-};
+use hyperverge_control_store::{StoreError, Tx, agents, samples, states, target_observations};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -43,27 +41,6 @@ pub(super) async fn plan_trust_changes(
         *lazy_fleet = LazyFleet::default();
     }
     Ok(changes)
-}
-
-/// Scans a sample of a large organisation's monitors for unreliable agents. This runs before the
-/// write transaction, to avoid blocking ingest.
-///
-/// Returns the time and the snapshot if nothing needs to change. Small organisations are skipped
-/// here and scanned within the transaction.
-pub(super) async fn precheck_trust(
-    store: &Store,
-    organisation_id: OrganisationId,
-) -> Result<Option<(Timestamp, LazyFleet)>, StoreError> {
-    let mut tx = store.read().await?;
-    if !samples::is_needed(&mut tx, organisation_id).await? {
-        return Ok(None);
-    }
-
-    let now = tx.now().await?;
-    let mut lazy_fleet = LazyFleet::default();
-    let fleet = &mut lazy_fleet.get_or_load(&mut tx, organisation_id, now).await?.fleet;
-    let changes = evaluate_snapshot(&mut tx, organisation_id, fleet, now).await?;
-    Ok(changes.plan.is_empty().then_some((now, lazy_fleet)))
 }
 
 async fn evaluate_snapshot(
