@@ -97,10 +97,8 @@ impl<'a> IncidentRepairer<'a> {
     ) -> Result<(), StoreError> {
         let ClaimedRecalculation { organisation_id, mark, .. } = *self.claim;
         let Some(incident) = self.stored_incidents.get(&id) else { return Ok(()) };
-        if incident.resolved_at.is_none()
-            && let Some(recovery_time) = recovered_at
-        {
-            record::set_recovered_at(tx, self.claim, recovery_time).await?;
+        if incident.resolved_at.is_none() && recovered_at.is_some() {
+            record::set_recovered_at(tx, self.claim, recovered_at).await?;
         }
 
         let span = incident.started_at..recovered_at.unwrap_or(self.now);
@@ -232,6 +230,8 @@ impl<'a> IncidentRepairer<'a> {
             Some(recovered_at),
         )
         .await?;
+        // The stored recovery time belonged to the incident that was just resolved.
+        record::set_recovered_at(tx, self.claim, next_outage.ended_at).await?;
         self.store_change(tx, track, None, opening_change, json!(input), None).await.map(drop)
     }
 

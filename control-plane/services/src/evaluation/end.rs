@@ -92,8 +92,9 @@ pub fn reset_monitors<'a>(
 
                 let subject = Subject { kind, id, name: name.clone() };
                 let track = incident.track;
+                let recovered_at =
+                    recovery_times.remove(&monitor_id).filter(|at| *at > incident.started_at);
                 let incident = Some(incident);
-                let recovered_at = recovery_times.remove(&monitor_id);
                 changes.push(NewChange {
                     subject,
                     track,

@@ -117,11 +117,11 @@ pub async fn requeue_alert(
     tx.execute(SQL, params![organisation_id, id, due_at]).await.map(drop)
 }
 
-/// Records the recovery time for a monitor's open incident, unless the monitor is down again.
+/// Sets or clears the recovery time of a monitor's open incident, unless the monitor is down again.
 pub async fn set_recovered_at(
     tx: &mut Tx,
     claim: &ClaimedRecalculation,
-    recovered_at: Timestamp,
+    recovered_at: Option<Timestamp>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE monitor_states SET recovered_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND verdict <> 'down'";

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_services::evaluation;
-use hyperverge_control_store::{compaction, intents, monitors, record, uptime};
+use hyperverge_control_store::{compaction, intents, monitors, record, states, uptime};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, Outcome};
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -251,6 +251,44 @@ async fn recovery_reported_late_splits_incident_in_two() {
         );
         let expected = [(NoticeKind::Opened, false), (NoticeKind::Resolved, false)];
         assert_eq!(pending_notifications(&fleet).await, expected);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn split_incident_does_not_inherit_earlier_recovery_time() {
+    const STORE_FIRST_RECOVERY: &str = "UPDATE monitor_states
+        SET verdict = 'unknown', recovered_at = (SELECT MIN(started_at) + 35000 FROM incidents)";
+    on_both_databases(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let organisation = fleet.organisation;
+        let monitor = fleet.add_monitor("shop").await;
+        for (seconds, outage) in
+            [(0..10, 5..40), (90..99, 70..200), (10..60, 5..40), (60..90, 70..200)]
+        {
+            report_from_all(&mut fleet, monitor, seconds, &outage).await;
+        }
+        fleet.execute(STORE_FIRST_RECOVERY).await;
+        recalculate_history(&fleet).await;
+
+        let mut tx = fleet.shared.store.begin().await.unwrap();
+        let locked_states = states::lock(&mut tx, organisation, vec![monitor]).await.unwrap();
+        assert_eq!(locked_states[0].recovered_at, None);
+        tx.commit().await.unwrap();
+
+        // An older replica leaves the time in place when it splits an incident.
+        fleet.execute(STORE_FIRST_RECOVERY).await;
+        let mut tx = fleet.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let spec = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap().spec;
+        let reason = IncidentCloseReason::Disabled;
+        evaluation::reset_monitor(&mut tx, organisation, monitor, &spec, reason, now)
+            .await
+            .unwrap();
+        tx.commit().await.unwrap();
+
+        let [second_incident, _] = &fleet.incidents().await[..] else { panic!("two incidents") };
+        assert_eq!(second_incident.ended_at(), Some(now));
     })
     .await;
 }
