@@ -271,7 +271,13 @@ async fn evidence_includes_network_of_undisputed_failure() {
         let mut env = MultiRegionFixture::new(store, 3).await;
         let monitor = env.create_monitor("shop", "www.shop.example", json!({})).await;
         store_results(&env, monitor, "198.51.100.7", None).await;
-        env.set_failing_regions(&[monitor], &[0, 1, 2]).await;
+        env.set_failing_regions(&[monitor], &[1]).await;
+
+        // The failure starts after the other agents' latest checks, so they don't dispute it.
+        let mut tx = env.begin().await;
+        let now = tx.now().await.unwrap();
+        tx.execute("UPDATE region_states SET streak_began = $1", params![now]).await.unwrap();
+        tx.commit().await.unwrap();
         make_second_agent_unreliable(&mut env).await;
 
         let sql =
