@@ -3,4 +3,5 @@
 #![allow(dead_code, reason = "each test binary uses only some of the helpers")]
 
 pub(crate) mod certificates;
+pub(crate) mod denied;
 pub(crate) mod serving;

@@ -170,9 +170,10 @@ pub(crate) fn test_context() -> ProbeContext {
     })
 }
 
+/// Allows `::1` and the lower half of 127.0.0.0/8. The upper half is for [`super::denied`].
 pub(crate) fn loopback_settings() -> ProbeSettings {
     ProbeSettings {
-        egress: egress_policy(&["127.0.0.0/8", "::1"]),
+        egress: egress_policy(&["127.0.0.0/9", "::1"]),
         version: "1.2.3".to_owned(),
         ..ProbeSettings::default()
     }

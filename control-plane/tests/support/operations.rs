@@ -66,7 +66,7 @@ fn channel_body() -> Value {
 }
 
 fn smtp_body() -> Value {
-    json!({ "host": "smtp.example.com", "from": "alerts@example.com" })
+    json!({ "host": "127.0.0.1", "port": 1, "from": "alerts@example.com" })
 }
 
 fn preview_body() -> Value {

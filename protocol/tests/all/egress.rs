@@ -1,7 +1,7 @@
 //! Tests the egress rules against known SSRF filter bypasses.
 
 use hyperverge_protocol::egress::{
-    Destination, EgressPolicy, EgressViolation, UrlError, parse_url,
+    Destination, EgressPolicy, EgressViolation, UrlError, parse_proxy, parse_url,
 };
 use proptest::prelude::*;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -227,6 +227,93 @@ fn non_public_hosts_require_allow_entry() {
         let error = check_host(&EgressPolicy::default(), host).expect_err(host);
         assert!(error.contains("not a public address"), "{host}: {error}");
         assert!(check_host(&permissive_policy(), host).is_ok(), "{host}");
+    }
+}
+
+/// Hosts that the default policy denies, written as they would appear after `http://`.
+const DENIED_HOSTS: &[&str] = &[
+    "[::ffff:169.254.169.254]",
+    "[::ffff:a9fe:a9fe]",
+    "[64:ff9b::a9fe:a9fe]",
+    "[2002:a9fe:a9fe::]",
+    "[2001:0:a9fe:a9fe::1]",
+    "[2001:0:5ef5:79fd::5601:5601]",
+    "2852039166",
+    "0xa9fea9fe",
+    "0251.0376.0251.0376",
+    "0",
+    "[::]",
+    "[fe80::1%25eth0]",
+    "[febf::1]",
+    "[fec0::1]",
+    "10.0.0.1",
+    "172.16.0.1",
+    "172.31.255.255",
+    "192.168.1.1",
+    "100.64.0.1",
+    "100.127.255.255",
+    "169.254.0.1",
+    "192.0.0.192",
+    "192.0.2.1",
+    "198.18.0.1",
+    "203.0.113.1",
+    "224.0.0.1",
+    "240.0.0.1",
+    "255.255.255.255",
+    "168.63.129.16",
+    "100.100.100.200",
+    "[fd00:ec2::254]",
+    "[fc00::1]",
+    "[ff02::1]",
+    "[2001:db8::1]",
+    "metadata.google.internal",
+    "example.com:pass@169.254.169.254",
+    "169.254.169.254#.office.com",
+    "169.254.169.254?.office.com",
+    "169.254.169.254/latest/meta-data/#",
+    "１６９.２５４.１６９.２５４",
+    "169。254。169。254",
+    "169.254.169.254%00.example.com",
+    "/10.0.0.1",
+];
+
+#[test]
+fn denied_hosts_are_rejected_as_targets_and_proxies() {
+    let policy = policy(&["127.0.0.0/8", "::1"]);
+    for host in DENIED_HOSTS {
+        assert!(check_host(&policy, host).is_err(), "{host}");
+        for scheme in ["http", "https", "socks5"] {
+            let proxy = parse_proxy(&format!("{scheme}://{host}:3128"));
+            let is_allowed = proxy.is_ok_and(|proxy| policy.check_url_host(&proxy.url).is_ok());
+            assert!(!is_allowed, "{scheme} {host}");
+        }
+    }
+}
+
+#[test]
+fn denied_hosts_are_rejected_as_redirect_locations() {
+    let policy = policy(&["127.0.0.0/8", "::1"]);
+    let base = parse_url("http://example.com/").expect("a URL");
+    let is_allowed = |location: &str| {
+        let url = base.join(location).ok().and_then(|url| parse_url(url.as_str()).ok());
+        url.is_some_and(|url| policy.check_url_host(&url).is_ok())
+    };
+    for prefix in ["http://", "https://", "//", "http:\\\\"] {
+        assert!(is_allowed(&format!("{prefix}example.org/")), "{prefix}");
+        for host in DENIED_HOSTS {
+            assert!(!is_allowed(&format!("{prefix}{host}/")), "{prefix}{host}");
+        }
+    }
+}
+
+#[test]
+fn denied_addresses_are_rejected_next_to_an_allowed_address() {
+    let policy = policy(&["127.0.0.0/8", "::1"]);
+    let literals =
+        DENIED_HOSTS.iter().filter_map(|host| host.trim_matches(['[', ']']).parse().ok());
+    let others = ["169.254.169.254", "fd00::1", "::ffff:10.0.0.1", "64:ff9b::a00:1"].map(ip);
+    for address in literals.chain(others) {
+        assert!(policy.check_addresses(&[ip("127.0.0.1"), address]).is_err(), "{address}");
     }
 }
 

@@ -16,6 +16,7 @@ OTHER_CLIENT = {"X-Forwarded-For": "198.51.100.1"}
 ALSO_RESOURCE_NAMES = ("/api/v1/channels/coverage", "/api/v1/channels/preview", "/api/v1/routes/test", "/api/v1/status-pages/preview")
 # For compatibility with released clients, these lists ignore a query that doesn't request a page.
 LENIENT_LISTS = ("/api/v1/api-tokens", "/api/v1/people")
+SMTP_SETTINGS = "/api/v1/organisation/smtp"
 number = itertools.count(1)
 
 
@@ -35,6 +36,11 @@ def before_call(
         email = case.body.get("email")
         if isinstance(email, str) and email.strip().lower() == OWNER:
             case.body["email"] = "somebody.else@example.com"
+    if case.operation.path.startswith(SMTP_SETTINGS) and isinstance(case.body, dict):
+        # The API sends test emails itself, so it must never be given a generated host.
+        for settings in (case.body, case.body.get("settings")):
+            if isinstance(settings, dict) and isinstance(settings.get("host"), str) and settings["host"]:
+                settings["host"] = "127.83.0.1"
     if case.headers.get("Idempotency-Key") and case.meta and case.meta.generation.mode.is_positive:
         case.headers["Idempotency-Key"] = f"key-{next(number)}"
 

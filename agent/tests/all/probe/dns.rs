@@ -1,6 +1,7 @@
 //! Tests the DNS probe over UDP and TCP against misbehaving name servers.
 
 use crate::probe::name_server::{NameServer, dns_response, length_prefixed};
+use crate::support::denied::{DENIED_IP, DeniedListener};
 use crate::support::serving::{
     FakeResolver, assert_failed, assert_outcome, check_id, context_with, loopback_settings,
 };
@@ -88,10 +89,11 @@ async fn valid_response_succeeds_over_udp_and_tcp() {
 
 #[tokio::test]
 async fn server_hostname_is_resolved_and_checked_against_policy() {
+    let listener = DeniedListener::bind(DENIED_IP);
     let server = NameServer::new(valid_udp_response, valid_tcp_response).await;
     let resolver = FakeResolver::from_entries(&[
         ("ns.test", &[&["127.0.0.1"]]),
-        ("inside.test", &[&["10.0.0.1"]]),
+        ("inside.test", &[&[DENIED_IP]]),
     ]);
     for transport in ["udp", "tcp"] {
         let settings = || ProbeSettings { resolver: Some(resolver.clone()), ..loopback_settings() };
@@ -119,8 +121,8 @@ async fn server_hostname_is_resolved_and_checked_against_policy() {
         let mut fixed_address = options_for_server("nowhere.test");
         fixed_address["network"] = json!({ "addresses": ["127.0.0.1"] });
         assert_outcome(&check_with(settings(), fixed_address).await, Outcome::Ok, None);
-        let observation =
-            check(json!({ "dns": { "server": "10.0.0.1", "transport": transport } })).await;
+        let observation = check(server_options(listener.address, transport)).await;
+        listener.assert_not_contacted();
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
     }
 }

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use crate::support::denied::DENIED_IP;
 use crate::support::serving::{
     FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
     http_response, loopback_settings, monitor, ok_response, read_request,
@@ -62,7 +63,7 @@ async fn check_fails_only_when_all_addresses_fail() {
         observation.message.ends_with("; all 2 IP addresses failed (127.0.0.2, 127.0.0.3)"),
         "{observation:?}"
     );
-    let denied_result = check(&target, with_addresses(json!(["127.0.0.1", "10.0.0.1"]))).await;
+    let denied_result = check(&target, with_addresses(json!(["127.0.0.1", DENIED_IP]))).await;
     assert_outcome(&denied_result, Outcome::Policy, Some(Reason::PolicyAddress));
 }
 

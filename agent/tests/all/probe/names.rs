@@ -1,5 +1,6 @@
 //! Tests the system resolver against a name server on the loopback interface.
 
+use crate::support::denied::{DENIED_IP, DENIED_MAPPED_IP, DeniedListener};
 use crate::support::serving::{
     Server, assert_failed, assert_outcome, check_id, context_with, loopback_settings, monitor,
     ok_response,
@@ -34,18 +35,20 @@ fn test_zone(name: &Name, kind: RecordType) -> Option<(ResponseCode, Vec<Record>
             RecordType::A,
         ) => (ResponseCode::NoError, vec![a_record("127.0.0.1")]),
         ("mixed.test", RecordType::A) => (ResponseCode::NoError, vec![a_record("127.0.0.1")]),
-        ("mixed.test", RecordType::AAAA) => (ResponseCode::NoError, vec![aaaa_record("fd00::1")]),
+        ("mixed.test", RecordType::AAAA) => {
+            (ResponseCode::NoError, vec![aaaa_record(DENIED_MAPPED_IP)])
+        }
         ("good.test" | "mixed.test" | "v4.test" | "empty.test", _) => {
             (ResponseCode::NoError, Vec::new())
         }
         ("alias.test", RecordType::A) => {
             let target = Name::from_ascii("inside.test.").expect("a name");
             let records =
-                vec![record(name, alias("inside.test.")), record(&target, a_record("10.0.0.1"))];
+                vec![record(name, alias("inside.test.")), record(&target, a_record(DENIED_IP))];
             return Some((ResponseCode::NoError, records));
         }
         ("alias.test", _) => (ResponseCode::NoError, vec![alias("inside.test.")]),
-        ("inside.test", RecordType::A) => (ResponseCode::NoError, vec![a_record("10.0.0.1")]),
+        ("inside.test", RecordType::A) => (ResponseCode::NoError, vec![a_record(DENIED_IP)]),
         (host, _) if host.starts_with("ring") => {
             // A CNAME loop of eight names.
             let number: u32 = host[4..5].parse().expect("a digit");
@@ -292,8 +295,10 @@ async fn search_domains_apply_only_to_names_with_few_dots() {
 #[tokio::test]
 async fn cname_targets_are_subject_to_egress_policy() {
     let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
+    let listener = DeniedListener::bind(DENIED_IP);
     for name in ["alias.test", "mixed.test"] {
-        let observation = check_name(&context, name, 80).await;
+        let observation = check_name(&context, name, listener.address.port()).await;
+        listener.assert_not_contacted();
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
     }
     for name in ["loop.test", "ring0.test"] {

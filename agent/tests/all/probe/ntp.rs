@@ -1,6 +1,7 @@
 //! Tests the NTP probe against mock time servers.
 
 use crate::probe::name_server::NameServer as Datagrams;
+use crate::support::denied::DeniedListener;
 use crate::support::serving::{
     assert_failed, assert_outcome, check, check_id, context_with, loopback_settings, monitor,
 };
@@ -180,8 +181,10 @@ async fn silent_server_times_out_and_closed_port_is_refused() {
 #[tokio::test]
 async fn egress_policy_is_enforced() {
     let settings = ProbeSettings { egress: EgressPolicy::default(), ..loopback_settings() };
-    let spec = monitor("127.0.0.1", json!({ "kind": "ntp" }));
+    let listener = DeniedListener::bind("127.0.0.1");
+    let spec = monitor(&listener.address.to_string(), json!({ "kind": "ntp" }));
     let observation = probe::run(&context_with(settings), &spec, &check_id()).await;
+    listener.assert_not_contacted();
     assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
     assert!(probe::capabilities().contains(&"probe:ntp".to_owned()));
 }

@@ -1,5 +1,6 @@
 //! Tests that probes can't reach addresses denied by the egress policy.
 
+use crate::support::denied::{DENIED_IP, DENIED_MAPPED_IP};
 use crate::support::serving::{
     FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
     egress_policy, loopback_settings, monitor, ok_response,
@@ -60,15 +61,14 @@ async fn name_with_any_denied_address_is_rejected() {
     let (server, connections) = counting_server().await;
     let resolver = FakeResolver::from_entries(&[
         ("good.test", &[&["127.0.0.1"]]),
-        ("mixed.test", &[&["127.0.0.1", "10.0.0.1"]]),
-        ("metadata.test", &[&["169.254.169.254"]]),
-        ("mapped.test", &[&["::ffff:169.254.169.254"]]),
-        ("nat64.test", &[&["64:ff9b::a9fe:a9fe"]]),
+        ("mixed.test", &[&["127.0.0.1", DENIED_IP]]),
+        ("denied.test", &[&[DENIED_IP]]),
+        ("mapped.test", &[&[DENIED_MAPPED_IP]]),
     ]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     let target = |name: &str| format!("http://{name}.test:{}/", server.address.port());
 
-    for name in ["mixed", "metadata", "mapped", "nat64"] {
+    for name in ["mixed", "denied", "mapped"] {
         let observation = check_with_context(&context, &target(name)).await;
         assert_denied(&observation);
         // The message must not reveal the resolved address to the monitor's author.
@@ -88,7 +88,7 @@ async fn name_with_any_denied_address_is_rejected() {
 #[tokio::test]
 async fn dns_rebinding_is_caught_on_next_check() {
     let (server, connections) = counting_server().await;
-    let resolver = FakeResolver::from_entries(&[("rebind.test", &[&["127.0.0.1"], &["10.0.0.1"]])]);
+    let resolver = FakeResolver::from_entries(&[("rebind.test", &[&["127.0.0.1"], &[DENIED_IP]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     let target = format!("http://rebind.test:{}/", server.address.port());
     assert_outcome(&check_with_context(&context, &target).await, Outcome::Ok, None);

@@ -2,6 +2,7 @@
 
 use crate::probe::tls::accept_tls;
 use crate::support::certificates::TestCa;
+use crate::support::denied::{DENIED_IP, DENIED_MAPPED_IP, DeniedListener};
 use crate::support::serving::{
     FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
     egress_policy, header, http_response, loopback_settings, monitor, ok_response, read_request,
@@ -371,18 +372,24 @@ async fn unresponsive_proxy_fails_check_even_when_failure_is_expected() {
 
 #[tokio::test]
 async fn egress_policy_applies_to_proxy_and_target() {
+    let listener = DeniedListener::bind(DENIED_IP);
+    let port = listener.address.port();
     let log = RequestLog::default();
     let server_log = Arc::clone(&log);
     let proxy = Server::with_handler(move |request| {
         server_log.lock().expect("the log").push(request.to_owned());
-        redirect(302, "http://10.0.0.1/")
+        redirect(302, &format!("http://{DENIED_IP}:{port}/"))
     })
     .await;
 
     let assert_denied = |observation: &Observation| {
         assert_outcome(observation, Outcome::Policy, Some(Reason::PolicyAddress))
     };
-    for target in ["http://10.0.0.1/", "http://[fd00::1]/", "https://192.168.1.1:8443/"] {
+    for target in &[
+        format!("http://{DENIED_IP}:{port}/"),
+        format!("http://[{DENIED_MAPPED_IP}]:{port}/"),
+        format!("https://{DENIED_IP}:{port}/"),
+    ] {
         for scheme in ["http", "socks5"] {
             assert_denied(&check(target, via_proxy(scheme, &proxy, json!({}))).await);
         }
@@ -404,9 +411,11 @@ async fn egress_policy_applies_to_proxy_and_target() {
         .await,
     );
 
-    let proxy_by_name = json!({ "http": { "proxy": "http://inside.test:3128" } });
-    let resolver = FakeResolver::from_entries(&[("inside.test", &[&["127.0.0.1", "10.0.0.1"]])]);
+    let proxy_by_name =
+        json!({ "http": { "proxy": format!("http://inside.test:{}", proxy.address.port()) } });
+    let resolver = FakeResolver::from_entries(&[("inside.test", &[&["127.0.0.1", DENIED_IP]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     assert_denied(&check_with_context(&context, "http://far.test/", proxy_by_name).await);
+    listener.assert_not_contacted();
     assert_eq!(log.lock().expect("the log").len(), 1);
 }

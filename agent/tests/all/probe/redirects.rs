@@ -1,5 +1,6 @@
 //! Tests for following and rejecting redirects.
 
+use crate::support::denied::{DENIED_IP, DENIED_MAPPED_IP, DeniedListener};
 use crate::support::serving::{
     Server, assert_failed, assert_outcome, check, header, ok_response, redirect,
 };
@@ -87,16 +88,16 @@ async fn redirect_loop_stops_at_limit() {
 #[tokio::test]
 async fn invalid_redirect_location_is_rejected() {
     for location in [
-        "ftp://example.com/",
+        "ftp://shop.test/",
         "file:///etc/passwd",
         "javascript:alert(1)",
-        "http://user@example.com/",
-        "http://user:secret@example.com/",
-        "http://[fe80::1%25eth0]/",
+        "http://user@shop.test/",
+        "http://user:secret@shop.test/",
+        "http://[::1%25lo]/",
         "http://",
         "http://a..b/",
-        "http://example.com:0/",
-        "http://example.com/%00",
+        "http://shop.test:0/",
+        "http://shop.test/%00",
         "\u{fffd}\u{0}",
     ] {
         let (server, _) = redirect_server(302, &location.replace('\0', "")).await;
@@ -148,20 +149,21 @@ async fn non_utf8_location_is_percent_encoded() {
 
 #[tokio::test]
 async fn redirect_to_denied_address_is_blocked_by_egress_policy() {
+    let listener = DeniedListener::bind(DENIED_IP);
+    let port = listener.address.port();
     for location in [
-        "http://169.254.169.254/latest/meta-data/",
-        "http://10.0.0.1/",
-        "http://2852039166/",
-        "//169.254.169.254/",
-        "http://[::ffff:a9fe:a9fe]/",
-        "http:\\\\169.254.169.254/",
-        "http://metadata.google.internal/",
+        format!("http://{DENIED_IP}:{port}/latest/meta-data/"),
+        format!("http://2139095041:{port}/"),
+        format!("//{DENIED_IP}:{port}/"),
+        format!("http://[{DENIED_MAPPED_IP}]:{port}/"),
+        format!("http:\\\\{DENIED_IP}:{port}/"),
     ] {
-        let (server, _) = redirect_server(302, location).await;
+        let (server, _) = redirect_server(302, &location).await;
         let observation = check(&server.url("/"), json!({})).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
         assert_eq!(observation.redirects, 0);
     }
+    listener.assert_not_contacted();
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! Tests that denied hosts are unreachable in any notation, whether used as a target, redirect
 //! location, fixed address or proxy.
 
+use crate::support::denied::{DENIED_IP, DENIED_MAPPED_IP, DeniedListener};
 use crate::support::serving::{
     FakeResolver, Server, assert_outcome, check, check_id, context_with, loopback_settings,
     monitor, redirect, test_context,
@@ -12,51 +13,24 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
-/// Denied hosts, written as they would appear after `http://`.
-const DENIED_HOSTS: &[&str] = &[
-    "[::ffff:169.254.169.254]",
-    "[::ffff:a9fe:a9fe]",
-    "[64:ff9b::a9fe:a9fe]",
-    "[2002:a9fe:a9fe::]",
-    "[2001:0:a9fe:a9fe::1]",
-    "[2001:0:5ef5:79fd::5601:5601]",
-    "2852039166",
-    "0xa9fea9fe",
-    "0251.0376.0251.0376",
-    "0",
-    "[::]",
-    "[fe80::1%25eth0]",
-    "[febf::1]",
-    "[fec0::1]",
-    "10.0.0.1",
-    "172.16.0.1",
-    "172.31.255.255",
-    "192.168.1.1",
-    "100.64.0.1",
-    "100.127.255.255",
-    "169.254.0.1",
-    "192.0.0.192",
-    "192.0.2.1",
-    "198.18.0.1",
-    "203.0.113.1",
-    "224.0.0.1",
-    "240.0.0.1",
-    "255.255.255.255",
-    "168.63.129.16",
-    "100.100.100.200",
-    "[fd00:ec2::254]",
-    "[fc00::1]",
-    "[ff02::1]",
-    "[2001:db8::1]",
-    "metadata.google.internal",
-    "example.com:pass@169.254.169.254",
-    "169.254.169.254#.office.com",
-    "169.254.169.254?.office.com",
-    "169.254.169.254/latest/meta-data/#",
-    "１６９.２５４.１６９.２５４",
-    "169。254。169。254",
-    "169.254.169.254%00.example.com",
-    "/10.0.0.1",
+/// Notations of [`DENIED_IP`] and a port, written as they would appear after `http://`.
+const DENIED_AUTHORITIES: &[&str] = &[
+    "127.128.0.1:PORT",
+    "127.128.1:PORT",
+    "[::ffff:127.128.0.1]:PORT",
+    "[::ffff:7f80:1]:PORT",
+    "[::ffff:7f80:1%25lo]:PORT",
+    "2139095041:PORT",
+    "0x7f800001:PORT",
+    "0177.0200.0.01:PORT",
+    "shop.test:pass@127.128.0.1:PORT",
+    "127.128.0.1:PORT#.shop.test",
+    "127.128.0.1:PORT?.shop.test",
+    "127.128.0.1:PORT/latest/meta-data/#",
+    "１２７.１２８.０.１:PORT",
+    "127。128。0。1:PORT",
+    "127.128.0.1%00.shop.test:PORT",
+    "/127.128.0.1:PORT",
 ];
 
 /// Loopback hosts, which the test context allows but the default policy denies.
@@ -81,10 +55,15 @@ const INVALID_URLS: &[&str] = &[
     "javascript:alert(1)",
     "data:text/html,x",
     "http://h/%00",
-    "http://h\\@10.0.0.1/",
+    "http://h\\@127.128.0.1/",
     "http://a b/",
     "http://h:99999/",
 ];
+
+fn denied_authorities(listener: &DeniedListener) -> impl Iterator<Item = String> {
+    let port = listener.address.port().to_string();
+    DENIED_AUTHORITIES.iter().map(move |authority| authority.replace("PORT", &port))
+}
 
 /// Deserialises a monitor without validating it.
 fn unvalidated_spec(spec: &Value) -> MonitorSpec {
@@ -104,16 +83,25 @@ fn assert_blocked(observation: &Observation, case: &str) {
 
 #[tokio::test]
 async fn denied_hosts_are_blocked_as_targets() {
+    let listener = DeniedListener::bind(DENIED_IP);
+    // This listener is both the proxy and the target of `LOOPBACK_HOSTS`.
+    let local_listener = DeniedListener::bind("127.0.0.1");
+    let port = local_listener.address.port();
+    let proxy = format!("http://{}", local_listener.address);
+
     let context = test_context();
-    let strict_context =
-        context_with(ProbeSettings { egress: Default::default(), ..loopback_settings() });
-    let targets = DENIED_HOSTS.iter().map(|host| (&context, format!("http://{host}/")));
-    let loopback = LOOPBACK_HOSTS.iter().map(|host| (&strict_context, format!("http://{host}/")));
+    let strict_context = context_with(ProbeSettings {
+        egress: Default::default(),
+        resolver: Some(FakeResolver::from_entries(&[])),
+        ..loopback_settings()
+    });
+    let targets = denied_authorities(&listener).map(|host| (&context, format!("http://{host}/")));
+    let loopback =
+        LOOPBACK_HOSTS.iter().map(|host| (&strict_context, format!("http://{host}:{port}/")));
     let invalid_urls = INVALID_URLS.iter().map(|text| (&context, (*text).to_owned()));
 
     for (context, target) in targets.chain(loopback).chain(invalid_urls) {
-        for http in [json!({}), json!({ "version": "3" }), json!({ "proxy": "http://127.0.0.1:9" })]
-        {
+        for http in [json!({}), json!({ "version": "3" }), json!({ "proxy": proxy })] {
             let spec = unvalidated_spec(&json!({ "name": "shop", "target": target, "http": http }));
             assert_blocked(&probe::run(context, &spec, &check_id()).await, &target);
             let https_spec = unvalidated_spec(&json!({
@@ -122,12 +110,15 @@ async fn denied_hosts_are_blocked_as_targets() {
             assert_blocked(&probe::run(context, &https_spec, &check_id()).await, &target);
         }
     }
+    listener.assert_not_contacted();
+    local_listener.assert_not_contacted();
 }
 
 #[tokio::test]
 async fn denied_hosts_are_blocked_as_redirect_targets() {
-    let hosts = DENIED_HOSTS.iter().map(|host| format!("http://{host}/"));
-    let scheme_relative_urls = DENIED_HOSTS.iter().map(|host| format!("//{host}/"));
+    let listener = DeniedListener::bind(DENIED_IP);
+    let hosts = denied_authorities(&listener).map(|host| format!("http://{host}/"));
+    let scheme_relative_urls = denied_authorities(&listener).map(|host| format!("//{host}/"));
     // Skip URLs that are acceptable as locations: `//host` is valid, and `http:///x` and
     // backslashes are normalised as in browsers. The resulting host is then checked as usual.
     let is_normalised =
@@ -159,34 +150,38 @@ async fn denied_hosts_are_blocked_as_redirect_targets() {
         );
         assert_eq!(request_count.load(SeqCst), 1, "{location}");
     }
+    listener.assert_not_contacted();
 }
 
 #[tokio::test]
 async fn denied_hosts_cannot_be_used_as_address_override_or_proxy() {
     let context = test_context();
-    for host in DENIED_HOSTS {
-        let address = host.trim_matches(['[', ']']);
-        if address.parse::<std::net::IpAddr>().is_ok() {
-            let spec = unvalidated_spec(&json!({
-                "name": "shop", "target": "http://far.test/", "network": { "addresses": [address] },
-            }));
-            assert_blocked(&probe::run(&context, &spec, &check_id()).await, host);
-        }
+    let listener = DeniedListener::bind(DENIED_IP);
+    let target = format!("http://far.test:{}/", listener.address.port());
+    for address in [DENIED_IP, DENIED_MAPPED_IP] {
+        let spec = unvalidated_spec(&json!({
+            "name": "shop", "target": target, "network": { "addresses": [address] },
+        }));
+        assert_blocked(&probe::run(&context, &spec, &check_id()).await, address);
+    }
+
+    for host in denied_authorities(&listener) {
         for scheme in ["http", "https", "socks5"] {
             let spec = unvalidated_spec(&json!({
                 "name": "shop", "target": "http://far.test/",
-                "http": { "proxy": format!("{scheme}://{host}:3128") },
+                "http": { "proxy": format!("{scheme}://{host}") },
             }));
             let case = format!("{scheme} {host}");
             assert_blocked(&probe::run(&context, &spec, &check_id()).await, &case);
         }
     }
+    listener.assert_not_contacted();
 }
 
 #[tokio::test]
 async fn dns_rebinding_during_redirect_is_blocked() {
     let server = Server::with_handler(|_| redirect(302, "/again")).await;
-    let resolver = FakeResolver::from_entries(&[("rebind.test", &[&["127.0.0.1"], &["10.0.0.1"]])]);
+    let resolver = FakeResolver::from_entries(&[("rebind.test", &[&["127.0.0.1"], &[DENIED_IP]])]);
     let context = context_with(ProbeSettings { resolver: Some(resolver), ..loopback_settings() });
     let target = format!("http://rebind.test:{}/", server.address.port());
     let observation = probe::run(&context, &monitor(&target, json!({})), &check_id()).await;

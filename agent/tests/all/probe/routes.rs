@@ -1,8 +1,9 @@
 //! Tests for address family selection and fixed addresses.
 
+use crate::support::denied::{DENIED_IP, DENIED_MAPPED_IP, DeniedListener};
 use crate::support::serving::{
     FakeResolver, Server, assert_failed, assert_outcome, check, check_id, context_with,
-    loopback_settings, monitor, ok_response, redirect,
+    egress_policy, loopback_settings, monitor, ok_response, redirect,
 };
 use hyperverge_agent::probe::{self, ProbeSettings};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -46,9 +47,13 @@ async fn only_configured_address_family_is_used() {
 async fn address_family_filter_does_not_bypass_egress_policy() {
     let server = Server::with_response(ok_response("")).await;
     let target = format!("http://mixed.test:{}/", server.address.port());
-    let names: &[(&str, &[&[&str]])] = &[("mixed.test", &[&["127.0.0.1", "fd00::1"]])];
-    let observation =
-        check_with_dns(names, &target, json!({ "network": { "family": "ipv4" } })).await;
+    let context = context_with(ProbeSettings {
+        egress: egress_policy(&["127.0.0.1"]),
+        resolver: Some(FakeResolver::from_entries(&[("mixed.test", &[&["127.0.0.1", "::1"]])])),
+        ..loopback_settings()
+    });
+    let spec = monitor(&target, json!({ "network": { "family": "ipv4" } }));
+    let observation = probe::run(&context, &spec, &check_id()).await;
     assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
 }
 
@@ -61,7 +66,9 @@ async fn fixed_addresses_replace_dns_lookup() {
     assert_outcome(&observation, Outcome::Ok, None);
     assert_eq!((observation.address, observation.phases.resolve), (Some(server.address), None));
 
-    for denied_address in ["10.0.0.1", "::ffff:10.0.0.1", "64:ff9b::a00:1"] {
+    let listener = DeniedListener::bind(DENIED_IP);
+    let target = format!("http://nowhere.test:{}/", listener.address.port());
+    for denied_address in [DENIED_IP, DENIED_MAPPED_IP] {
         let observation = check(&target, with_address(denied_address)).await;
         assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
         assert!(
@@ -70,6 +77,7 @@ async fn fixed_addresses_replace_dns_lookup() {
             observation.message
         );
     }
+    listener.assert_not_contacted();
 }
 
 #[tokio::test]

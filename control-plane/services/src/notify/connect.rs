@@ -128,14 +128,11 @@ impl Connector {
         Self { url_source: UrlSource::Visitor, ..self }
     }
 
-    /// Connects to the host of an HTTP or HTTPS URL.
-    pub(super) async fn connect(&self, url: &Url) -> Result<Connection, ConnectError> {
+    /// Applies the egress rules to an HTTP or HTTPS URL without connecting to it, and returns the
+    /// host's addresses. The list is empty if the proxy has to resolve the name.
+    pub async fn resolve_url(&self, url: &Url) -> Result<Vec<SocketAddr>, ConnectError> {
         let host = url.host_str().unwrap_or_default();
         let is_tls = url.scheme() == "https";
-        let proxy = self
-            .egress
-            .parsed_proxy()
-            .map_err(|message| ConnectError::Proxy(message.to_string()))?;
         let addresses = match self
             .resolve_allowed_addresses(url, url.port_or_known_default().unwrap_or(443))
             .await
@@ -143,7 +140,7 @@ impl Connector {
             // Let the proxy resolve the name, because public names often don't resolve on hosts
             // behind a proxy.
             Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
-                if proxy.is_some()
+                if matches!(self.egress.parsed_proxy(), Ok(Some(_)))
                     && !self.egress.bypasses_proxy(host, &[])
                     && (self.url_source == UrlSource::Operator
                         || (self.url_source == UrlSource::Editor && is_tls)) =>
@@ -155,6 +152,18 @@ impl Connector {
         if !is_tls {
             self.require_allowlisted(&addresses)?;
         }
+        Ok(addresses)
+    }
+
+    /// Connects to the host of an HTTP or HTTPS URL.
+    pub(super) async fn connect(&self, url: &Url) -> Result<Connection, ConnectError> {
+        let host = url.host_str().unwrap_or_default();
+        let is_tls = url.scheme() == "https";
+        let proxy = self
+            .egress
+            .parsed_proxy()
+            .map_err(|message| ConnectError::Proxy(message.to_string()))?;
+        let addresses = self.resolve_url(url).await?;
 
         let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
         let may_show_response =

@@ -2,10 +2,12 @@
 
 use crate::support::fixture::{Fixture, TEST_TIMINGS, notice, opened_notice};
 use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::EgressSettings;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind, NoticeRegion};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_services::notify::DeliveryTimings;
-use hyperverge_test_servers::receiver::{MockReceiver, MockResponse};
+use hyperverge_control_services::notify::{Connector, DeliveryTimings};
+use hyperverge_test_servers::receiver::{MockReceiver, MockResponse, spawn_silent_server};
+use std::sync::Arc;
 use std::time::Duration;
 
 #[tokio::test]
@@ -122,25 +124,52 @@ async fn infinite_response_body_does_not_block_webhook_delivery() {
     fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
 }
 
+/// Asserts that a delivery to `url` fails with `expected_error` before anything is sent.
+async fn assert_not_sent(fixture: &Fixture, url: &str, expected_error: &str) {
+    let (channel, _) = fixture.add_webhook(url).await;
+    let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    let failed_delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    let error = failed_delivery.last_error.expect("an error");
+    assert!(error.contains(expected_error), "{url}: {error}");
+    assert!(!failed_delivery.outcome_unknown, "{url}: nothing was sent");
+}
+
 #[tokio::test]
 async fn egress_rules_block_forbidden_destinations() {
+    let (port, listener) = spawn_silent_server().await;
     let fixture = Fixture::new().await;
+    fixture.configure(|settings| settings.egress.allow.clear());
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    for origin in
+        ["https://127.0.0.1", "http://127.0.0.1", "http://[::ffff:127.0.0.1]", "https://localhost"]
+    {
+        let url = format!("{origin}:{port}/hook");
+        assert_not_sent(&fixture, &url, "add it to [egress] allow").await;
+    }
+    assert_eq!(listener.connections(), 0);
+}
+
+/// Only evaluates the rules, so no socket is opened even if a rule is broken.
+#[tokio::test]
+async fn egress_rules_reject_private_metadata_and_plain_http_urls() {
+    let allow = vec!["127.0.0.0/8".parse().unwrap()];
+    let connector = Connector::new(allow, &EgressSettings::default(), Arc::default()).unwrap();
     for (url, expected_error) in [
         ("https://10.0.0.1/hook", "add it to [egress] allow"),
         ("http://169.254.169.254/latest/meta-data/", "metadata address"),
         ("http://[::ffff:169.254.169.254]/", "metadata address"),
         ("http://93.184.215.14/hook", "use HTTPS or add the address to [egress] allow"),
-        ("https://does-not-exist.invalid/hook", "DNS lookup for"),
     ] {
-        let (channel, _) = fixture.add_webhook(url).await;
-        let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-        let failed_delivery =
-            fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
-        let error = failed_delivery.last_error.unwrap();
-        assert!(error.contains(expected_error), "{url}: {error}");
-        assert!(!failed_delivery.outcome_unknown, "{url}: nothing was sent");
+        let error = connector.resolve_url(&url.parse().unwrap()).await.expect_err(url);
+        assert!(error.to_string().contains(expected_error), "{url}: {error}");
     }
+}
+
+#[tokio::test]
+async fn unknown_host_is_reported_as_dns_failure() {
+    let fixture = Fixture::new().await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    assert_not_sent(&fixture, "https://does-not-exist.invalid/hook", "DNS lookup for").await;
 }
 
 #[tokio::test]
