@@ -9,6 +9,7 @@ mod burn;
 mod colour;
 mod correlation;
 mod coverage;
+mod criteria;
 mod damping;
 mod explain;
 mod failure_rate;
