@@ -5,13 +5,14 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const PACKAGED_CONFIG: &str = include_str!("../../../packaging/config/agent.toml");
-/// The `agent.toml` files shipped in earlier releases (formats 1 to 4). Existing installations use
+/// The `agent.toml` files shipped in earlier releases (formats 1 to 5). Existing installations use
 /// edited copies of these files.
-const RELEASED_CONFIGS: [&str; 4] = [
+const RELEASED_CONFIGS: [&str; 5] = [
     include_str!("../../../testing/scenarios/released/agent.toml"),
     include_str!("../../../testing/scenarios/released/format-2/agent.toml"),
     include_str!("../../../testing/scenarios/released/format-3/agent.toml"),
     include_str!("../../../testing/scenarios/released/format-4/agent.toml"),
+    include_str!("../../../testing/scenarios/released/format-5/agent.toml"),
 ];
 
 /// Uncomments every `#key = value` line. Prose comments are left alone, because they have a space

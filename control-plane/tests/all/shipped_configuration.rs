@@ -6,13 +6,14 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const PACKAGED_CONFIG: &str = include_str!("../../../packaging/config/control-plane.toml");
-/// The configuration files shipped with earlier releases (format versions 1 to 4), which
+/// The configuration files shipped with earlier releases (format versions 1 to 5), which
 /// installations still use with local changes.
-const RELEASED_CONFIGS: [&str; 4] = [
+const RELEASED_CONFIGS: [&str; 5] = [
     include_str!("../../../testing/scenarios/released/control-plane.toml"),
     include_str!("../../../testing/scenarios/released/format-2/control-plane.toml"),
     include_str!("../../../testing/scenarios/released/format-3/control-plane.toml"),
     include_str!("../../../testing/scenarios/released/format-4/control-plane.toml"),
+    include_str!("../../../testing/scenarios/released/format-5/control-plane.toml"),
 ];
 
 /// Uncomments every `#key = value` line. Prose comments are unaffected, because they have a space

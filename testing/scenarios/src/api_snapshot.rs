@@ -170,7 +170,6 @@ fn volatile_fields(path: &str) -> &'static [&'static str] {
         // A ping may have been missed while the control plane was down, so the deadline moves to
         // the next ping.
         Some("heartbeat") => &["due_at"],
-        Some("people") => &["seen_at"],
         // Expired sessions and tokens are omitted.
         Some("access") => &["enrollment_tokens", "sessions"],
         // These fields depend on the version of the running control plane.
@@ -183,6 +182,7 @@ fn volatile_fields(path: &str) -> &'static [&'static str] {
         // A repeating window starts and ends as time passes.
         _ if path.starts_with("maintenance-windows") => &["next_starts_at", "state"],
         _ if path.starts_with("objectives") => &["state"],
+        _ if path.starts_with("people") => &["seen_at"],
         _ if path.starts_with("report-schedules") => &["next_at"],
         _ => &[],
     }

@@ -84,12 +84,15 @@ async fn record_installation(
     };
     let enrollment_token =
         if format >= 4 { Some(installation::populate_format_4(&mut testbed).await?) } else { None };
+    let format_5_secrets =
+        if format >= 5 { Some(installation::populate_format_5(&mut testbed).await?) } else { None };
     // Add the data for storage format 3 last, because it includes an alert escalation that must
     // still be in progress when the control plane stops.
     if format >= 3 {
         installation::populate_format_3(&testbed).await?;
     }
 
-    installation::pack(&mut testbed, credentials, enrollment_token, output_dir).await?;
+    installation::pack(&mut testbed, credentials, enrollment_token, format_5_secrets, output_dir)
+        .await?;
     testbed.finish().await
 }

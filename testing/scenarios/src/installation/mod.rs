@@ -8,6 +8,7 @@ mod format_1;
 mod format_2;
 mod format_3;
 mod format_4;
+mod format_5;
 mod open;
 mod pack;
 mod releases;
@@ -16,6 +17,9 @@ pub use format_1::{RECOVERED_MONITOR, populate};
 pub use format_2::{ADMIN_EMAIL, Credentials, populate_format_2, post_form};
 pub use format_3::{check_format_3, populate_format_3};
 pub use format_4::{RecordedToken, check_format_4, populate_format_4};
+pub use format_5::{
+    Format5Secrets, check_format_5, check_open_incidents_stay_silent, populate_format_5,
+};
 pub use open::{open, read_recording};
 pub use pack::pack;
 pub use releases::Release;
@@ -60,6 +64,8 @@ pub struct Recording {
     pub credentials: Option<Credentials>,
     /// An enrolment token issued during the recording. Only present for storage format 4 and later.
     pub enrollment_token: Option<RecordedToken>,
+    /// Only present for storage format 5 and later.
+    pub format_5_secrets: Option<Format5Secrets>,
     /// The recorded API responses, keyed by path.
     #[serde(rename = "answers")]
     pub responses: Map<String, Value>,

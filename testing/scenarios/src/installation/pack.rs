@@ -1,6 +1,8 @@
 //! Saves an installation and its API responses to a directory.
 
-use super::{API_ROLE, Credentials, DUMP_FILE, RECORDING_FILE, RecordedToken, Recording};
+use super::{
+    API_ROLE, Credentials, DUMP_FILE, Format5Secrets, RECORDING_FILE, RecordedToken, Recording,
+};
 use crate::{Testbed, WEBHOOK_CHANNEL, api_snapshot, clock};
 use anyhow::{Context, Result, ensure};
 use std::path::Path;
@@ -17,6 +19,7 @@ pub async fn pack(
     testbed: &mut Testbed,
     credentials: Option<Credentials>,
     enrollment_token: Option<RecordedToken>,
+    format_5_secrets: Option<Format5Secrets>,
     dir: &Path,
 ) -> Result<Recording> {
     testbed.control_plane.terminate().await?;
@@ -40,6 +43,7 @@ pub async fn pack(
         agents_stopped_at,
         credentials,
         enrollment_token,
+        format_5_secrets,
         responses,
     };
     std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;

@@ -70,10 +70,23 @@ async fn upgrades_format_4_on_postgres() -> Result<()> {
     check_upgrade(4, "postgres.tar.gz").await
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_format_5_on_sqlite() -> Result<()> {
+    check_upgrade(5, "sqlite.tar.gz").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_format_5_on_postgres() -> Result<()> {
+    check_upgrade(5, "postgres.tar.gz").await
+}
+
 async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
     let archive = Release::for_format(format)?.dir.join(archive);
     let (mut testbed, recording) = installation::open(&archive).await?;
-    if let Some(token) = &recording.enrollment_token {
+    // Only version 0.4.0 stored enrolment tokens in plain text.
+    if format == 4
+        && let Some(token) = &recording.enrollment_token
+    {
         // Confirm that the search finds the token before the upgrade, so that not finding it
         // afterwards is meaningful.
         let locations = token.find_in_database(&testbed).await?;
@@ -82,7 +95,9 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
 
     testbed.control_plane.set_roles(Some(API_ROLE));
     let database = testbed.control_plane.database_path();
-    if database.exists() {
+    // From storage format 5 on, there are no plain-text secrets to erase, so an upgrade doesn't
+    // vacuum the database.
+    if database.exists() && format < 5 {
         database::execute(&database, PLANT_DELETED_TOKENS).await?;
     }
     // Only upgrades from storage formats 1 and 2 wait for an older control plane to exit, because
@@ -119,20 +134,39 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
         agent.start()?;
     }
     testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
-    if format >= 3 {
-        installation::check_format_3(&testbed, recording.agents_stopped_at.parse()?).await?;
-    }
-    if format >= 4 {
-        let token =
-            recording.enrollment_token.as_ref().context("no enrolment token is recorded")?;
-        installation::check_format_4(&testbed, token).await?;
-    }
+    check_recorded_data(&mut testbed, &recording, format).await?;
 
     wait_for_secret_erasure(&database).await?;
     for region in REGIONS {
         wait_for_spooled_results(&testbed, &monitor, region, &recording).await?;
     }
     testbed.finish().await
+}
+
+/// Checks the data that each storage format added. The control plane and agents must be running.
+async fn check_recorded_data(
+    testbed: &mut Testbed,
+    recording: &Recording,
+    format: u8,
+) -> Result<()> {
+    // Run this first, because the other checks resolve the incidents.
+    if format >= 5 {
+        installation::check_open_incidents_stay_silent(testbed, recording).await?;
+    }
+
+    if format >= 3 {
+        installation::check_format_3(testbed, recording.agents_stopped_at.parse()?).await?;
+    }
+    if format >= 4 {
+        let token =
+            recording.enrollment_token.as_ref().context("no enrolment token is recorded")?;
+        installation::check_format_4(testbed, token).await?;
+    }
+    if format >= 5 {
+        let secrets = recording.format_5_secrets.as_ref().context("no secrets are recorded")?;
+        installation::check_format_5(testbed, secrets).await?;
+    }
+    Ok(())
 }
 
 /// Checks that the upgraded API returns the recorded responses.

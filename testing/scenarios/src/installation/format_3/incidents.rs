@@ -20,7 +20,7 @@ const ESCALATING_MONITOR: (&str, &str) = ("billing", "127.87.0.1:1");
 const WAREHOUSE_CHANNEL: &str = "warehouse";
 const HELP_DESK_CHANNEL: &str = "desk";
 const FIRST_STEP_CHANNEL: &str = "team-lead";
-const LAST_STEP_CHANNEL: &str = "manager";
+pub(crate) const LAST_STEP_CHANNEL: &str = "manager";
 
 pub(super) async fn create(testbed: &Testbed) -> Result<()> {
     for name in [WAREHOUSE_CHANNEL, HELP_DESK_CHANNEL, FIRST_STEP_CHANNEL, LAST_STEP_CHANNEL] {

@@ -5,6 +5,8 @@ mod incidents;
 mod reports;
 mod secrets;
 
+pub(super) use incidents::LAST_STEP_CHANNEL;
+
 use crate::Testbed;
 use anyhow::Result;
 use jiff::Timestamp;
