@@ -7,7 +7,9 @@ use crate::limits::MAX_JOB_REPORTS;
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::roles::Role;
-use hyperverge_control_core::heartbeat::{PingHistory, PingKind, RecoveryLimiter};
+use hyperverge_control_core::heartbeat::{
+    PingHistory, PingKind, RECENT_PING_COUNT, RecoveryLimiter,
+};
 use hyperverge_control_core::ids::{HeartbeatReportId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use sha2::{Digest, Sha256};
@@ -119,7 +121,7 @@ pub async fn load_states(
         let state = from_row!(row => PingHistory {
             get: watched_since, started_at, ended_at, failure;
             .. recoveries: recoveries, carryover: carryover, downtimes: Vec::new(),
-                oldest_spooled_at: None,
+                recent_pings: Vec::new(), oldest_spooled_at: None,
         });
         Ok((row.get("monitor_id")?, state))
     };
@@ -140,7 +142,32 @@ pub async fn load_states(
             .cloned()
             .collect();
     }
+    load_recent_pings(tx, organisation_id, &mut jobs).await?;
     Ok(jobs)
+}
+
+/// Loads the recent pings of the jobs that may have lost a ping during control plane downtime.
+async fn load_recent_pings(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    jobs: &mut BTreeMap<MonitorId, PingHistory>,
+) -> Result<(), StoreError> {
+    let affected_jobs = jobs.iter().filter(|(_, job)| !job.downtimes.is_empty());
+    let monitor_ids: Vec<MonitorId> = affected_jobs.map(|(id, _)| *id).collect();
+    if monitor_ids.is_empty() {
+        return Ok(());
+    }
+
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id, kind, at FROM (SELECT monitor_id, kind, at,
+            ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY id DESC) AS recency
+        FROM heartbeat_reports WHERE organisation_id = $1 AND kind <> 'log'
+            AND monitor_id ", uuids "$2", ") pings WHERE recency <= $3 ORDER BY recency DESC");
+    for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids, RECENT_PING_COUNT]).await? {
+        if let Some(job) = jobs.get_mut(&row.get::<MonitorId>("monitor_id")?) {
+            job.recent_pings.push((row.parse("kind")?, row.get("at")?));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the arrival time of a job's oldest spooled ping that isn't in the database yet.

@@ -61,6 +61,7 @@ impl Job {
         for sql in [
             "UPDATE heartbeats SET watched_since = watched_since - $1, ended_at = ended_at - $1,
                 look_at = look_at - $1",
+            "UPDATE heartbeat_reports SET at = at - $1",
             "UPDATE monitor_revisions SET created_at = created_at - $1",
             "UPDATE monitor_states SET since = since - $1",
             "UPDATE verdicts SET since = since - $1",
@@ -173,4 +174,32 @@ async fn job_that_never_pinged_is_unknown_after_upgrade() {
         assert!(job.notifications().await.is_empty());
     })
     .await;
+}
+
+#[tokio::test]
+async fn downtime_excuses_only_job_that_was_expected_to_ping() {
+    for (gap_minutes, expected_verdict) in [(60, "down"), (40, "unknown")] {
+        on_both_databases(async |store| {
+            let job = Job::new(store).await;
+            job.ping("0").await;
+            job.advance_minutes(gap_minutes).await;
+            job.ping("log").await;
+            job.ping("0").await;
+
+            // The API was down from 39 to 41 minutes after the last ping, which was 66 minutes ago.
+            let mut tx = job.editor.app.shared.store.begin().await.unwrap();
+            let now = tx.now().await.unwrap();
+            let stopped_at = now - TimeDelta::from_mins(27);
+            presence::record_alive(&mut tx, Role::Api, clock::new_id(), stopped_at).await.unwrap();
+            for seconds in (0..=25 * 60).rev().step_by(2) {
+                let seen_at = now - TimeDelta::from_secs(seconds);
+                presence::record_alive(&mut tx, Role::Api, job.process_id, seen_at).await.unwrap();
+            }
+            tx.commit().await.unwrap();
+
+            job.advance_minutes(66).await;
+            assert_eq!(job.verdict().await, expected_verdict);
+        })
+        .await;
+    }
 }

@@ -38,6 +38,8 @@ pub(super) fn assume_lost_pings(
             _ => downtime.end,
         };
         (assumed_pings.started_at, assumed_pings.ended_at) = (None, Some(reported_at));
+        // The lost ping's real time is unknown, so the next ping can't be predicted as precisely.
+        assumed_pings.recent_pings.clear();
     }
     no_data.map(|no_data| (assumed_pings, no_data))
 }
@@ -115,5 +117,37 @@ mod tests {
             pings.record_ping(&hourly_spec, kind, None, ts(at));
         }
         assert_eq!(job_status(&hourly_spec, &pings, ts(HOUR)).due_at, ts(2 * HOUR));
+    }
+
+    #[test]
+    fn downtime_excuses_ping_only_when_recent_runs_predict_one() {
+        use PingKind::{Start, Success};
+        let hourly_spec = spec(r#""interval": "1h""#);
+        // Each job last ran at minute 0. Downtime is an excuse from `first_minute` onwards.
+        for (earlier_pings, first_minute) in [
+            (&[][..], 30),
+            (&[(Success, -60)], 54),
+            (&[(Success, -64)], 54),
+            (&[(Success, -40)], 36),
+            (&[(Success, -10)], 30),
+            (&[(Success, -80)], 30),
+            (&[(Success, -100), (Success, -60)], 36),
+            (&[(Success, -100), (Start, -60), (Success, -40), (Start, 0)], 54),
+        ] {
+            let is_excused = |minute: i64| {
+                let recent_pings = earlier_pings.iter().chain(&[(Success, 0)]);
+                let pings = PingHistory {
+                    ended_at: Some(ts(0)),
+                    recent_pings: recent_pings.map(|(kind, at)| (*kind, ts(at * MINUTE))).collect(),
+                    downtimes: vec![Range {
+                        start: ts(minute * MINUTE),
+                        end: ts((minute + 1) * MINUTE),
+                    }],
+                    ..PingHistory::default()
+                };
+                job_status(&hourly_spec, &pings, ts(65 * MINUTE)).fault.is_none()
+            };
+            assert!(!is_excused(first_minute - 1) && is_excused(first_minute), "{earlier_pings:?}");
+        }
     }
 }

@@ -31,7 +31,7 @@ pub use carryover::Carryover;
 pub use crontab::Crontab;
 pub use downtime::REPORT_LOST;
 pub use flood::{RecoveryLimiter, StoredFault};
-pub use schedule::validate_schedule;
+pub use schedule::{RECENT_PING_COUNT, validate_schedule};
 
 /// The placeholder region name for a job. This is not a valid name for a real region.
 pub const JOB_REGION_NAME: &str = "the job";
@@ -99,6 +99,9 @@ pub struct PingHistory {
     pub carryover: Option<Carryover>,
     /// Periods since the last ping during which no control plane could receive pings, oldest first.
     pub downtimes: Vec<Range<Timestamp>>,
+    /// The last [`RECENT_PING_COUNT`] pings other than logs, oldest first. Only needed if there are
+    /// `downtimes`.
+    pub recent_pings: Vec<(PingKind, Timestamp)>,
     /// The arrival time of the oldest ping that was accepted but is still waiting in the spool.
     pub oldest_spooled_at: Option<Timestamp>,
 }

@@ -1,6 +1,6 @@
 //! Computes when a job's next ping is due.
 
-use super::{Crontab, PingHistory};
+use super::{Crontab, PingHistory, PingKind};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -11,6 +11,9 @@ use std::ops::Range;
 
 /// How early a ping may arrive, to allow for a fast clock on the job's host.
 const EARLY_PING_TOLERANCE: TimeDelta = TimeDelta::from_secs(30);
+
+/// Number of pings used to estimate how often a job really runs.
+pub const RECENT_PING_COUNT: i64 = 6;
 
 /// Validates a heartbeat monitor's schedule, returning any errors that would stop it from ever
 /// being due.
@@ -70,14 +73,33 @@ pub(super) fn expected_ping_window(spec: &MonitorSpec, pings: &PingHistory) -> R
     if let Some(started_at) = pings.running_since() {
         return started_at..started_at.saturating_add(to_time_delta(spec.heartbeat.max_run));
     }
-    // Users usually pad the interval, so a ping may arrive well before it is due.
     let tolerance = if spec.heartbeat.cron.is_some() {
         EARLY_PING_TOLERANCE
     } else {
-        to_time_delta(spec.interval) / 2
+        // Users usually pad the interval, so the job's recent runs show when to expect a ping.
+        let interval = to_time_delta(spec.interval);
+        let gap = shortest_recent_gap(spec, pings).unwrap_or(TimeDelta::ZERO).min(interval);
+        interval - (gap - gap / 10).max(interval / 2)
     };
     let due_at = next_due_at(spec, pings);
     due_at.saturating_sub(tolerance)..due_at.saturating_add(to_time_delta(spec.heartbeat.grace))
+}
+
+/// Returns the shortest time between the starts of two recent runs. Gaps that exceeded the deadline
+/// are ignored, because they include a missed run or predate the current interval.
+fn shortest_recent_gap(spec: &MonitorSpec, pings: &PingHistory) -> Option<TimeDelta> {
+    let mut run_starts = Vec::new();
+    // If the job sends start pings, the oldest ping may be the end of a run.
+    let mut is_running = pings.recent_pings.iter().any(|(kind, _)| *kind == PingKind::Start);
+    for (kind, at) in &pings.recent_pings {
+        if *kind == PingKind::Start || !is_running {
+            run_starts.push(*at);
+        }
+        is_running = *kind == PingKind::Start;
+    }
+
+    let max_gap = to_time_delta(spec.interval).saturating_add(to_time_delta(spec.heartbeat.grace));
+    run_starts.windows(2).map(|pair| pair[1] - pair[0]).min().filter(|gap| *gap <= max_gap)
 }
 
 pub(super) fn to_time_delta(span: Span) -> TimeDelta {
