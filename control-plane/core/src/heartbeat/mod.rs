@@ -263,10 +263,10 @@ fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) ->
     {
         let started_at = format_utc(started_at);
         let max_run = options.max_run;
-        let message = Description::new(
-            format!("running since {started_at}"),
-            &format!("to finish within {max_run}"),
-        );
+        let message = Description {
+            message: format!("running since {started_at}, expected to finish within {max_run}"),
+            summary: Some(format!("exceeded its {max_run} time limit, running since {started_at}")),
+        };
         return with_fault(RegionState::Down, run_deadline, &RAN_TOO_LONG, message);
     }
     if let Some(JobFault { state, since, reason, message, summary }) = pings.last_run_fault() {
@@ -452,7 +452,7 @@ mod tests {
         let now = Timestamp::from_millis(6_000 * MINUTE);
         for (reports, expected) in [
             (&[][..], "no ping received yet"),
-            (&[PingKind::Start], "running since 1 Jan 1970, 00:00 UTC"),
+            (&[PingKind::Start], "exceeded its 1h time limit, running since 1 Jan 1970, 00:00 UTC"),
             (&[PingKind::Failure], "exit code 3"),
         ] {
             let mut pings = PingHistory::default();
