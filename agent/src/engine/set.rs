@@ -13,6 +13,7 @@ use hyperverge_agent_core::schedule::AssignedMonitor;
 use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::ResultRow;
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -20,9 +21,9 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, info, warn};
 use uuid::Uuid;
 
-/// Prepared checks and their target hosts, keyed by monitor ID and revision.
+/// Prepared checks with their target hosts and spec hashes, keyed by monitor ID and revision.
 pub(super) type PreparedChecks<P> = BTreeMap<(Uuid, u64), PreparedCheck<P>>;
-type PreparedCheck<P> = (Arc<Check<<P as Prober>::Prepared>>, Arc<str>);
+type PreparedCheck<P> = (Arc<Check<<P as Prober>::Prepared>>, Arc<str>, u64);
 
 /// The scheduling data of an assignment set. Monitor specs are dropped after preparation.
 #[derive(Debug, Clone)]
@@ -107,7 +108,7 @@ pub(super) async fn wait_for_prepared<P: Prober>(
 }
 
 /// Prepares the checks for `set`, reusing those in `existing`. Returns `None` if cancelled.
-fn prepare_all<P: Prober>(
+pub(super) fn prepare_all<P: Prober>(
     prober: &P,
     existing: &PreparedChecks<P>,
     set: &VerifiedAssignmentSet,
@@ -120,13 +121,18 @@ fn prepare_all<P: Prober>(
             return None;
         }
         let key = (assignment.monitor, assignment.revision);
-        let check = match existing.get(&key) {
+        // A database that was rolled back can reuse a revision for a different spec.
+        let check = match existing.get(&key).filter(|(.., hash)| *hash == hash_spec(assignment)) {
             Some(check) => check.clone(),
             None => prepare(prober, assignment, &region),
         };
         checks.insert(key, check);
     }
     Some(checks)
+}
+
+fn hash_spec(assignment: &VerifiedAssignment) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(&assignment.spec_json)
 }
 
 pub(super) fn prepare<P: Prober>(
@@ -145,12 +151,12 @@ pub(super) fn prepare<P: Prober>(
                 }),
                 prepared: prober.prepare(&spec),
             };
-            (Arc::new(check), spec.connection_host().into())
+            (Arc::new(check), spec.connection_host().into(), hash_spec(assignment))
         }
         Err(rule) => {
             warn!(monitor = %assignment.monitor, revision = assignment.revision, rule, "cannot parse the monitor configuration");
             let placeholder_host = assignment.monitor.to_string().into();
-            (Arc::new(Check::Unsupported(rule)), placeholder_host)
+            (Arc::new(Check::Unsupported(rule)), placeholder_host, hash_spec(assignment))
         }
     }
 }
@@ -197,7 +203,7 @@ impl<P: Prober> Engine<P> {
 
     /// Returns the name of the row's monitor, if that revision is still assigned.
     pub(super) fn monitor_name(&self, row: &ResultRow) -> Option<&str> {
-        let (check, _) =
+        let (check, ..) =
             self.checks.get(&(Uuid::from_slice(&row.monitor_id).ok()?, row.revision))?;
         match &**check {
             Check::Ready { name, .. } => Some(name),
@@ -229,7 +235,7 @@ impl<P: Prober> Engine<P> {
             .timings
             .iter()
             .filter_map(|timing| {
-                let (check, target) = find_check(timing)?;
+                let (check, target, _) = find_check(timing)?;
                 Some(to_schedule_assignment(timing, check, target, is_synced))
             })
             .collect();

@@ -153,3 +153,15 @@ async fn checks_keep_running_while_many_new_monitors_are_loaded() {
         "what stays is kept: {prepare_counts:?}"
     );
 }
+
+#[test]
+fn reused_revision_with_different_spec_is_prepared_again() {
+    let prober = BlockingProber::default();
+    let mut checks = BTreeMap::new();
+    for name in ["lost", "restored", "restored"] {
+        let mut assignments = Arc::unwrap_or_clone(test_assignments(1, 0));
+        assignments.assignments = vec![test_assignment(0, name, 1_000)];
+        checks = set::prepare_all(&prober, &checks, &assignments, &Default::default()).unwrap();
+    }
+    assert_eq!(prober.prepare_counts.lock().unwrap().get("restored"), Some(&1));
+}

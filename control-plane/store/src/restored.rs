@@ -3,8 +3,10 @@
 //!
 //! See `backup/post_restore.rs` for the rationale.
 
+use super::monitors::Monitor;
 use super::{StoreError, Tx, leases};
 use crate::{from_row, params};
+use hyperverge_control_core::hosting;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::liveness::GATEWAY_TIMEOUT;
 use hyperverge_control_core::subject::SubjectKind;
@@ -114,6 +116,11 @@ pub async fn invalidate_stale_state(tx: &mut Tx, now: Timestamp) -> Result<(), S
         tx.execute(sql, params![]).await?;
     }
     leases::write_timestamp(tx, RESTORED).await
+}
+
+/// Returns the revision for a monitor's next edit, skipping any that a restore may have lost.
+pub async fn next_revision(tx: &mut Tx, monitor: &Monitor) -> Result<i64, StoreError> {
+    Ok(hosting::next_revision(monitor.revision, monitor.updated_at, last_restored_at(tx).await?))
 }
 
 /// Returns when the database was last restored from a backup.

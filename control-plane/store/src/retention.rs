@@ -218,7 +218,8 @@ pub const RULES: &[&RetentionRule] = &[
             (SELECT organisation_id, incident_id, event_number FROM page_intents o
                 WHERE settled_at < $1", expired_incident_condition!(), " LIMIT $2)"),
     },
-    // A revision's age is measured from when the next revision replaced it.
+    // A revision's age is measured from when the next revision replaced it. A restore can leave
+    // a gap between their numbers.
     &RetentionRule {
         name: "monitor_revisions",
         period: RetentionPeriod::History,
@@ -227,7 +228,9 @@ pub const RULES: &[&RetentionRule] = &[
                 FROM monitor_revisions n CROSS JOIN monitor_revisions o
                 WHERE n.revision > 1 AND n.created_at < $1
                     AND o.organisation_id = n.organisation_id AND o.monitor_id = n.monitor_id
-                    AND o.revision BETWEEN n.revision - 1 AND n.revision
+                    AND o.revision BETWEEN COALESCE((SELECT MAX(p.revision) FROM monitor_revisions p
+                        WHERE p.organisation_id = n.organisation_id AND p.monitor_id = n.monitor_id
+                            AND p.revision < n.revision), n.revision) AND n.revision
                     AND (o.revision < n.revision OR o.deleted)
                     AND NOT EXISTS (SELECT 1 FROM assignments a
                         WHERE a.organisation_id = o.organisation_id

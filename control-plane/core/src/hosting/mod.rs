@@ -2,6 +2,8 @@
 
 mod backup;
 mod certificate;
+mod restore;
 
 pub use backup::{BackupSchedule, database_reserve_bytes};
 pub use certificate::{CertificateStatus, OrderFailure, Renewal, Validity};
+pub use restore::next_revision;

@@ -29,8 +29,9 @@ async fn retention_keeps_history_that_is_still_needed() {
             let id = fixture.create_monitor(name).await;
             let mut tx = store.begin().await.unwrap();
             let mut monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
-            for days in [600, 500] {
-                monitor.revision += 1;
+            // The first edit after a restore skips revisions.
+            for (days, revision) in [(600, 2), (500, 7)] {
+                monitor.revision = revision;
                 monitors::replace(
                     &mut tx,
                     keys,
@@ -53,7 +54,7 @@ async fn retention_keeps_history_that_is_still_needed() {
 
         retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let revisions = "SELECT CAST(revision AS TEXT) AS found FROM monitor_revisions ORDER BY 1";
-        assert_eq!(query_strings(&store, revisions).await, ["3", "3", "4"]);
+        assert_eq!(query_strings(&store, revisions).await, ["7", "7", "8"]);
         let verdicts = "SELECT verdict AS found FROM verdicts ORDER BY 1";
         assert_eq!(query_strings(&store, verdicts).await, ["present 500", "recent 500"]);
     })

@@ -7,7 +7,7 @@ use hyperverge_control_core::notification::resolve_channel_secrets;
 use hyperverge_control_core::secrets::named::substitute_monitor_secrets;
 use hyperverge_control_store::channel_secrets::{decrypt_config, encrypt_resolved_config};
 use hyperverge_control_store::named_secrets::uses::{self, Owner};
-use hyperverge_control_store::{StoreError, Tx, alerts, channels, monitors};
+use hyperverge_control_store::{StoreError, Tx, alerts, channels, monitors, restored};
 use hyperverge_protocol::problem::FieldProblem;
 
 /// An error that prevents a secret update from being committed.
@@ -80,7 +80,7 @@ async fn propagate_to_owner(
         && let Ok(spec) = monitor.decrypt_spec(keys, organisation)
     {
         if should_write {
-            let revision = monitor.revision + 1;
+            let revision = restored::next_revision(tx, &monitor).await?;
             let now = tx.now().await?;
             return Ok(monitors::replace(
                 tx,

@@ -11,6 +11,7 @@ use hyperverge_control_services::evaluation;
 use hyperverge_control_store::comparisons;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::named_secrets::uses;
+use hyperverge_control_store::restored;
 use hyperverge_logging::error;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -55,7 +56,7 @@ pub(super) async fn update(
     }
 
     let old_spec = monitor.spec.clone();
-    monitor.revision += 1;
+    monitor.revision = restored::next_revision(tx, &monitor).await?;
     uses::replace(tx, organisation, id, &resolved_spec.secret_ids).await?;
     monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
         .await

@@ -16,7 +16,7 @@ use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::status_pages::STATUS_PAGES;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
-use hyperverge_control_store::{Record, Tx, references, states};
+use hyperverge_control_store::{Record, Tx, references, restored, states};
 
 /// A pending rename whose affected monitors have been locked.
 pub(super) struct PendingRename {
@@ -105,7 +105,7 @@ impl PendingRename {
 
         let old_dependencies = spec.depends_on.clone();
         replace_name(&mut spec.depends_on, &self.old_name, &self.new_name);
-        let revision = dependent.revision + 1;
+        let revision = restored::next_revision(ctx.tx, &dependent).await?;
         monitors::replace(ctx.tx, keys, organisation, id, revision, &spec, ctx.now).await?;
 
         let changes = Diff::between(

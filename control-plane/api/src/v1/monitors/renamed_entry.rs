@@ -6,7 +6,7 @@ use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_store::audit::{self, AuditEvent};
-use hyperverge_control_store::{monitors, states};
+use hyperverge_control_store::{monitors, restored, states};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Describes a monitor field that holds a list of names. The first function wraps the list for the
@@ -42,7 +42,7 @@ pub(in crate::v1) async fn rename_in_monitors(
         replace_name(names_mut(&mut spec), old_name, to);
         let changes =
             Diff::between(&audit_field(&old_names), &audit_field(names_mut(&mut spec).as_slice()));
-        let revision = monitor.revision + 1;
+        let revision = restored::next_revision(ctx.tx, &monitor).await?;
         monitors::replace(ctx.tx, keys, organisation, *id, revision, &spec, ctx.now).await?;
         let entry =
             AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
