@@ -63,6 +63,10 @@ impl Prober for RealProber {
         monitor.run(&self.context, &check).await
     }
 
+    async fn test_connection(&self, url: &str) -> Result<(), SendError> {
+        Box::pin(notify::test_connection(&self.context, url)).await
+    }
+
     async fn notify(&self, request: RequestTemplate, success_field: &str) -> Result<(), SendError> {
         Box::pin(notify::send(&self.context, request, success_field)).await
     }

@@ -54,6 +54,11 @@ pub trait Prober: Send + Sync + 'static {
         check: CheckId<'_>,
     ) -> impl Future<Output = Observation> + Send;
 
+    /// Connects to a fallback receiver without sending a request.
+    fn test_connection(&self, _url: &str) -> impl Future<Output = Result<(), SendError>> + Send {
+        std::future::ready(Ok(()))
+    }
+
     /// Sends a fallback message. A 2xx response is a failure if its JSON field `success_field` is
     /// false.
     fn notify(

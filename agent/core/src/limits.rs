@@ -136,13 +136,17 @@ pub const ROUTE_STABLE_MS: i64 = 120_000;
 /// Regex step budget for matching all headers of one response. A step takes about 30 ns.
 pub const MAX_HEADER_MATCH_STEPS: usize = 1024 * 1024;
 
-/// Time added to a fallback channel's delay, so that the agent can reconnect to a control plane
-/// that came back within the delay.
-pub const FALLBACK_RECONNECT_GRACE_MS: i64 = 10_000;
-/// Time that an agent gets to connect after a start or a suspend, before it sends fallback alerts.
-pub const FALLBACK_START_GRACE_MS: i64 = 15_000;
-/// A gap this long between timeouts means that the agent was suspended.
-pub const FALLBACK_SUSPEND_THRESHOLD_MS: i64 = 20_000;
+/// Time that the control plane gets to commit results, once the agent has proved that its own
+/// network works.
+pub const FALLBACK_COMMIT_WAIT_MS: i64 = 15_000;
+/// How overdue a fallback message can be, for example after a suspend, before the agent must prove
+/// its network again.
+pub const FALLBACK_PROOF_LIFETIME_MS: i64 = 20_000;
+/// How long a failure below `fail_after` waits for another result before a message names it.
+pub const FALLBACK_NEXT_RESULT_WAIT_MS: i64 = 30_000;
+/// Delay before retrying a fallback message that the receiver rejected. It doubles each time,
+/// because providers block clients that repeat invalid requests.
+pub const FALLBACK_REJECTED_RETRY_MS: i64 = 15 * 60_000;
 /// Time without a commit after which the outage is saved to disk.
 pub const FALLBACK_SAVE_AFTER_MS: i64 = 3_000;
 /// Minimum interval between updates of a fallback alert.

@@ -19,6 +19,8 @@ use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::wire::{FallbackPlan, ResultRow};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use uuid::Uuid;
@@ -29,6 +31,7 @@ pub struct FallbackHandle {
     machine: Arc<Mutex<Fallback>>,
     time: ControlTime,
     state_dir: PathBuf,
+    reconnect: Arc<Notify>,
 }
 
 impl FallbackHandle {
@@ -71,6 +74,13 @@ impl FallbackHandle {
         self.lock().handle_plan(plan, self.now());
     }
 
+    /// Resolves when a message is about to be sent unless the agent reconnects, but not before
+    /// `min_delay` has passed.
+    pub(crate) async fn reconnect_requested(&self, min_delay: Duration) {
+        tokio::time::sleep(min_delay).await;
+        self.reconnect.notified().await;
+    }
+
     /// Drops the plan and its credentials from memory.
     pub(crate) fn clear(&self) {
         let seed = Uuid::from_bytes(clock::random_id());
@@ -97,6 +107,9 @@ impl FallbackHandle {
                 self.lock().handle_committed(now.boot_ms);
             }
             self.lock().handle_timeout(now);
+            if self.lock().is_awaiting_commit(now.boot_ms) {
+                self.reconnect.notify_waiters();
+            }
             self.save().await;
             let deliveries = std::iter::from_fn(|| self.lock().poll_delivery());
             attempts.extend(deliveries.map(|delivery| self.deliver(&*prober, delivery)));
@@ -114,10 +127,18 @@ impl FallbackHandle {
     }
 
     async fn deliver<P: Prober>(&self, prober: &P, delivery: Delivery) {
-        let result = self.send_requests(prober, &delivery).await;
+        let result = match delivery.requests.first() {
+            Some(request) if delivery.is_connection_test => {
+                prober.test_connection(&request.url).await
+            }
+            _ => self.send_requests(prober, &delivery).await,
+        };
         let channel = &delivery.receiver.channel_name;
         let kind = delivery.kind.as_str();
         match &result {
+            Ok(()) if delivery.is_connection_test => {
+                info!(channel, kind, "a fallback message is due; retrying the control plane first");
+            }
             Ok(()) => info!(channel, kind, "sent a fallback message"),
             Err(error) => warn!(channel, kind, %error, "cannot send a fallback message"),
         }

@@ -182,6 +182,7 @@ impl LinkTask {
                 BACKOFF.delay(self.backoff.next_attempt(), &mut clock::rng()).max(min_delay);
             tokio::select! {
                 () = tokio::time::sleep(delay) => {}
+                () = self.fallback.reconnect_requested(min_delay) => {}
                 () = stop.cancelled() => return,
             }
             self.reload_keys();

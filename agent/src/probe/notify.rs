@@ -7,12 +7,22 @@ use super::http::{CapturedResponse, HttpProbe, Session};
 use super::{CheckId, Probe, ProbeContext};
 use crate::limits::FALLBACK_REQUEST_TIMEOUT;
 use ::http::header::RETRY_AFTER;
-use hyperverge_agent_core::fallback::SendError;
+use hyperverge_agent_core::fallback::{SendError, SendErrorKind};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Method, MonitorSpec, StatusRange};
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use hyperverge_protocol::wire::RequestTemplate;
 use serde_json::Value;
+
+/// Connects to the server of `url` without sending a request.
+pub(crate) async fn test_connection(context: &ProbeContext, url: &str) -> Result<(), SendError> {
+    let probe =
+        HttpProbe::prepare(context, &MonitorSpec::http("fallback", url)).map_err(to_send_error)?;
+    let output = with_deadline!(Span(FALLBACK_REQUEST_TIMEOUT), |deadline, observation| {
+        probe.connect(context, &mut deadline, &mut observation).await
+    });
+    output.result.map_err(to_send_error)
+}
 
 /// Sends one request. It succeeds on a 2xx response whose JSON field `success_field` isn't false.
 pub(crate) async fn send(
@@ -65,6 +75,7 @@ fn check_response(
     let retry_after = response.headers.get(RETRY_AFTER);
     let retry_after_s = retry_after.and_then(|value| value.to_str().ok()?.parse::<u32>().ok());
     Err(SendError {
+        kind: SendErrorKind::from_status(status),
         message,
         // A proxy may report these after it has forwarded the request.
         may_have_arrived: matches!(status, 502 | 504),
@@ -88,5 +99,5 @@ fn to_send_error(failure: Failure) -> SendError {
         reason,
         Reason::TimeoutProcessing | Reason::ResetProcessing | Reason::HttpMalformed
     );
-    SendError { message, may_have_arrived, retry_after_ms: 0 }
+    SendError { kind: SendErrorKind::Connection, message, may_have_arrived, retry_after_ms: 0 }
 }

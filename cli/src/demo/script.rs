@@ -123,7 +123,7 @@ async fn repair_target(demo: &DemoContext, original_incident: &Incident) -> Resu
 
 async fn stop_control_plane(demo: &DemoContext) -> Result<()> {
     print_heading("5  The control plane and the target fail together");
-    print_line("After about 40 seconds, an agent sends a fallback alert directly to the pager.");
+    print_line("After about 45 seconds, an agent sends a fallback alert directly to the pager.");
     demo.control_plane_switch.send_replace(false);
     demo.target.set_mode(TargetMode::BrokenForAll);
     wait_for_fallback_messages(demo, &["fallback.opened"]).await?;

@@ -53,7 +53,7 @@ async fn receive(State((inbox, channel)): State<(Inbox, DemoChannel)>, body: Byt
         return StatusCode::BAD_REQUEST;
     };
     let kind = kind.strip_prefix("incident.").unwrap_or(&kind).to_owned();
-    // The headline of a fallback alert doesn't say which monitors are failing.
+    // The headline of a fallback alert doesn't say why monitors are failing.
     let headline =
         if channel == DemoChannel::Pager { format!("{headline}. {summary}") } else { headline };
     inbox.record(ReceivedNotification { channel, kind, headline });

@@ -1,11 +1,10 @@
 //! Opens, updates and closes each receiver's alert, and starts its tests.
 
 use super::alert::{Alert, Content, Pending};
+use super::monitors::{Summary, is_within};
 use super::text::Wording;
-use super::{Delivery, Fallback, SendError, receiver_key};
-use crate::limits::{
-    FALLBACK_EXPIRY_WARNING_MS, FALLBACK_RECONNECT_GRACE_MS, MAX_FALLBACK_CLOSE_ATTEMPTS,
-};
+use super::{Delivery, Fallback, SendError, SendErrorKind, receiver_key};
+use crate::limits::{FALLBACK_EXPIRY_WARNING_MS, MAX_FALLBACK_CLOSE_ATTEMPTS};
 use crate::schedule::Now;
 use hyperverge_protocol::fallback::{MAX_REPORTED_MONITORS, MessageKind, Values};
 use hyperverge_protocol::wire::{FallbackMessage, FallbackReceiver, RequestTemplate};
@@ -28,13 +27,28 @@ impl Fallback {
         let key = receiver_key(&delivery.receiver);
         let Some(alert) = self.state.alerts.get_mut(&key) else { return };
         self.is_dirty = true;
+        if delivery.is_connection_test {
+            let Err(error) = result else { return alert.handle_connected(now_ms) };
+            // Keep the message, so that users learn about a receiver that is never reachable.
+            let Delivery { kind, content, message, .. } = delivery;
+            alert.pending.get_or_insert(Pending {
+                kind,
+                content,
+                message,
+                is_replacement: false,
+                is_unsent: true,
+            });
+            return alert.schedule_retry(error, now_ms);
+        }
+
         let is_closing = delivery.kind == MessageKind::Closed;
         let finished = match result {
             Ok(()) => alert.handle_accepted(now_ms),
             Err(error) => {
+                let is_rejected = error.kind == SendErrorKind::Rejected;
                 alert.handle_failed(error, now_ms);
-                let is_exhausted =
-                    is_closing && alert.failed_attempts >= MAX_FALLBACK_CLOSE_ATTEMPTS;
+                let is_exhausted = is_closing
+                    && (is_rejected || alert.failed_attempts >= MAX_FALLBACK_CLOSE_ATTEMPTS);
                 if is_exhausted { alert.pending.take() } else { None }
             }
         };
@@ -49,7 +63,7 @@ impl Fallback {
     /// Opens the receiver's alert if the control plane has been down for long enough.
     pub(super) fn open_if_due(&mut self, receiver: &FallbackReceiver, now: Now) {
         let since_ms = self.last_commit_ms;
-        let due_ms = since_ms + i64::from(receiver.after_ms) + FALLBACK_RECONNECT_GRACE_MS;
+        let due_ms = since_ms + i64::from(receiver.after_ms);
         if self.steady_ms(now.boot_ms) < due_ms {
             return;
         }
@@ -59,9 +73,7 @@ impl Fallback {
             if alert.is_closing && !alert.is_sending {
                 alert.reopen(since_ms);
             }
-        } else if self.plan.is_primary
-            || !self.monitors.summarise(&receiver.channel_id, now.control_ms).failing.is_empty()
-        {
+        } else {
             let id = new_id(&mut self.seed);
             self.state.alerts.insert(key, Alert::new(id, since_ms));
         }
@@ -103,12 +115,16 @@ impl Fallback {
         let remaining_ms =
             self.expires_boot_ms.map(|expires_ms| expires_ms.saturating_sub(now.boot_ms));
         let remaining_ms = remaining_ms.filter(|ms| *ms <= FALLBACK_EXPIRY_WARNING_MS);
-        let content = Content {
-            failing_hash: hash_ids(summary.failing.keys()),
-            is_expiring: remaining_ms.is_some(),
-        };
+        let content = describe_content(&summary, remaining_ms.is_some());
         let kind = alert.due_message(content, now_ms)?;
-        let template = select_template(receiver, kind)?;
+        let is_left_to_primary =
+            !self.plan.is_primary && summary.failing.is_empty() && !alert.may_be_open();
+        let is_postponed = is_within(&self.plan.maintenance, now.control_ms)
+            && !alert.is_closing
+            && !content.is_expiring;
+        if is_left_to_primary || is_postponed {
+            return None;
+        }
 
         let wording = Wording {
             plan: &self.plan,
@@ -119,12 +135,14 @@ impl Fallback {
             now_ms: now.control_ms,
             expires_ms: remaining_ms.map(|ms| now.control_ms.saturating_add(ms)),
         };
-        let retried = alert.pending.take().filter(|pending| {
+        let retried = alert.pending.as_ref().filter(|pending| {
             pending.kind == kind && (pending.content == content || kind == MessageKind::Closed)
         });
         let message = FallbackMessage {
-            id: retried
-                .map_or_else(|| new_id(&mut self.seed).to_string(), |pending| pending.message.id),
+            id: retried.map_or_else(
+                || new_id(&mut self.seed).to_string(),
+                |pending| pending.message.id.clone(),
+            ),
             alert_id: alert.id.to_string(),
             title: wording.title(),
             text: wording.text(),
@@ -136,11 +154,27 @@ impl Fallback {
                 .collect(),
             ..new_message(receiver, kind, now)
         };
-        let request = fill(template, &message, &message.alert_id, wording.since_ms);
+        let is_replacement =
+            receiver.close_replaced.is_some() && !alert.is_closing && alert.has_worsened(content);
+        let pending =
+            Pending { kind, content, message: message.clone(), is_replacement, is_unsent: false };
+        let requests = build_requests(receiver, alert, &pending, wording.since_ms)?;
 
-        alert.handle_attempt(Pending { kind, content, message: message.clone() });
-        self.is_dirty = true;
-        Some(Delivery { receiver: receiver.clone(), kind, message, requests: vec![request] })
+        let is_connection_test = alert.needs_connection_test(now_ms);
+        if is_connection_test {
+            alert.is_sending = true;
+        } else {
+            alert.handle_attempt(pending);
+            self.is_dirty = true;
+        }
+        Some(Delivery {
+            receiver: receiver.clone(),
+            kind,
+            message,
+            requests,
+            is_connection_test,
+            content,
+        })
     }
 
     /// Starts the receiver's tests that weren't in the `previous` version of the receiver.
@@ -169,18 +203,53 @@ impl Fallback {
                 kind,
                 message,
                 requests,
+                is_connection_test: false,
+                content: Content::default(),
             });
         }
     }
 }
 
-fn select_template(receiver: &FallbackReceiver, kind: MessageKind) -> Option<&RequestTemplate> {
-    match kind {
-        MessageKind::Opened => receiver.open.as_ref(),
-        MessageKind::Updated | MessageKind::Expiring => receiver.update.as_ref(),
-        MessageKind::Closed => receiver.close.as_ref(),
-        MessageKind::Test => None,
+fn describe_content(summary: &Summary<'_>, is_expiring: bool) -> Content {
+    Content {
+        failing_hash: hash_ids(summary.failing.keys()),
+        failing_count: summary.failing.len(),
+        unconfirmed_count: summary.unconfirmed.len(),
+        latest_start_ms: summary
+            .failing
+            .values()
+            .map(|failure| failure.since_ms)
+            .max()
+            .unwrap_or(0),
+        is_expiring,
     }
+}
+
+/// Returns the requests for a message, or `None` if the receiver has no template for it.
+fn build_requests(
+    receiver: &FallbackReceiver,
+    alert: &Alert,
+    pending: &Pending,
+    since_ms: i64,
+) -> Option<Vec<RequestTemplate>> {
+    let [key, spare_key] = alert.keys();
+    let steps = match pending.kind {
+        // Open the new alert first, so that the receiver is never left without one.
+        _ if pending.is_replacement => {
+            vec![(&receiver.open, spare_key), (&receiver.close_replaced, key)]
+        }
+        MessageKind::Opened => vec![(&receiver.open, key)],
+        MessageKind::Updated | MessageKind::Expiring => vec![(&receiver.update, key)],
+        MessageKind::Closed if alert.may_be_replaced => {
+            vec![(&receiver.close, key), (&receiver.close, spare_key)]
+        }
+        MessageKind::Closed => vec![(&receiver.close, key)],
+        MessageKind::Test => return None,
+    };
+    steps
+        .into_iter()
+        .map(|(template, key)| Some(fill(template.as_ref()?, &pending.message, &key, since_ms)))
+        .collect()
 }
 
 fn new_message(receiver: &FallbackReceiver, kind: MessageKind, now: Now) -> FallbackMessage {

@@ -3,6 +3,9 @@
 //! The control plane counts as working only while it commits results. An idle agent also notices a
 //! lost database, because it sends an empty batch every ten seconds.
 //!
+//! An agent that has lost its own network sees the same symptoms. Before it alerts, it therefore
+//! connects to the receiver without sending, and then gives the control plane a last chance.
+//!
 //! Call [`Fallback::handle_timeout`] about once a second. Then save the result of
 //! [`Fallback::poll_save`] before sending anything from [`Fallback::poll_delivery`], so that a
 //! message that a crash interrupts is retried with the same ID.
@@ -18,11 +21,9 @@ mod reports;
 mod tests;
 mod text;
 
-use crate::limits::{
-    FALLBACK_SAVE_AFTER_MS, FALLBACK_START_GRACE_MS, FALLBACK_SUSPEND_THRESHOLD_MS,
-};
+use crate::limits::FALLBACK_SAVE_AFTER_MS;
 use crate::schedule::Now;
-use alert::Alert;
+use alert::{Alert, Content};
 use hyperverge_protocol::fallback::MessageKind;
 use hyperverge_protocol::wire::{
     FallbackMessage, FallbackPlan, FallbackReceiver, RequestTemplate, ResultRow,
@@ -41,12 +42,36 @@ pub struct Delivery {
     pub message: FallbackMessage,
     /// The requests to sign and send, in order.
     pub requests: Vec<RequestTemplate>,
+    /// Whether to only connect to the server of the first request, without sending anything.
+    pub is_connection_test: bool,
+    content: Content,
+}
+
+/// Determines how a failed message is retried.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum SendErrorKind {
+    /// There was no response, so the agent's own network may be down.
+    #[default]
+    Connection,
+    /// The receiver reported an error that may be temporary.
+    Temporary,
+    /// The receiver is unlikely to accept the same request later.
+    Rejected,
+}
+
+impl SendErrorKind {
+    /// Classifies an unsuccessful response by its HTTP status.
+    pub fn from_status(status: u16) -> Self {
+        let is_rejected = (300..500).contains(&status) && !matches!(status, 408 | 429);
+        if is_rejected { Self::Rejected } else { Self::Temporary }
+    }
 }
 
 /// The reason that a receiver didn't accept a message.
 #[derive(Debug, Clone, Default, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct SendError {
+    pub kind: SendErrorKind,
     /// Must not contain the URL or the response, which may include credentials.
     pub message: String,
     /// Whether the receiver may have acted on the message anyway, for example after a timeout.
@@ -84,9 +109,6 @@ pub struct Fallback {
     /// The steady clock minus the boot clock.
     steady_offset_ms: i64,
     last_commit_ms: i64,
-    last_timeout_ms: i64,
-    /// No alert is sent before this time, so that the agent can connect first.
-    grace_until_ms: i64,
     expires_boot_ms: Option<i64>,
     /// When the next report is due, on the boot clock.
     next_report_ms: Option<i64>,
@@ -106,8 +128,6 @@ impl Fallback {
             seed,
             steady_offset_ms: now_ms - now.boot_ms,
             last_commit_ms: state.down_since_ms.unwrap_or(now_ms).min(now_ms),
-            last_timeout_ms: now_ms,
-            grace_until_ms: now_ms + FALLBACK_START_GRACE_MS,
             state,
             ..Self::default()
         };
@@ -151,7 +171,6 @@ impl Fallback {
     /// Records that the control plane is working, which closes all alerts.
     pub fn handle_committed(&mut self, boot_ms: i64) {
         self.last_commit_ms = self.steady_ms(boot_ms);
-        self.grace_until_ms = i64::MIN;
         self.is_dirty |= self.state.down_since_ms.take().is_some();
         self.state.alerts.values_mut().for_each(|alert| alert.is_closing = true);
     }
@@ -159,17 +178,10 @@ impl Fallback {
     /// Queues the messages that are due.
     pub fn handle_timeout(&mut self, now: Now) {
         let now_ms = self.steady_ms(now.boot_ms);
-        if now_ms - self.last_timeout_ms > FALLBACK_SUSPEND_THRESHOLD_MS {
-            self.grace_until_ms = now_ms + FALLBACK_START_GRACE_MS;
-        }
-        self.last_timeout_ms = now_ms;
         if now_ms - self.last_commit_ms >= FALLBACK_SAVE_AFTER_MS && !self.receivers.is_empty() {
             self.is_dirty |= self.state.down_since_ms.replace(self.last_commit_ms).is_none();
         }
         self.removed_receivers.retain(|key, _| self.state.alerts.contains_key(key));
-        if now_ms < self.grace_until_ms {
-            return;
-        }
 
         let receivers: Vec<_> =
             self.receivers.values().chain(self.removed_receivers.values()).cloned().collect();
@@ -179,6 +191,12 @@ impl Fallback {
             let delivery = self.next_delivery(receiver, now);
             self.deliveries.extend(delivery);
         }
+    }
+
+    /// Returns `true` if a message is waiting for the control plane's last chance to commit. The
+    /// agent should then reconnect without its usual backoff.
+    pub fn is_awaiting_commit(&self, boot_ms: i64) -> bool {
+        self.state.alerts.values().any(|alert| alert.is_awaiting_commit(self.steady_ms(boot_ms)))
     }
 
     /// Returns the state to write to disk, if it has changed.

@@ -1,21 +1,34 @@
 //! Tracks which of the plan's monitors are failing, as seen by this agent alone.
 
+use crate::limits::FALLBACK_NEXT_RESULT_WAIT_MS;
 use hyperverge_protocol::outcome::Reason;
-use hyperverge_protocol::wire::{FallbackMonitors, Outcome, ResultRow};
+use hyperverge_protocol::wire::{FallbackMonitors, Outcome, Period, ResultRow};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// A monitor that has failed a check and hasn't recovered since.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct Failure {
     pub(super) name: String,
     /// A description such as `HTTP 503`. Never contains text from the target.
     pub(super) cause: String,
-    failures: u32,
+    pub(super) failures: u32,
     successes: u32,
     /// In control plane time.
     last_failed_ms: i64,
+    /// The first failure, or the first after a suppression, in control plane time.
+    pub(super) since_ms: i64,
+    was_overdue: bool,
+}
+
+impl Failure {
+    /// Returns `true` once the failure has waited too long for another result. Without the control
+    /// plane there are no confirmation checks, so reaching `fail_after` can take hours.
+    fn is_overdue(&self, control_ms: i64) -> bool {
+        self.was_overdue || control_ms - self.last_failed_ms >= FALLBACK_NEXT_RESULT_WAIT_MS
+    }
 }
 
 /// The state of one channel's monitors. Suppressed monitors are left out.
@@ -23,7 +36,9 @@ pub(super) struct Failure {
 pub(super) struct Summary<'a> {
     pub(super) monitor_count: usize,
     pub(super) failing: BTreeMap<Uuid, &'a Failure>,
-    /// Monitors whose latest check failed, but that haven't reached `fail_after`.
+    /// The monitors in `failing` that haven't reached `fail_after`.
+    pub(super) unconfirmed: BTreeSet<Uuid>,
+    /// Monitors whose latest check failed, but that are still waiting for another result.
     pub(super) pending_count: usize,
 }
 
@@ -55,12 +70,15 @@ impl Monitors {
         match row.outcome() {
             Outcome::Fail => {
                 let failure = self.failures.entry(id).or_default();
+                let is_new = failure.failures == 0 || is_suppressed(group, failure.last_failed_ms);
                 *failure = Failure {
                     name: name.to_owned(),
                     cause: describe_cause(row),
                     failures: failure.failures.saturating_add(1),
                     successes: 0,
                     last_failed_ms: control_ms,
+                    since_ms: if is_new { control_ms } else { failure.since_ms },
+                    was_overdue: !is_new && failure.is_overdue(control_ms),
                 };
                 failure.failures <= group.fail_after
             }
@@ -94,6 +112,9 @@ impl Monitors {
             }
             if failure.failures >= group.fail_after {
                 summary.failing.insert(*id, failure);
+            } else if failure.is_overdue(control_ms) {
+                summary.failing.insert(*id, failure);
+                summary.unconfirmed.insert(*id);
             } else {
                 summary.pending_count += 1;
             }
@@ -107,7 +128,11 @@ fn monitor_ids(group: &FallbackMonitors) -> &[[u8; 16]] {
 }
 
 fn is_suppressed(group: &FallbackMonitors, control_ms: i64) -> bool {
-    group.suppressions.iter().any(|period| (period.start_ms..period.end_ms).contains(&control_ms))
+    is_within(&group.suppressions, control_ms)
+}
+
+pub(super) fn is_within(periods: &[Period], control_ms: i64) -> bool {
+    periods.iter().any(|period| (period.start_ms..period.end_ms).contains(&control_ms))
 }
 
 fn describe_cause(row: &ResultRow) -> String {

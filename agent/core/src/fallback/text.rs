@@ -26,7 +26,17 @@ impl Wording<'_> {
             MessageKind::Expiring if !self.has_expired() => "is about to stop checking".to_owned(),
             _ => format!("has been unable to reach HyperVerge since {}", self.time(self.since_ms)),
         };
-        plain_text(&format!("[FALLBACK] {region} {status}"), self.receiver.max_title_chars as usize)
+        let max_chars = self.receiver.max_title_chars as usize;
+        let mut title = format!("[FALLBACK] {region} {status}");
+        if self.kind != MessageKind::Closed
+            && !self.has_expired()
+            && !self.summary.failing.is_empty()
+        {
+            title.push_str("; failing: ");
+            let names = self.summary.failing.values().map(|failure| failure.name.clone());
+            title.push_str(&join_within(names.collect(), max_chars.saturating_sub(title.len())));
+        }
+        plain_text(&title, max_chars)
     }
 
     pub(super) fn text(&self) -> String {
@@ -56,7 +66,7 @@ impl Wording<'_> {
 
     fn describe_outage(&self) -> Vec<String> {
         let region = &self.plan.region;
-        let Summary { monitor_count, failing, pending_count } = self.summary;
+        let Summary { monitor_count, failing, pending_count, .. } = self.summary;
         let total = count_monitors(*monitor_count);
         let mut sentences = vec![match failing.len() {
             0 if *monitor_count == 0 => {
@@ -80,19 +90,15 @@ impl Wording<'_> {
     }
 
     fn list_failures(&self) -> String {
-        let mut failures: Vec<_> = self.summary.failing.values().collect();
-        failures.sort_unstable_by_key(|failure| &failure.name);
-
-        let mut list = String::new();
-        for (index, failure) in failures.iter().enumerate() {
-            let separator = if index == 0 { "" } else { ", " };
-            let item = format!("{separator}{} ({})", failure.name, failure.cause);
-            if list.len() + item.len() > MAX_FALLBACK_LIST_CHARS {
-                return format!("{list} and {} more", failures.len() - index);
-            }
-            list.push_str(&item);
-        }
-        list
+        let items = self.summary.failing.iter().map(|(id, failure)| {
+            let qualifier = match failure.failures {
+                _ if !self.summary.unconfirmed.contains(id) => String::new(),
+                1 => ", failed once".to_owned(),
+                count => format!(", failed {count} times"),
+            };
+            format!("{} ({}{qualifier})", failure.name, failure.cause)
+        });
+        join_within(items.collect(), MAX_FALLBACK_LIST_CHARS)
     }
 
     /// Formats a time in the channel's time zone, with the date unless it is today.
@@ -103,6 +109,18 @@ impl Wording<'_> {
         let pattern = if is_today { "%H:%M" } else { "%-d %b, %H:%M" };
         format!("{} {}", local.strftime(pattern), self.receiver.time_zone)
     }
+}
+
+/// Lists as many monitors as fit into `max_chars` in alphabetical order, and counts the rest.
+fn join_within(mut items: Vec<String>, max_chars: usize) -> String {
+    items.sort_unstable();
+    let lists = (1..=items.len()).map(|count| (items[..count].join(", "), items.len() - count));
+    lists
+        .take_while(|(list, _)| list.len() <= max_chars)
+        .map(|(list, rest)| if rest == 0 { list } else { format!("{list} and {rest} more") })
+        .filter(|list| list.len() <= max_chars)
+        .last()
+        .unwrap_or_else(|| count_monitors(items.len()))
 }
 
 fn count_monitors(count: usize) -> String {

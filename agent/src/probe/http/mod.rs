@@ -139,6 +139,17 @@ impl Probe for HttpProbe {
 }
 
 impl HttpProbe {
+    /// Connects to the target, including the TLS handshake, without sending the request.
+    pub(in crate::probe) async fn connect(
+        &self,
+        context: &ProbeContext,
+        deadline: &mut Deadline<'_>,
+        observation: &mut Observation,
+    ) -> Result<(), Failure> {
+        let hop = &self.request.first_hop;
+        self.connector.connect(context, hop, true, deadline, observation).await.map(drop)
+    }
+
     /// Like [`Self::send`], but first fills in the request's placeholders from `session`.
     pub(in crate::probe) async fn send_with_placeholders(
         &self,

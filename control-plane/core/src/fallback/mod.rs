@@ -7,7 +7,7 @@
 mod monitors;
 mod templates;
 
-pub use monitors::MonitorRules;
+pub use monitors::{MonitorRules, global_maintenance};
 pub use templates::{ChannelTemplates, TestRequest};
 
 use crate::notification::ChannelKind;

@@ -3,7 +3,7 @@
 use super::FallbackSettings;
 use crate::ids::{ChannelId, MonitorId};
 use crate::incident::simulated_outage;
-use crate::notification::suppression::Suppression;
+use crate::notification::suppression::{Suppression, SuppressionKind};
 use crate::paging::RecipientResolver;
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -44,10 +44,6 @@ impl MonitorRules<'_> {
             }
         }
 
-        let to_period = |[start, end]: [Timestamp; 2]| Period {
-            start_ms: start.as_millis(),
-            end_ms: end.as_millis(),
-        };
         groups
             .into_iter()
             .map(|(key, ids)| FallbackMonitors {
@@ -79,6 +75,53 @@ impl MonitorRules<'_> {
             suppressions: suppressions
                 .chain(silences.map(|period| [period.start, period.end]))
                 .collect(),
+        }
+    }
+}
+
+/// Returns the maintenance windows for all monitors, during which the control plane may be down on
+/// purpose. Silences and narrower windows never hide a dead control plane.
+pub fn global_maintenance(suppressions: &[Suppression]) -> Vec<Period> {
+    suppressions
+        .iter()
+        .filter(|suppression| suppression.kind == SuppressionKind::Maintenance)
+        .filter(|window| window.matchers.matches_all_monitors())
+        .map(|window| to_period([window.starts_at, window.ends_at]))
+        .collect()
+}
+
+fn to_period([start, end]: [Timestamp; 2]) -> Period {
+    Period { start_ms: start.as_millis(), end_ms: end.as_millis() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::SuppressionId;
+
+    #[test]
+    fn only_maintenance_for_all_monitors_postpones_alerts() {
+        use SuppressionKind::{Maintenance, Silence};
+        for (kind, matchers, expected_count) in [
+            (Maintenance, r#"{"monitors": ["*"]}"#, 1),
+            (Maintenance, r#"{"monitors": ["*"], "labels": {"team": "web"}}"#, 0),
+            (Maintenance, r#"{"monitors": ["shop"]}"#, 0),
+            (Silence, r#"{"monitors": ["*"]}"#, 0),
+        ] {
+            let suppression = Suppression {
+                id: SuppressionId::nil(),
+                kind,
+                text: String::new(),
+                matchers: serde_json::from_str(matchers).unwrap(),
+                incident_id: None,
+                starts_at: Timestamp::UNIX_EPOCH,
+                ends_at: Timestamp::MAX,
+            };
+            assert_eq!(
+                global_maintenance(&[suppression]).len(),
+                expected_count,
+                "{kind} {matchers}"
+            );
         }
     }
 }

@@ -69,6 +69,9 @@ impl ChannelTemplates<'_> {
             close: self
                 .render_alert(&recipient, NoticeKind::Resolved)
                 .filter(|_| self.send_resolved),
+            close_replaced: self
+                .render_alert(&recipient, NoticeKind::Resolved)
+                .filter(|_| matches!(kind, ChannelKind::Pagerduty | ChannelKind::Opsgenie)),
             tests: tests.clone().map(|test| self.render_test(&recipient, test)).collect(),
             keys: None,
             max_title_chars: max_title_chars as u32,
@@ -229,6 +232,10 @@ mod tests {
             };
             let receiver = templates.render(&[], Timestamp::UNIX_EPOCH).remove(0);
             assert_eq!(receiver.utc_offset_s, 9 * 3_600);
+            assert_eq!(
+                receiver.close_replaced.is_some(),
+                ["pagerduty", "opsgenie"].contains(&kind.as_str())
+            );
 
             let requests = [receiver.open, receiver.update, receiver.close]
                 .map(|template| template.unwrap().fill(&values));

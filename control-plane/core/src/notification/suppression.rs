@@ -44,6 +44,11 @@ impl Matchers {
             && labels::has_labels(labels, &self.labels)
     }
 
+    /// Returns `true` if every monitor matches, whatever its name and labels.
+    pub fn matches_all_monitors(&self) -> bool {
+        self.labels.is_empty() && self.monitors.iter().any(|pattern| pattern == ANY)
+    }
+
     /// Returns `true` if neither field is set, in which case nothing matches.
     pub fn is_empty(&self) -> bool {
         self.labels.is_empty() && self.monitors.is_empty()

@@ -3,7 +3,7 @@
 use crate::task::TaskError;
 use bytes::Bytes;
 use hyperverge_control_core::fallback::{
-    FallbackSettings, MonitorRules, SUPPRESSION_HORIZON, TestRequest,
+    FallbackSettings, MonitorRules, SUPPRESSION_HORIZON, TestRequest, global_maintenance,
 };
 use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::route::Route;
@@ -140,6 +140,7 @@ impl Snapshot {
             agent_name: inputs.agent_name.clone(),
             is_primary: inputs.is_primary,
             monitors,
+            maintenance: global_maintenance(&self.settings.suppressions),
             ..FallbackPlan::default()
         };
 

@@ -6,7 +6,9 @@ use super::AgentAssignments;
 use crate::world::topology::{AgentIndex, Topology};
 use hyperverge_agent_core::fallback::{Fallback, SavedState};
 use hyperverge_agent_core::schedule::Now;
-use hyperverge_control_core::fallback::{ChannelTemplates, FallbackSettings, MonitorRules};
+use hyperverge_control_core::fallback::{
+    ChannelTemplates, FallbackSettings, MonitorRules, global_maintenance,
+};
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
 use hyperverge_control_core::paging::RecipientResolver;
@@ -76,12 +78,14 @@ impl AgentFallback {
         while let Some(delivery) = machine.poll_delivery() {
             let message = &delivery.message;
             let text = format!("{}. {}", message.title, message.text);
-            self.sent.push(FallbackRecord {
-                at_ms,
-                agent: self.name.clone(),
-                kind: message.kind.clone(),
-                text,
-            });
+            if !delivery.is_connection_test {
+                self.sent.push(FallbackRecord {
+                    at_ms,
+                    agent: self.name.clone(),
+                    kind: message.kind.clone(),
+                    text,
+                });
+            }
             machine.handle_sent(delivery, Ok(()), now);
         }
         if let Some(state) = machine.poll_save() {
@@ -125,6 +129,7 @@ fn build_plan(
         is_primary: topology.agents[..agent].iter().all(|other| other.region != config.region),
         receivers: templates.render(&[], Timestamp::from_millis(set.issued_at)),
         monitors: rules.group(monitors.map(|monitor| (monitor.id, &*monitor.spec))),
+        maintenance: global_maintenance(&topology.suppressions),
         ..FallbackPlan::default()
     })
 }

@@ -248,7 +248,12 @@ fn validation_errors_include_field_and_reason() {
 fn fallback_alert_is_opened_updated_and_closed_on_time() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/fallback.toml");
     let scenario = load(&path).unwrap();
-    let expected = [("opened", 780..=810), ("updated", 1_080..=1_110), ("closed", 1_800..=1_830)];
+    let expected = [
+        ("opened", 780..=810),
+        ("updated", 870..=950),
+        ("updated", 1_185..=1_270),
+        ("closed", 1_800..=1_830),
+    ];
     for seed in 1..=3 {
         let report = run_and_verify(&Scenario { seed, ..scenario.clone() });
         for (sent, (kind, seconds)) in report.fallback_messages.iter().zip(&expected) {
