@@ -116,7 +116,7 @@ pub struct IncidentRegion {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct GroupCause {
     /// What the incidents have in common: `parent` (a monitor that the members depend on),
-    /// `certificate`, `host`, `address`, `network` or `region`.
+    /// `certificate`, `host`, `address`, `network`, `region` or `failure` (only their error).
     pub kind: String,
     pub value: String,
 }

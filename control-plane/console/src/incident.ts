@@ -11,7 +11,7 @@ const JOB = "the job";
 
 const SUBJECT: Record<string, string> = { secret: "Refresh failed", latency: "Slower than usual", objective: "High burn rate" };
 
-const CAUSE_LABELS: Record<string, string> = { parent: "dependency", host: "host", address: "IP address", network: "network", region: "region" };
+const CAUSE_LABELS: Record<string, string> = { parent: "dependency", host: "host", address: "IP address", network: "network", region: "region", failure: "error" };
 
 const SUPPRESSED = "Notifications suppressed";
 

@@ -240,11 +240,12 @@ pub async fn insert(
             newest_started_at = excluded.newest_started_at, interval_ms = excluded.interval_ms
         RETURNING id";
 
+    let cause = group.cause.to_stored();
     let values = params![
         organisation_id,
         group.id,
-        group.cause.kind.as_str(),
-        &group.cause.value,
+        cause.kind.as_str(),
+        &cause.value,
         &group.summary,
         group.lead_incident_id,
         group.opened_at,
@@ -379,6 +380,6 @@ fn group_from_row(row: &Row) -> Result<StoredGroup, StoreError> {
     Ok(from_row!(row => StoredGroup {
         get: id, summary, lead_incident_id, opened_at, resolved_at, paged, quiet, newest_started_at,
             interval_ms;
-        .. cause: Cause { kind: row.parse("cause_kind")?, value: row.get("cause_value")? },
+        .. cause: Cause::from_stored(row.parse("cause_kind")?, row.get("cause_value")?),
     }))
 }

@@ -205,6 +205,7 @@ fn paging_candidate(
             token_server: None,
             regions: BTreeSet::new(),
             are_regions_unverified: false,
+            failure: None,
         },
         parents: Vec::new(),
         interval: INTERVAL,

@@ -15,6 +15,9 @@ const BASE_GROUPING_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 const MAX_GROUPING_WINDOW: TimeDelta = TimeDelta::from_mins(15);
 
 const UPGRADE_CAUSE_TEXT: &str = "degraded or without data";
+/// Versions up to 0.5.0 stop alerting if they load a group of an unknown kind, so a
+/// [`CauseKind::Failure`] is stored as a region with this prefix. Never change it.
+const STORED_FAILURE_PREFIX: &str = "any region, failing with ";
 
 /// The kinds of cause that incidents can share, ordered from most to least specific.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -32,6 +35,8 @@ pub enum CauseKind {
     /// An upgrade introduced notifications for degraded monitors and missing data, and these
     /// monitors were already in one of those states.
     Upgrade,
+    /// The monitors only share their error. This is a last resort, and implies no root cause.
+    Failure,
 }
 string_enum!(
     CauseKind,
@@ -43,7 +48,8 @@ string_enum!(
     Address = "address",
     Network = "network",
     Region = "region",
-    Upgrade = "upgrade"
+    Upgrade = "upgrade",
+    Failure = "failure"
 );
 
 /// The most likely common cause of a group of incidents.
@@ -56,6 +62,24 @@ pub struct Cause {
 impl Cause {
     pub(super) fn new(kind: CauseKind, value: impl Into<String>) -> Self {
         Self { kind, value: value.into() }
+    }
+
+    /// Returns the form to store in the database, which older replicas can read.
+    pub fn to_stored(&self) -> Self {
+        match self.kind {
+            CauseKind::Failure => {
+                Self::new(CauseKind::Region, format!("{STORED_FAILURE_PREFIX}{}", self.value))
+            }
+            _ => self.clone(),
+        }
+    }
+
+    /// Reverses [`Self::to_stored`].
+    pub fn from_stored(kind: CauseKind, value: String) -> Self {
+        match value.strip_prefix(STORED_FAILURE_PREFIX) {
+            Some(failure) => Self::new(CauseKind::Failure, failure),
+            None => Self { kind, value },
+        }
     }
 
     /// Returns the number of incidents that must share this cause to form a group.
@@ -82,6 +106,7 @@ impl Cause {
             CauseKind::Address => format!("at IP address {value}"),
             CauseKind::Network => format!("in the network {value}"),
             CauseKind::Region => format!("checked from {value}"),
+            CauseKind::Failure => "with the same error".to_owned(),
             CauseKind::Upgrade => {
                 "that were degraded or without data before the upgrade".to_owned()
             }
@@ -124,6 +149,9 @@ impl Cause {
                     "{} cannot be checked, because the token request failed",
                     self.describe_members(member_count)
                 )
+            }
+            CauseKind::Failure if member_count == 1 => {
+                "1 monitor is down with the same error as other recent alerts".to_owned()
             }
             CauseKind::Upgrade => format!("{member_count} monitors are {}", self.value),
             CauseKind::Region if is_region_implicated && !self.value.contains(',') => {
@@ -185,7 +213,16 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
 pub(super) fn joinable_causes(candidate: &Candidate) -> BTreeSet<Cause> {
     let mut causes = possible_causes(candidate);
     causes.extend(region_cause(candidate).filter(|_| !candidate.predates_upgrade));
+    causes.extend(failure_cause(candidate));
     causes
+}
+
+/// Returns the error of an ongoing outage. It isn't among the [`possible_causes`], because it only
+/// groups the alerts that remain after those have been applied.
+pub(super) fn failure_cause(candidate: &Candidate) -> Option<Cause> {
+    let failure = candidate.attributes.failure.as_ref()?;
+    (!candidate.resolved && candidate.verdict == Verdict::Down)
+        .then(|| Cause::new(CauseKind::Failure, failure))
 }
 
 fn region_cause(candidate: &Candidate) -> Option<Cause> {
@@ -353,7 +390,7 @@ pub(super) fn is_likely_cause(input: &Input, cause: &Cause, failing_count: usize
     !is_widely_shared(cause) || failing_count * 2 >= population
 }
 
-fn start_sort_key(candidate: &Candidate) -> (Timestamp, IncidentId) {
+pub(super) fn start_sort_key(candidate: &Candidate) -> (Timestamp, IncidentId) {
     (candidate.started_at, candidate.incident_id)
 }
 

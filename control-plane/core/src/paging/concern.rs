@@ -85,7 +85,9 @@ impl<'a> EvidenceSelector<'a> {
         let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         let candidates = || input.candidates.iter().enumerate();
         for (position, candidate) in candidates() {
-            for cause in cause::possible_causes(candidate) {
+            for cause in
+                cause::possible_causes(candidate).into_iter().chain(cause::failure_cause(candidate))
+            {
                 by_cause.entry(cause).or_default().push(position);
             }
             for parent in &candidate.parents {
@@ -117,7 +119,17 @@ impl<'a> EvidenceSelector<'a> {
         scope: EvidenceScope,
         limit: usize,
     ) -> (Input, usize) {
-        let related_indices = self.find_related(incident_id, scope);
+        self.select_many(&[incident_id], scope, limit)
+    }
+
+    /// Like [`Self::select`], for several incidents.
+    pub(super) fn select_many(
+        &self,
+        incident_ids: &[IncidentId],
+        scope: EvidenceScope,
+        limit: usize,
+    ) -> (Input, usize) {
+        let related_indices = self.find_related(incident_ids, scope);
         let omitted_count = related_indices.len().saturating_sub(limit);
         (self.build_subset(related_indices.into_iter().take(limit).collect()), omitted_count)
     }
@@ -172,6 +184,7 @@ impl<'a> EvidenceSelector<'a> {
                 .chain(members.iter().find(is_due))
                 .chain(lead_index)
                 .copied()
+                .chain(self.indices_of(&new_group.similar_alerts))
                 .collect(),
             member_set: members.iter().copied().collect(),
             members,
@@ -190,7 +203,7 @@ impl<'a> EvidenceSelector<'a> {
         limit: usize,
     ) -> (Input, usize) {
         let incident_and_parents: BTreeSet<usize> =
-            self.find_related(incident_id, EvidenceScope::Parents).into_iter().collect();
+            self.find_related(&[incident_id], EvidenceScope::Parents).into_iter().collect();
         let mut selected_indices = &incident_and_parents | &group.required_members;
         let extra_members = group.members.iter().take(limit.saturating_sub(selected_indices.len()));
         selected_indices.extend(extra_members);
@@ -227,11 +240,14 @@ impl<'a> EvidenceSelector<'a> {
         }
     }
 
+    fn indices_of(&self, incident_ids: &[IncidentId]) -> impl Iterator<Item = usize> {
+        incident_ids.iter().filter_map(|id| self.by_incident.get(id)).copied()
+    }
+
     /// Returns the indices of related incidents in breadth-first order.
-    fn find_related(&self, incident_id: IncidentId, scope: EvidenceScope) -> Vec<usize> {
-        let mut queue: VecDeque<usize> =
-            self.by_incident.get(&incident_id).copied().into_iter().collect();
-        let mut seen: BTreeSet<usize> = queue.iter().copied().collect();
+    fn find_related(&self, incident_ids: &[IncidentId], scope: EvidenceScope) -> Vec<usize> {
+        let mut seen: BTreeSet<usize> = self.indices_of(incident_ids).collect();
+        let mut queue: VecDeque<usize> = seen.iter().copied().collect();
         let mut visited_causes: BTreeSet<Cause> = BTreeSet::new();
         let mut related_indices = Vec::new();
 
@@ -372,9 +388,14 @@ impl SuppressedNotifications {
 }
 
 impl PlannedGroup {
-    /// Returns `true` if both describe the same group, ignoring the summary text.
+    /// Returns `true` if both describe the same group, ignoring how it is explained.
     fn is_equivalent(&self, other: &Self) -> bool {
-        *self == Self { summary: self.summary.clone(), ..other.clone() }
+        *self
+            == Self {
+                summary: self.summary.clone(),
+                similar_alerts: self.similar_alerts.clone(),
+                ..other.clone()
+            }
     }
 
     /// Returns the IDs of all member incidents, including the primary incident.

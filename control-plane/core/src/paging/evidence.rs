@@ -50,13 +50,22 @@ impl ChangesBuilder<'_> {
         if !self.context.include_evidence {
             return json!({});
         }
-        let (mut input, mut omitted_count) =
-            self.selector.select(incident_id, EvidenceScope::Causes, MAX_EVIDENCE_CANDIDATES);
+        let subplan = self.plan.for_incident(incident_id);
+        let mut incident_ids = vec![incident_id];
+        for group in subplan.new_groups.iter().filter(|group| !group.similar_alerts.is_empty()) {
+            incident_ids.extend(group.members.iter().chain(&group.similar_alerts));
+        }
+
+        let (mut input, mut omitted_count) = self.selector.select_many(
+            &incident_ids,
+            EvidenceScope::Causes,
+            MAX_EVIDENCE_CANDIDATES,
+        );
         if let Some(group) = self.group_evidence.get(&incident_id).filter(|_| omitted_count > 0) {
             (input, omitted_count) =
                 self.selector.select_for_member(incident_id, group, MAX_EVIDENCE_CANDIDATES);
         }
-        self.evidence_json(&input, omitted_count, &self.plan.for_incident(incident_id))
+        self.evidence_json(&input, omitted_count, &subplan)
     }
 
     /// Builds the evidence for an incident that joins a group.

@@ -2,7 +2,7 @@
 
 use super::changes::{Membership, Settlement};
 use super::decide::ChangesBuilder;
-use super::{Candidate, GroupJoin, PlannedGroup, StoredGroup};
+use super::{Candidate, CauseKind, GroupJoin, PlannedGroup, StoredGroup};
 use crate::ids::{GroupId, IncidentId};
 use crate::time::TimeDelta;
 use std::collections::BTreeMap;
@@ -87,7 +87,8 @@ impl ChangesBuilder<'_> {
         let candidate = self.candidates.get(&join.incident_id)?;
         let low_priority = group.quiet;
         let summary = group.summary.clone();
-        if !join.suppressed {
+        // Common errors would keep a group open to unrelated outages if each member extended it.
+        if !join.suppressed && group.cause.kind != CauseKind::Failure {
             group.newest_started_at = group.newest_started_at.max(candidate.started_at);
             group.interval_ms = group.interval_ms.max(candidate.interval);
             self.changes.updated_groups.insert(id, group.clone());

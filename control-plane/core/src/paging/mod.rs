@@ -254,6 +254,9 @@ pub struct GroupingAttributes {
     /// evidence against `regions`, and only starts a group for them if its monitor is down.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub are_regions_unverified: bool,
+    /// The reason for an outage, including any HTTP status, such as `HTTP 500`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
 }
 
 /// An open group of incidents with a common cause.
@@ -325,6 +328,9 @@ pub struct PlannedGroup {
     /// trigger no notifications of their own.
     #[serde(rename = "held")]
     pub suppressed: Vec<IncidentId>,
+    /// For a [`CauseKind::Failure`], one incident from each of the alerts that justify the group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub similar_alerts: Vec<IncidentId>,
     #[serde(rename = "quiet")]
     pub is_low_priority: bool,
     /// One-sentence description shown to users.

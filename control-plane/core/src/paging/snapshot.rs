@@ -16,14 +16,16 @@ use crate::correlation::confirmation::LastConfirmation;
 use crate::correlation::{LatestOutcome, LatestResults, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::ids::{GroupId, IncidentId, MonitorId};
 use crate::incident::{Finding, Incident, Track, recovery_window, severity};
-use crate::notification::NoticeKind;
 use crate::notification::route::IncidentAttributes;
 use crate::notification::suppression::{Suppression, incident_suppression};
+use crate::notification::{NoticeKind, reason_label};
 use crate::objective::ObjectiveSpec;
 use crate::people::teams::TEAM_LABEL;
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use hyperverge_protocol::outcome::Reason;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -507,7 +509,23 @@ fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingA
         certificate: monitor.certificate.clone().filter(|_| is_certificate_related(incident)),
         regions: regions.names,
         are_regions_unverified: regions.is_unverified,
+        failure: describe_failure(incident),
     }
+}
+
+/// Describes an outage's error without the values that differ between monitors, such as timings.
+fn describe_failure(incident: &Incident) -> Option<String> {
+    let reason = incident.cause.as_deref().filter(|_| incident.verdict == Verdict::Down)?;
+    if Reason::parse(reason) != Some(Reason::Status) {
+        return Some(reason_label(reason));
+    }
+    let status =
+        incident.regions.iter().find_map(|region| match region.failure.as_ref()?.observed {
+            Some(Observed::HttpStatus(status)) => Some(format!("HTTP {status}")),
+            _ => None,
+        });
+    // Older agents only report the status in their message.
+    status.or_else(|| incident.describe_cause())
 }
 
 fn to_time_delta(duration: Duration) -> TimeDelta {

@@ -2,6 +2,7 @@
 
 mod dependencies;
 mod fresh_checks;
+mod last_resort;
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};

@@ -56,6 +56,14 @@ pub(crate) async fn store_results(
     tx.commit().await.unwrap();
 }
 
+/// Adds an outage in three regions that shares neither its host nor its error with any other.
+pub(crate) async fn add_unrelated_outage(env: &MultiRegionFixture, name: &str) {
+    let ids = add_monitors(env, [name]).await;
+    let mut tx = env.begin().await;
+    env.set_failing_regions_with_reason(&mut tx, &ids, &[0, 1, 2], &format!("{name}_error")).await;
+    tx.commit().await.unwrap();
+}
+
 async fn add_monitors<const N: usize>(
     env: &MultiRegionFixture,
     sites: [&str; N],
@@ -93,7 +101,11 @@ async fn monitors_are_grouped_by_shared_address_or_network() {
             store_results(&env, monitor, address, None).await;
         }
 
-        env.set_failing_regions(&[a, b, c, d, e], &[0, 1]).await;
+        let mut tx = env.begin().await;
+        env.set_failing_regions_in_tx(&mut tx, &[a, b, c, d], &[0, 1]).await;
+        // A third alert with the same error would merge all three.
+        env.set_failing_regions_with_reason(&mut tx, &[e], &[0, 1], "tls_expired").await;
+        tx.commit().await.unwrap();
         env.run_correlator().await;
         let expected = [
             "2 monitors at IP address 192.0.2.7",
@@ -218,6 +230,42 @@ async fn differently_worded_failures_are_grouped_by_certificate() {
 
         let expected = ["2 monitors that serve the certificate abababababababab…"];
         assert_eq!(notification_titles(&env).await, expected);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn third_alert_with_same_error_collects_outages_for_a_fixed_time() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
+        env.create_channel("payments", false).await;
+        let [a, b, c, d, e] = add_monitors(&env, ["a", "b", "c", "d", "e"]).await;
+        let pay = env.create_monitor("pay", "pay.example", json!({ "notify": ["payments"] })).await;
+
+        for (monitor, delay_secs, expected) in [
+            (a, 0, "hook opened a"),
+            (b, 0, "hook opened b"),
+            (c, 0, "hook opened c"),
+            (d, 61, "hook widened c"),
+            (pay, 0, "payments opened pay"),
+            (e, 61, "hook opened e"),
+        ] {
+            let sent_before = env.outbox().await.len();
+            let delay = TimeDelta::from_secs(delay_secs);
+            env.deliver_and_advance(delay).await;
+            let mut tx = env.begin().await;
+            let sql = "UPDATE incident_groups SET newest_started_at = newest_started_at - $1";
+            tx.execute(sql, params![delay]).await.unwrap();
+            tx.commit().await.unwrap();
+
+            env.set_failing_regions(&[monitor], &[0, 1]).await;
+            env.run_correlator().await;
+            assert_eq!(env.notifications_since(sent_before).await, [expected]);
+        }
+
+        let sql = "SELECT id FROM incident_groups WHERE cause_kind = 'region'";
+        let rows = env.begin().await.fetch_all(sql, params![]).await.unwrap();
+        assert_eq!(rows.len(), 1, "older replicas must be able to read the group");
     })
     .await;
 }

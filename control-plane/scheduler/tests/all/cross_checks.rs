@@ -73,8 +73,9 @@ async fn failure_shared_by_every_latest_check_blames_no_region() {
 
         api.flush_notifications().await;
         let outbox = api.env.outbox().await;
-        assert_eq!(outbox.len(), 3, "{outbox:?}");
+        assert_eq!(outbox.len(), 1, "{outbox:?}");
         for (_, notice) in outbox {
+            assert_eq!(notice.group.unwrap().summary, "3 monitors with the same error are down");
             let up_regions = notice.regions.iter().filter(|region| region.state == "up");
             let reasons = Vec::from_iter(up_regions.map(|region| region.reason.as_deref()));
             assert_eq!(reasons, [Some("failing_unconfirmed"); 2]);

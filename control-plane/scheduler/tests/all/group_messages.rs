@@ -1,5 +1,6 @@
 //! Tests that a group's messages are accurate, and name only the channel's own monitors.
 
+use crate::causes::add_unrelated_outage;
 use crate::replay::ApiFixture;
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::incident::IncidentCloseReason;
@@ -177,9 +178,7 @@ async fn summary_counts_incidents_that_were_reported_before_it() {
         let config = json!({ "to": ["ann@example.com"] });
         api.post("channels", json!({ "name": "mail", "kind": "email", "config": config })).await;
         for number in 0..10 {
-            let name = format!("service-{number}");
-            let id = api.env.create_monitor(&name, &format!("{name}.example"), json!({})).await;
-            api.env.set_failing_regions(&[id], ALL_REGIONS).await;
+            add_unrelated_outage(&api.env, &format!("service-{number}")).await;
             api.env.run_correlator().await;
         }
 

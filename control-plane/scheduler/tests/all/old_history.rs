@@ -68,8 +68,8 @@ async fn expired_notifications_are_deleted_and_noted_in_explanation() {
         for name in ["dead", "old", "open"] {
             let id = api.env.create_monitor(name, &format!("{name}.example"), json!({})).await;
             api.env.set_failing_regions(&[id], &[0, 1, 2]).await;
-        }
-        api.flush_notifications().await;
+api.flush_notifications().await;
+}
         let old_incident = api.env.incident_for("old").await.id;
 
         let mut tx = store.begin().await.unwrap();

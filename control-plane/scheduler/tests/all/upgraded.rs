@@ -1,5 +1,6 @@
 //! Tests the notifications for incidents that already exist at the time of an upgrade.
 
+use crate::causes::add_unrelated_outage;
 use crate::replay::ApiFixture;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
@@ -68,8 +69,7 @@ async fn open_acknowledged_and_grouped_alerts_are_not_resent_after_migration() {
             api.add_failing_monitor(name, json!({})).await;
         }
         for name in ["archive", "billing"] {
-            let id = api.env.create_monitor(name, &format!("{name}.example"), json!({})).await;
-            api.env.set_failing_regions(&[id], &[0, 1, 2]).await;
+            add_unrelated_outage(&api.env, name).await;
         }
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await.len(), 9);
         for name in ["archive", "login"] {

@@ -103,6 +103,9 @@ impl<'a> Reconciler<'a> {
     /// Returns a one-sentence summary of the whole group, for the API and the console.
     pub(super) fn group_summary(&self, group: &StoredGroup, incidents: &[&Incident]) -> String {
         let latest_incidents = latest_per_subject(incidents.to_vec());
+        if let ([only_incident], CauseKind::Failure) = (&latest_incidents[..], group.cause.kind) {
+            return only_incident.summary.clone();
+        }
         let (_, summary) = title_and_summary(group, &latest_incidents, self.snapshot);
         let settling_incidents = latest_incidents.iter().filter(|incident| {
             incident.resolved_at.is_none() && incident.flaps && !self.is_failing(incident)

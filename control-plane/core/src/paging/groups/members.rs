@@ -55,6 +55,7 @@ impl Planner<'_> {
                 candidates().any(|(_, member)| !member.attributes.are_regions_unverified),
             ),
             suppressed: dependant_ids,
+            similar_alerts: Vec::new(),
             is_low_priority: low_priority,
         });
 
@@ -119,6 +120,7 @@ impl Planner<'_> {
                 cause,
                 lead: candidate.incident_id,
                 members: Vec::new(),
+                similar_alerts: Vec::new(),
                 suppressed: dependant_ids,
                 is_low_priority: low_priority,
             });

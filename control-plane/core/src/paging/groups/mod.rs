@@ -1,5 +1,6 @@
 //! Decides how to group incidents and which of them to notify users about.
 
+mod last_resort;
 mod members;
 mod opening;
 

@@ -103,9 +103,16 @@ impl<'a> Planner<'a> {
             self.groupable_candidates(low_priority)
                 .filter(|index| self.input.candidates[*index].severity == severity),
         );
-        let mut grouped_indices = BTreeSet::new();
-        for cluster in find_clusters(self.input, &pool) {
-            if cluster.members.iter().any(|member| due_indices.contains(member)) {
+        let clusters = find_clusters(self.input, &pool);
+        let mut grouped_indices = if low_priority {
+            BTreeSet::new()
+        } else {
+            self.group_similar_alerts(&pool, &clusters, &due_indices, severity)
+        };
+        for cluster in clusters {
+            let needs_alert =
+                |member| due_indices.contains(member) && !grouped_indices.contains(member);
+            if cluster.members.iter().any(needs_alert) {
                 grouped_indices.extend(cluster.members.iter().copied());
                 self.create_group(&cluster.cause, &cluster.members, low_priority);
             }
@@ -128,7 +135,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns an open group that shares a cause with `candidate` and started at about the same
-    /// time.
+    /// time. A group that only shares the error is the last choice.
     pub(super) fn find_matching_group(
         &self,
         candidate: &Candidate,
@@ -136,7 +143,7 @@ impl<'a> Planner<'a> {
     ) -> Option<&'a Group> {
         let causes = cause::joinable_causes(candidate);
         let start = (candidate.started_at, candidate.interval);
-        let mut groups = self.input.groups.iter().filter(|group| {
+        let groups = self.input.groups.iter().filter(|group| {
             // Don't mix priorities in a group, because they notify different users and resolve at
             // different times.
             group.is_low_priority == low_priority
@@ -147,7 +154,7 @@ impl<'a> Planner<'a> {
                 && (group.cause.kind == CauseKind::Upgrade
                     || started_together(start, (group.latest_started_at, group.interval)))
         });
-        groups.next()
+        groups.min_by_key(|group| group.cause.kind == CauseKind::Failure)
     }
 
     /// Returns `true` if the group consists of one failing monitor and the monitors that depend on

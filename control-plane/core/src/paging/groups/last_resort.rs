@@ -1,0 +1,110 @@
+//! Merges alerts that share nothing but their error, such as those for many services whose database
+//! has no monitor.
+//!
+//! The rule counts alerts rather than incidents, so one dead host and one unrelated failure stay
+//! separate. Alerts that were already sent count towards the threshold, but are never merged.
+
+use super::Planner;
+use crate::ids::IncidentId;
+use crate::paging::cause::{Cause, Cluster, failure_cause, start_sort_key, started_together};
+use crate::severity::Severity;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Number of alerts with the same error that is unlikely to be a coincidence.
+const MIN_SIMILAR_ALERTS: usize = 3;
+
+/// The alerts with one error. Each alert is a list of candidate indices.
+#[derive(Default)]
+struct SimilarAlerts {
+    /// Keyed by the ID of the alert's primary incident.
+    sent: BTreeMap<IncidentId, Vec<usize>>,
+    unsent: Vec<Vec<usize>>,
+}
+
+impl Planner<'_> {
+    /// Groups the unsent alerts that share their error with enough other alerts, and returns the
+    /// indices of their incidents. Each of the `clusters` in `pool` is merged whole or not at all.
+    pub(super) fn group_similar_alerts(
+        &mut self,
+        pool: &[usize],
+        clusters: &[Cluster],
+        due_indices: &BTreeSet<usize>,
+        severity: Option<Severity>,
+    ) -> BTreeSet<usize> {
+        let candidates = &self.input.candidates;
+        let start = |index: usize| (candidates[index].started_at, candidates[index].interval);
+        let mut grouped_indices = BTreeSet::new();
+        for (cause, SimilarAlerts { sent, mut unsent }) in
+            self.alerts_by_error(pool, clusters, severity)
+        {
+            let mut triggers: Vec<usize> = unsent.concat();
+            triggers.retain(|index| due_indices.contains(index));
+            triggers.sort_by_key(|index| start_sort_key(&candidates[*index]));
+
+            for trigger in triggers.into_iter().rev() {
+                let Some(own_position) = unsent.iter().position(|alert| alert.contains(&trigger))
+                else {
+                    continue;
+                };
+                let own_alert = unsent.swap_remove(own_position);
+                let is_concurrent = |index: &usize| started_together(start(trigger), start(*index));
+                let others = sent
+                    .values()
+                    .chain(&unsent)
+                    .filter_map(|alert| alert.iter().copied().find(is_concurrent));
+                let examples: Vec<usize> =
+                    std::iter::once(trigger).chain(others).take(MIN_SIMILAR_ALERTS).collect();
+                if examples.len() < MIN_SIMILAR_ALERTS {
+                    continue;
+                }
+
+                let merged = unsent.extract_if(.., |alert| alert.iter().any(is_concurrent));
+                let mut members: Vec<usize> = merged.flatten().chain(own_alert).collect();
+                members.sort_by_key(|index| start_sort_key(&candidates[*index]));
+                self.create_group(&cause, &members, false);
+                if let Some(group) = self.plan.new_groups.last_mut() {
+                    group.similar_alerts =
+                        examples.iter().map(|index| candidates[*index].incident_id).collect();
+                }
+                grouped_indices.extend(members);
+            }
+        }
+        grouped_indices
+    }
+
+    fn alerts_by_error(
+        &self,
+        pool: &[usize],
+        clusters: &[Cluster],
+        severity: Option<Severity>,
+    ) -> BTreeMap<Cause, SimilarAlerts> {
+        let candidates = &self.input.candidates;
+        let clustered: BTreeSet<&usize> =
+            clusters.iter().flat_map(|cluster| &cluster.members).collect();
+        let singles =
+            pool.iter().filter(|index| !clustered.contains(index)).map(std::slice::from_ref);
+        let unsent_error = |index: &usize| {
+            failure_cause(&candidates[*index]).filter(|_| !candidates[*index].paged)
+        };
+
+        let mut alerts: BTreeMap<Cause, SimilarAlerts> = BTreeMap::new();
+        for members in clusters.iter().map(|cluster| cluster.members.as_slice()).chain(singles) {
+            let Some(cause) = members.first().and_then(unsent_error) else { continue };
+            if members.iter().all(|index| unsent_error(index).as_ref() == Some(&cause)) {
+                alerts.entry(cause).or_default().unsent.push(members.to_vec());
+            }
+        }
+        for (index, candidate) in candidates.iter().enumerate() {
+            if candidate.paged
+                && candidate.severity == severity
+                && let Some(similar) =
+                    failure_cause(candidate).and_then(|cause| alerts.get_mut(&cause))
+            {
+                let lead =
+                    self.current_group(candidate).map_or(candidate.incident_id, |group| group.lead);
+                similar.sent.entry(lead).or_default().push(index);
+            }
+        }
+        alerts
+    }
+}

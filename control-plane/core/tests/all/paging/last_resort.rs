@@ -1,0 +1,59 @@
+//! Tests the grouping of alerts that only share their error.
+
+use super::*;
+use hyperverge_control_core::severity::Severity;
+
+fn outage(number: u128, host: &str) -> Candidate {
+    let mut candidate = down_candidate(number, host);
+    candidate.attributes.failure = Some("HTTP 500".to_owned());
+    candidate
+}
+
+fn alerted(number: u128, host: &str) -> Candidate {
+    Candidate { paged: true, pending: Vec::new(), ..outage(number, host) }
+}
+
+#[test]
+fn alerts_are_counted_instead_of_incidents() {
+    let mut candidates = vec![outage(1, "a"), outage(2, "a"), outage(3, "b")];
+    assert_eq!(plan_candidates(candidates.clone()).announcements.len(), 2);
+
+    candidates.push(outage(4, "c"));
+    let plan = plan_candidates(candidates);
+    assert_eq!((plan.announcements.len(), plan.joins.len()), (1, 3));
+    assert_eq!(plan.new_groups[0].summary, "4 monitors with the same error are down");
+}
+
+#[test]
+fn only_recent_ongoing_alerts_with_same_error_and_severity_count() {
+    let mut other_error = alerted(2, "b");
+    other_error.attributes.failure = Some("HTTP 404".to_owned());
+    for (second, group_count) in [
+        (alerted(2, "b"), 1),
+        (other_error, 0),
+        (Candidate { verdict: Verdict::Up, ..alerted(2, "b") }, 0),
+        (Candidate { started_at: NOW - ms(200_000), ..alerted(2, "b") }, 0),
+        (Candidate { severity: Some(Severity::Warning), ..alerted(2, "b") }, 0),
+    ] {
+        let plan = plan_candidates(vec![alerted(1, "a"), second.clone(), outage(3, "c")]);
+        assert_eq!(plan.new_groups.len(), group_count, "{second:?}");
+        assert_eq!(plan.announcements[0].incident_id, id(3));
+    }
+}
+
+#[test]
+fn evidence_reproduces_each_membership() {
+    let mut candidates: Vec<_> = (1..6).map(|number| outage(number, "a")).collect();
+    candidates.extend([outage(6, "b"), alerted(7, "c")]);
+    let input = Input { candidates, ..Input::default() };
+    let full_plan = plan(&input, NOW);
+    let selector = EvidenceSelector::new(&input);
+    let evidence = selector.group_evidence(&full_plan.new_groups[0], NOW);
+
+    assert_eq!(full_plan.joins.len(), 5);
+    for join in &full_plan.joins {
+        let replayed = plan(&selector.select_for_member(join.incident_id, &evidence, 0).0, NOW);
+        assert!(replayed.joins.contains(join));
+        assert_eq!(replayed.new_groups[0].cause.kind, CauseKind::Failure);
+    }
+}
