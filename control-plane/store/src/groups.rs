@@ -202,18 +202,21 @@ pub async fn silenced_members(
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
-    const SQL: &str = "SELECT i.subject_id, MAX(s.ends_at) AS ends_at FROM suppressions s
+    const SQL: &str = "SELECT i.subject_id, i.details, s.id AS silence_id, s.ends_at
+        FROM suppressions s
         JOIN incident_groups g
             ON g.organisation_id = s.organisation_id AND g.lead_incident_id = s.incident_id
         JOIN incidents i ON i.organisation_id = g.organisation_id AND i.group_id = g.id
         WHERE s.organisation_id = $1 AND s.starts_at <= $2 AND s.ends_at > $2
             AND i.resolved_at IS NULL AND i.subject_kind = 'monitor' AND i.track <> 'certificate'
             AND (i.paged OR g.quiet)
-        GROUP BY i.subject_id";
+        ORDER BY s.ends_at";
 
     let mut members = BTreeMap::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, now]).await? {
-        if let Ok(id) = row.get::<String>("subject_id")?.parse::<MonitorId>() {
+        if let Ok(id) = row.get::<String>("subject_id")?.parse::<MonitorId>()
+            && !super::incidents::is_exempt_from_silence(row)?
+        {
             members.insert(id, row.get::<Timestamp>("ends_at")?);
         }
     }

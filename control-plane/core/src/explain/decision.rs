@@ -75,7 +75,7 @@ pub fn replay_decision(stored_decision: &StoredDecision<'_>) -> DecisionReplay {
             not_applicable("this event was triggered by another event")
         }
         Ok(_)
-            if ["channels", "acknowledgement"]
+            if ["channels", "acknowledgement", "silence"]
                 .iter()
                 .any(|key| stored_decision.evidence.get(key).is_some()) =>
         {

@@ -1,7 +1,7 @@
 //! Incident data that has no database column of its own. Summaries are generated from this data.
 
 use super::{CrashLoop, Criteria, DetectionDelay, Realert, Relapse};
-use crate::ids::ChannelId;
+use crate::ids::{ChannelId, SuppressionId};
 use crate::recovery::{FailedRegion, StoredResolution};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
@@ -41,6 +41,9 @@ pub struct Details {
     #[serde(skip_serializing_if = "is_default")]
     #[serde(rename = "spared")]
     pub exempt_channels: BTreeSet<ChannelId>,
+    /// Silences of the group's primary incident that don't cover this later member.
+    #[serde(skip_serializing_if = "is_default")]
+    pub exempt_silences: BTreeSet<SuppressionId>,
     /// The items listed in the summary. The incident is updated whenever this set changes.
     #[serde(skip_serializing_if = "is_default")]
     pub members: BTreeSet<String>,

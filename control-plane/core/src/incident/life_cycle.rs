@@ -78,7 +78,8 @@ pub fn reconcile(
         (None, Condition::Failing(failure)) => {
             Some(failure_change(EventKind::Opened, false, *failure, now))
         }
-        (Some(open_incident), Condition::Failing(failure)) => {
+        (Some(open_incident), Condition::Failing(mut failure)) => {
+            failure.details.exempt_silences.clone_from(&open_incident.details.exempt_silences);
             let started_at =
                 if failure.overrides_start { failure.started_at } else { open_incident.started_at };
             let kind = classify_update(open_incident, &failure, now)?;

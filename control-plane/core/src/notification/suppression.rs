@@ -81,7 +81,7 @@ pub struct Suppression {
     pub text: String,
     pub matchers: Matchers,
     /// An incident to suppress regardless of `matchers`. If it is the primary incident of a group,
-    /// the whole group is suppressed.
+    /// the whole group is suppressed, except for later members that are exempt.
     pub incident_id: Option<IncidentId>,
     pub starts_at: Timestamp,
     /// When the suppression ends (exclusive).
@@ -178,14 +178,14 @@ pub fn matching_suppression(
 
 /// Like `matching_suppression`, but also considers suppressions that target a specific incident.
 /// `ids` contains the IDs of the incident and of its group's primary incident.
-pub fn incident_suppression(
-    suppressions: &[Suppression],
+pub fn incident_suppression<'a>(
+    suppressions: impl IntoIterator<Item = &'a Suppression>,
     incident: &IncidentAttributes,
     ids: &[IncidentId],
     now: Timestamp,
 ) -> Option<ActiveSuppression> {
     let active_suppressions = suppressions
-        .iter()
+        .into_iter()
         .filter(|suppression| suppression.starts_at <= now && now < suppression.ends_at);
     let matching_suppressions = active_suppressions.filter(|suppression| {
         suppression.incident_id.is_some_and(|id| ids.contains(&id))

@@ -124,7 +124,7 @@ impl PagingSnapshot {
             incident_suppression(std::slice::from_ref(suppression), &attributes, ids, last_instant)
                 .is_some()
         };
-        self.suppressions.iter().any(|suppression| {
+        self.suppressions_for(incident).any(|suppression| {
             has_just_ended(suppression, now)
                 && results.failed_at < Some(suppression.ends_at)
                 && applied(suppression)

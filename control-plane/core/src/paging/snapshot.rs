@@ -277,6 +277,15 @@ impl PagingSnapshot {
         self.monitors.get(&incident.monitor_id()?)
     }
 
+    /// Returns the suppressions that the incident isn't exempt from.
+    pub(super) fn suppressions_for(
+        &self,
+        incident: &Incident,
+    ) -> impl Iterator<Item = &Suppression> {
+        let exempt_ids = &incident.details.exempt_silences;
+        self.suppressions.iter().filter(|suppression| !exempt_ids.contains(&suppression.id))
+    }
+
     /// Returns the incident attributes that routes and suppressions are matched against.
     pub(super) fn routing_attributes(&self, incident: &Incident) -> IncidentAttributes {
         let objective_labels =
@@ -361,8 +370,13 @@ impl PagingSnapshot {
                 Kind::Heartbeat => recovery_window(spec).min(MAX_HEARTBEAT_RECHECK),
                 _ => recovery_window(spec),
             }),
-            suppression: incident_suppression(&self.suppressions, &attributes, &ids, failed_at)
-                .or_else(|| self.extended_maintenance(incident, failed_at)),
+            suppression: incident_suppression(
+                self.suppressions_for(incident),
+                &attributes,
+                &ids,
+                failed_at,
+            )
+            .or_else(|| self.extended_maintenance(incident, failed_at)),
             others_healthy_at: self.sole_region_healthy_at(incident),
             notified_by_region: self.is_covered_by_region_alert(incident),
             detected_late: is_detected_late(incident),

@@ -114,6 +114,7 @@ impl AlertPlan {
         incidents::update_severities(tx, organisation_id, &changes.severity_changes, now).await?;
         incidents::inherit_acknowledgements(tx, organisation_id, &changes.acknowledgements, now)
             .await?;
+        incidents::exempt_from_silences(tx, organisation_id, &changes.silence_exemptions).await?;
         incidents::pin_as_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
             .await?;
         alerts::upsert_members(tx, organisation_id, &changes.sent_alerts).await?;

@@ -245,3 +245,45 @@ async fn team_editors_acknowledgement_does_not_cover_other_team_on_shared_channe
     })
     .await;
 }
+
+#[tokio::test]
+async fn silence_covers_later_member_unless_it_passed_a_check() {
+    on_both_databases(async |store| {
+        let mut api = fixture_with_escalation(store).await;
+        api.add_failing_monitor("cart", json!({})).await;
+        api.notifications_after(TimeDelta::ZERO).await;
+        let lead = api.env.incident_for("cart").await.id;
+        api.silence_incident(lead, 120).await;
+
+        api.add_failing_monitor("shop", json!({})).await;
+        let search = api.add_failing_monitor("search", json!({})).await;
+        api.store_passed_check(search, 0, TimeDelta::ZERO).await;
+        api.notifications_after(MINUTE).await;
+        // The decision must survive a change to the incident.
+        api.env.set_failing_regions(&[search], &[0, 1]).await;
+        let dashboard = api.get("board").await;
+        for item in dashboard["items"].as_array().unwrap() {
+            assert_eq!(item["held_until"].is_null(), item["name"] == "search", "{item}");
+        }
+        assert_eq!(api.notifications_after(10 * MINUTE).await, ["lead opened search"]);
+
+        api.silence_incident(lead, 180).await;
+        assert_eq!(api.notifications_after(60 * MINUTE).await, NO_NOTIFICATIONS);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn silence_does_not_cover_other_teams_later_member() {
+    on_both_databases(async |store| {
+        let mut api = two_teams(store).await;
+        api.add_failing_monitor("blog", writers()).await;
+        api.notifications_after(TimeDelta::ZERO).await;
+        api.silence_incident(api.env.incident_for("blog").await.id, 120).await;
+
+        api.add_failing_monitor("checkout", payments()).await;
+        assert_eq!(api.notifications_after(MINUTE).await, ["payments opened checkout"]);
+        assert_eq!(api.notifications_after(10 * MINUTE).await, ["boss opened checkout"]);
+    })
+    .await;
+}

@@ -30,7 +30,7 @@ impl ApiFixture {
     }
 
     /// Silences an incident and returns the API request that would end the silence.
-    async fn silence_incident(&self, incident: IncidentId, minutes: i64) -> String {
+    pub(super) async fn silence_incident(&self, incident: IncidentId, minutes: i64) -> String {
         let ends_at = json_timestamp(clock::wall() + minutes * MINUTE);
         let request = json!({ "comment": "known", "incident_id": incident, "ends_at": ends_at });
         let id = self.post("silences", request).await["id"].clone();

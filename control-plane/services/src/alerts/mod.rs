@@ -174,7 +174,7 @@ async fn load_context(
 }
 
 /// Loads the monitors that caused a group, and the checks that decide whether an acknowledgement
-/// covers a group's later members.
+/// or silence covers a group's later members.
 async fn load_group_context(
     tx: &mut Tx,
     organisation_id: OrganisationId,

@@ -75,7 +75,8 @@ pub async fn load_incident_silences(
     organisation_id: OrganisationId,
     since: Timestamp,
 ) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
-    const SQL: &str = "SELECT i.subject_id, s.starts_at, s.ends_at FROM suppressions s
+    const SQL: &str = "SELECT i.subject_id, i.details, s.id AS silence_id, s.starts_at, s.ends_at
+        FROM suppressions s
         LEFT JOIN incident_groups g
             ON g.organisation_id = s.organisation_id AND g.lead_incident_id = s.incident_id
         JOIN incidents i ON i.organisation_id = s.organisation_id
@@ -85,6 +86,9 @@ pub async fn load_incident_silences(
         ORDER BY s.id";
     let mut periods: BTreeMap<MonitorId, Vec<Range<Timestamp>>> = BTreeMap::new();
     for row in tx.fetch_all(SQL, params![organisation_id, since]).await? {
+        if crate::incidents::is_exempt_from_silence(&row)? {
+            continue;
+        }
         let period = row.get("starts_at")?..row.get("ends_at")?;
         periods.entry(row.parse("subject_id")?).or_default().push(period);
     }

@@ -8,9 +8,11 @@ use crate::alerts::marks;
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
+use hyperverge_control_core::incident::Details;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::paging::{InheritedAcknowledgement, ReconcileRequest};
 use hyperverge_control_core::time::Timestamp;
+use std::collections::BTreeMap;
 
 /// SQL condition that matches a group's open incidents that users have been notified about. `$2` is
 /// the ID of the group's primary incident.
@@ -164,6 +166,21 @@ pub async fn inherit_acknowledgements(
     {
         let name = acknowledged_as.clone();
         tx.execute(SQL, params![organisation_id, *incident_id, now, *acknowledged_by, name])
+            .await?;
+    }
+    Ok(())
+}
+
+/// Stores the details of later members that are exempt from their group's silence. The caller must
+/// have locked the incidents, and writes their timeline events.
+pub async fn exempt_from_silences(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    exemptions: &BTreeMap<IncidentId, Details>,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE incidents SET details = $3 WHERE organisation_id = $1 AND id = $2";
+    for (id, details) in exemptions {
+        tx.execute(SQL, params![organisation_id, *id, crate::to_json_column("details", details)?])
             .await?;
     }
     Ok(())

@@ -24,8 +24,8 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use acknowledge::{
-    Acknowledger, AlertMembers, acknowledge, acknowledge_as, describe_actor, find_open_member,
-    inherit_acknowledgements, list_alert_members, list_with_group, unacknowledge,
+    Acknowledger, AlertMembers, acknowledge, acknowledge_as, describe_actor, exempt_from_silences,
+    find_open_member, inherit_acknowledgements, list_alert_members, list_with_group, unacknowledge,
 };
 pub use announce::{
     IncidentVersion, load_versions, lock, pin_as_warnings, record_announcements, update_severities,
@@ -244,6 +244,11 @@ pub(super) fn incident_from_row(row: &Row) -> Result<Incident, StoreError> {
         announcement: announcement_columns.map(|(at, finding)| Announcement { at, finding }),
     });
     Ok(incident.with_legacy_details())
+}
+
+/// Returns `true` if the incident with the row's `details` is exempt from the row's `silence_id`.
+pub(crate) fn is_exempt_from_silence(row: &Row) -> Result<bool, StoreError> {
+    Ok(details_from_row(row)?.exempt_silences.contains(&row.get("silence_id")?))
 }
 
 /// Parses the `details` column, falling back to the default so that unknown values from a newer

@@ -1,4 +1,4 @@
-//! Extends an acknowledgement to incidents that join the alert later.
+//! Extends an acknowledgement or a silence to incidents that join the alert later.
 //!
 //! The monitors on a dead host fail in the order in which they happen to be checked, and that order
 //! must not decide whether somebody is paged again. A later member is therefore acknowledged as it
@@ -11,6 +11,8 @@
 //! | A team editor | As for an editor, provided that both monitors belong to the same team |
 //! | A link in any other channel | Never |
 //!
+//! A silence of the group's primary incident follows the rule for an editor.
+//!
 //! This is decided once, before the member is added to any alert, so that it can be undone.
 
 use super::desired::MuteState;
@@ -18,7 +20,8 @@ use super::sent::SentAlerts;
 use super::{AlertKey, AlertSnapshot};
 use crate::correlation::{RegionState, Verdict};
 use crate::ids::{ChannelId, IncidentId, UserId};
-use crate::incident::{EventKind, Incident, IncidentState};
+use crate::incident::{Details, EventKind, Incident, IncidentState};
+use crate::notification::suppression::Suppression;
 use crate::paging::{RecipientResolver, TimelineNote};
 use crate::people::teams::TEAM_LABEL;
 use crate::time::Timestamp;
@@ -45,8 +48,8 @@ pub struct InheritedAcknowledgement {
     pub acknowledged_as: Option<String>,
 }
 
-/// An alert whose open members have all been acknowledged.
-struct AcknowledgedAlert<'a> {
+/// An alert whose open members have all been acknowledged or silenced.
+struct HandledAlert<'a> {
     /// When the alert's first member started failing.
     started_at: Timestamp,
     /// One open member for each user or channel that acknowledged part of the alert.
@@ -65,11 +68,13 @@ impl InheritedAcknowledgement {
 }
 
 impl AlertSnapshot {
-    /// Returns the incidents that may be about to join an acknowledged alert.
+    /// Returns the incidents that may be about to join an acknowledged or silenced alert.
     /// [`Self::passed_checks`] is only needed for their monitors.
     pub fn later_members(&self) -> Vec<&Incident> {
         let incidents = || self.paging.incidents.values();
-        if incidents().all(|incident| incident.state != IncidentState::Acknowledged) {
+        if incidents().all(|incident| incident.state != IncidentState::Acknowledged)
+            && self.incident_silences().next().is_none()
+        {
             return Vec::new();
         }
 
@@ -82,6 +87,20 @@ impl AlertSnapshot {
                 && !self.legacy_announcements.contains_key(&incident.id)
         };
         incidents().filter(is_later_member).collect()
+    }
+
+    fn incident_silences(&self) -> impl Iterator<Item = &Suppression> {
+        self.paging.suppressions.iter().filter(|silence| {
+            silence.incident_id.is_some_and(|id| self.paging.incidents.contains_key(&id))
+        })
+    }
+
+    pub(super) fn apply_exemptions(&mut self, exemptions: &BTreeMap<IncidentId, Details>) {
+        for (id, details) in exemptions {
+            if let Some(incident) = self.paging.incidents.get_mut(id) {
+                incident.details.clone_from(details);
+            }
+        }
     }
 
     /// Returns `true` unless the checks show that the incident's monitor has been failing ever
@@ -119,7 +138,7 @@ pub(super) fn cover_later_members(
         return Vec::new();
     }
 
-    let alerts = acknowledged_alerts(snapshot, sent_alerts);
+    let alerts = handled_alerts(snapshot, sent_alerts, |_| false);
     let acknowledgements: Vec<InheritedAcknowledgement> = later_members
         .into_iter()
         .filter_map(|incident| find_acknowledgement(snapshot, recipients, &alerts, incident))
@@ -133,10 +152,76 @@ pub(super) fn cover_later_members(
     acknowledgements
 }
 
-fn acknowledged_alerts<'a>(
+/// Exempts later members from their group's silences unless an acknowledgement would cover them.
+/// Updates `snapshot`, and returns the new details of these members.
+pub(super) fn exempt_later_members(
+    snapshot: &mut AlertSnapshot,
+    sent_alerts: &SentAlerts,
+    recipients: &RecipientResolver,
+    now: Timestamp,
+) -> BTreeMap<IncidentId, Details> {
+    let mut exemptions: BTreeMap<IncidentId, Details> = BTreeMap::new();
+    for silence in snapshot.incident_silences().filter(|silence| now < silence.ends_at) {
+        let is_silenced = |member: &Incident| {
+            silence.incident_id == Some(snapshot.lead_id(member))
+                && !member.details.exempt_silences.contains(&silence.id)
+        };
+        let alerts = handled_alerts(snapshot, sent_alerts, is_silenced);
+        for member in snapshot.later_members().into_iter().filter(|member| is_silenced(member)) {
+            let was_selected = silence.incident_id == Some(member.id)
+                || silence.matchers.matches_incident(&snapshot.paging.routing_attributes(member))
+                || member
+                    .announcement
+                    .is_none_or(|announcement| announcement.at < silence.starts_at);
+            let channels = grouping_channels(snapshot, recipients, member);
+            let is_covered = !channels.is_empty()
+                && channels
+                    .iter()
+                    .all(|id| covering_alert(snapshot, recipients, &alerts, member, *id).is_some());
+            if !was_selected && !is_covered {
+                let details = exemptions.entry(member.id).or_insert_with(|| member.details.clone());
+                details.exempt_silences.insert(silence.id);
+            }
+        }
+    }
+    snapshot.apply_exemptions(&exemptions);
+    exemptions
+}
+
+pub(super) fn exemption_note(incident_id: IncidentId) -> TimelineNote {
+    let summary = "Not covered by the group's silence, because this may be a new problem or concerns other channels";
+    TimelineNote::new(incident_id, "changed", summary.to_owned(), json!({ "silence": "exempt" }))
+}
+
+/// Returns the incident's channels that receive one alert for the whole group.
+fn grouping_channels(
+    snapshot: &AlertSnapshot,
+    recipients: &RecipientResolver,
+    incident: &Incident,
+) -> Vec<ChannelId> {
+    let mut channels = recipients.channels_for_incident(&snapshot.paging, incident);
+    channels.retain(|id| !recipients.is_per_incident(*id));
+    channels
+}
+
+/// Returns the alert that the incident joins on the channel, if that alert is being handled and the
+/// incident is part of the same problem.
+fn covering_alert<'a>(
+    snapshot: &AlertSnapshot,
+    recipients: &RecipientResolver,
+    alerts: &'a BTreeMap<AlertKey, HandledAlert<'a>>,
+    incident: &Incident,
+    channel_id: ChannelId,
+) -> Option<&'a HandledAlert<'a>> {
+    let alert = alerts.get(&snapshot.alert_key(recipients, incident, channel_id))?;
+    (!snapshot.may_have_passed_since(incident, alert.started_at)).then_some(alert)
+}
+
+fn handled_alerts<'a>(
     snapshot: &'a AlertSnapshot,
     sent_alerts: &SentAlerts,
-) -> BTreeMap<AlertKey, AcknowledgedAlert<'a>> {
+    is_silenced: impl Fn(&Incident) -> bool,
+) -> BTreeMap<AlertKey, HandledAlert<'a>> {
     let mut members: BTreeMap<AlertKey, Vec<&Incident>> = BTreeMap::new();
     for incident in snapshot.paging.incidents.values() {
         for row in sent_alerts.for_incident(incident.id) {
@@ -144,14 +229,16 @@ fn acknowledged_alerts<'a>(
         }
     }
 
-    members.retain(|_, members| members.iter().all(|member| member.state != IncidentState::Open));
+    members.retain(|_, members| {
+        members.iter().all(|member| member.state != IncidentState::Open || is_silenced(member))
+    });
     let alerts = members.into_iter().filter_map(|(key, members)| {
         let started_at = members.iter().map(|member| member.started_at).min()?;
         let sources = members
             .into_iter()
             .filter(|member| member.state == IncidentState::Acknowledged)
             .filter_map(|member| Some((member.acknowledged_by?, member)));
-        Some((key, AcknowledgedAlert { started_at, sources: sources.collect() }))
+        Some((key, HandledAlert { started_at, sources: sources.collect() }))
     });
     alerts.collect()
 }
@@ -161,31 +248,28 @@ fn acknowledged_alerts<'a>(
 fn find_acknowledgement(
     snapshot: &AlertSnapshot,
     recipients: &RecipientResolver,
-    alerts: &BTreeMap<AlertKey, AcknowledgedAlert<'_>>,
+    alerts: &BTreeMap<AlertKey, HandledAlert<'_>>,
     incident: &Incident,
 ) -> Option<InheritedAcknowledgement> {
     let team =
         |member: &Incident| snapshot.paging.routing_attributes(member).labels.remove(TEAM_LABEL);
     // A link's acknowledgement is attributed to the ID of the channel that received the link.
     let find_in_alert = |channel_id: ChannelId, is_accepted: &dyn Fn(ChannelId) -> bool| {
-        let alert = alerts.get(&snapshot.alert_key(recipients, incident, channel_id))?;
+        let alert = covering_alert(snapshot, recipients, alerts, incident, channel_id)?;
         let (actor, source) = alert.sources.iter().find(|(actor, source)| {
             is_accepted(ChannelId::from_uuid(actor.as_uuid()))
                 && source.severity >= incident.severity
                 && (!snapshot.team_editors.contains(*actor) || team(source) == team(incident))
         })?;
-        (!snapshot.may_have_passed_since(incident, alert.started_at)).then(|| {
-            InheritedAcknowledgement {
-                incident_id: incident.id,
-                source_name: source.subject_name.clone(),
-                acknowledged_by: *actor,
-                acknowledged_as: source.acknowledged_as.clone(),
-            }
+        Some(InheritedAcknowledgement {
+            incident_id: incident.id,
+            source_name: source.subject_name.clone(),
+            acknowledged_by: *actor,
+            acknowledged_as: source.acknowledged_as.clone(),
         })
     };
 
-    let mut channels = recipients.channels_for_incident(&snapshot.paging, incident);
-    channels.retain(|id| !recipients.is_per_incident(*id));
+    let channels = grouping_channels(snapshot, recipients, incident);
     let by_own_link = channels.iter().find_map(|id| find_in_alert(*id, &|actor| actor == *id));
     by_own_link.or_else(|| {
         let step_channels = recipients.escalation_channels(&snapshot.paging, incident);

@@ -39,7 +39,12 @@ impl AlertSnapshot {
     ) -> Option<ActiveSuppression> {
         let paging = &self.paging;
         let ids = [incident.id, self.lead_id(incident)];
-        incident_suppression(&paging.suppressions, &paging.routing_attributes(incident), &ids, now)
+        incident_suppression(
+            paging.suppressions_for(incident),
+            &paging.routing_attributes(incident),
+            &ids,
+            now,
+        )
     }
 
     pub(super) fn mute_state(&self, incident: &Incident, now: Timestamp) -> MuteState {

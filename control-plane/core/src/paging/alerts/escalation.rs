@@ -70,8 +70,12 @@ impl<'a> Reconciler<'a> {
         else {
             return;
         };
-        let incident_ids =
-            [first_incident.id, snapshot.lead_id(first_incident)].map(IncidentId::as_uuid);
+        let lead_id = first_incident
+            .details
+            .exempt_silences
+            .is_empty()
+            .then(|| snapshot.lead_id(first_incident));
+        let incident_ids = lead_id.into_iter().chain([first_incident.id]).map(IncidentId::as_uuid);
         let ids =
             first_incident.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
         let paused_periods = ids.filter_map(|id| snapshot.suppressed_periods.get(&id)).flatten();

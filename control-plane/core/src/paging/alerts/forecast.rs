@@ -157,6 +157,7 @@ impl AlertSnapshot {
         let rows: BTreeMap<_, _> =
             rows.map(|row| ((row.incident_id, row.key.channel_id), *row)).collect();
         (self.sent_alerts, self.announced_since) = (rows.into_values().collect(), None);
+        self.apply_exemptions(&changes.silence_exemptions);
         for message in &changes.messages {
             let first_event = message.notice.event_number;
             let outbox_entry = Outbox { first_event, at, end_event: None, is_pending: false };

@@ -6,7 +6,7 @@
 //! | `sent.rs` | The alerts sent to a channel, with a row for each incident in an alert |
 //! | `desired.rs` | The channels that should have an alert for an incident |
 //! | `ownership.rs` | The members of a group that a channel may see and act on |
-//! | `acknowledgement.rs` | Acknowledgements that cover later members of an alert |
+//! | `acknowledgement.rs` | Acknowledgements and silences that cover later members of an alert |
 //! | `escalation.rs` | Escalation steps and reminders that are due |
 //! | `difference.rs` | The message, if any, that an alert needs |
 //! | `realert.rs` | Alerting again after a lasting relapse |
@@ -37,7 +37,7 @@ mod wording;
 use super::{MonitorRouting, PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
 use crate::correlation::Verdict;
 use crate::ids::{ChannelId, GroupId, IncidentId, MonitorId, UserId};
-use crate::incident::{Announcement, Incident, Track};
+use crate::incident::{Announcement, Details, Incident, Track};
 use crate::notification::Notice;
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
@@ -105,6 +105,8 @@ pub struct AlertChanges {
     pub notes: Vec<TimelineNote>,
     pub severity_changes: Vec<SeverityChange>,
     pub acknowledgements: Vec<InheritedAcknowledgement>,
+    /// The updated details of later members that their group's silence doesn't cover.
+    pub silence_exemptions: BTreeMap<IncidentId, Details>,
     /// Notification decisions that an older version stored, converted to the current format.
     pub migrated_announcements: BTreeMap<IncidentId, Announcement>,
     /// Warning incidents that have been included in an alert for the first time.
@@ -152,6 +154,8 @@ pub fn reconcile_alerts(
     let mut changes = AlertChanges::default();
     let mut sent_alerts =
         old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
+    changes.silence_exemptions =
+        acknowledgement::exempt_later_members(&mut snapshot, &sent_alerts, recipients, now);
     changes.severity_changes = desired::update_severities(&mut snapshot, &sent_alerts, now);
     changes.acknowledgements =
         acknowledgement::cover_later_members(&mut snapshot, &sent_alerts, recipients, now);
@@ -272,6 +276,8 @@ impl<'a> Reconciler<'a> {
 
         let acknowledgements = self.changes.acknowledgements.iter();
         self.changes.notes.extend(acknowledgements.map(InheritedAcknowledgement::timeline_note));
+        let exempt_ids = self.changes.silence_exemptions.keys().copied();
+        self.changes.notes.extend(exempt_ids.map(acknowledgement::exemption_note));
 
         // If a row was updated more than once, keep only the last update.
         let rows = self
