@@ -18,6 +18,7 @@ use hyperverge_control_core::status_page::{
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::{Document, MapStrings, merge_problems};
 use hyperverge_protocol::monitor::{MonitorSpec, normalise};
@@ -63,6 +64,7 @@ pub(super) struct NewStatusPage {
     response_times: Vec<PublicRegion>,
     #[serde(default)]
     maintenance: MaintenanceNotice,
+    outage_delay: Option<Span>,
     team: Option<String>,
 }
 
@@ -196,13 +198,13 @@ fn validate_window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
 /// Validates a status page, except for `host`, whose allowed values depend on the control plane's
 /// settings.
 fn validate_page(page: NewStatusPage) -> Vec<FieldProblem> {
-    let NewStatusPage { logo, colour, links, embed_in, .. } = page;
+    let NewStatusPage { logo, colour, links, embed_in, outage_delay, .. } = page;
     let status_page = StatusPage {
         title: page.title,
         networks: page.networks,
         ungrouped: page.parts.into_iter().map(Component::from).collect(),
         groups: page.groups.into_iter().map(ComponentGroup::from).collect(),
-        appearance: Appearance { logo, colour, links, embed_in }.normalised(),
+        appearance: Appearance { logo, colour, links, embed_in, outage_delay }.normalised(),
         response_times: page.response_times,
         ..StatusPage::default()
     };

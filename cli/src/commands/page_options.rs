@@ -67,6 +67,11 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new("link", "TITLE=URL", "Link to show at the top of the page. Can be repeated")
         .field("links")
         .format(Format::Repeated(parse_link)),
+    Flag::new(
+        "outage-delay",
+        "DURATION",
+        "How long an outage must last before the page shows it, up to 1h (default: 2m)",
+    ),
     Flag::list("embed-in", "SITES", "Sites that are allowed to embed the page in a frame"),
     Flag::new(
         "response-times",

@@ -166,6 +166,7 @@ impl Auditable for StatusPage {
             colour: _,
             links: _,
             embed_in: _,
+            outage_delay: _,
             response_times: _,
             maintenance: _,
             unknown_monitors: _,

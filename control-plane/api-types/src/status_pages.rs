@@ -7,6 +7,7 @@ use hyperverge_control_core::status_page::{
     Component, ComponentGroup, ComponentStateOverride, MaintenanceNotice, PageLink, PublicRegion,
     SubscriberKind,
 };
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
@@ -51,6 +52,9 @@ pub struct StatusPage {
     pub response_times: Embedded<Vec<PublicRegion>>,
     #[cfg_attr(feature = "openapi", schema(value_type = MaintenanceNotice, required = true))]
     pub maintenance: Option<OpenEnum<MaintenanceNotice>>,
+    /// How long an outage must last before the page shows it. Omitted for the default of 2m.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outage_delay: Option<Span>,
     /// The names of missing monitors. Components that use one of these monitors show no data.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
@@ -88,7 +92,7 @@ pub struct StatusPageComponent {
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Payments API"))]
     pub name: String,
     /// The names of the component's monitors, which are not shown on the page. The component shows
-    /// an outage when any of them has been down for 2 minutes.
+    /// an outage when any of them has been down for the page's `outage_delay`.
     #[serde(default, deserialize_with = "slugs")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<inputs::Slug>, max_items = 50, example = json!([])))]
     pub monitors: Vec<String>,

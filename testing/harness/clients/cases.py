@@ -102,7 +102,7 @@ def reporting_cases() -> list[Case]:
     page = {
         "name": "shop", "title": "Shop", "colour": "#336699", "logo": LOGO, "host": "status.example.com", "published": True,
         "password": "example page password", "networks": ["192.0.2.0/24"], "embed_in": ["https://example.com"], "maintenance": "named",
-        "links": [{"title": "Help", "url": URL}], "response_times": [{"region": "east", "label": "East"}],
+        "links": [{"title": "Help", "url": URL}], "response_times": [{"region": "east", "label": "East"}], "outage_delay": "5m",
         "parts": [{"name": "Support", "state": "disrupted"}], "groups": [{"name": "Web", "parts": [{"name": "Shop", "monitors": ["shop"]}]}],
     }
     post = {"page": "main", "title": "Checkout", "parts": ["Shop"]}

@@ -8,7 +8,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_scheduler::liveness;
 use hyperverge_control_store::{Dialect, Store, params, presence};
-use hyperverge_test_fixtures::editor::{EditorClient, id_from_path};
+use hyperverge_test_fixtures::editor::{EditorClient, id_from_path, status_page_json};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
@@ -72,6 +72,12 @@ impl Job {
         }
         tx.commit().await.unwrap();
         liveness::run_once(shared, self.process_id, &mut Default::default()).await.unwrap();
+    }
+
+    /// Edits the status page, which also clears its cache, and returns the state of its component.
+    async fn public_state(&self, page_path: &str, change: Value) -> Value {
+        self.editor.patch(page_path, change).await;
+        self.editor.get("/status/store.json").await["groups"][0]["parts"][0]["state"].clone()
     }
 
     async fn verdict(&self) -> Value {
@@ -202,4 +208,38 @@ async fn downtime_excuses_only_job_that_was_expected_to_ping() {
         })
         .await;
     }
+}
+
+#[tokio::test]
+async fn status_page_shows_maintenance_while_job_awaits_next_run() {
+    on_both_databases(async |store| {
+        let job = Job::missed_during_maintenance(store).await;
+        let page = job.editor.create("status-pages", status_page_json(&["backup"])).await;
+        assert_eq!(job.public_state(&page, json!({ "title": "Before" })).await, "maintenance");
+        job.advance_minutes(56).await;
+        assert_eq!(job.public_state(&page, json!({ "title": "After" })).await, "disrupted");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn status_page_shows_outage_after_its_own_delay() {
+    on_both_databases(async |store| {
+        let job = Job::new(store).await;
+        job.ping("0").await;
+        job.advance_minutes(10).await;
+        job.ping("fail").await;
+        job.advance_minutes(3).await;
+
+        let page = job.editor.create("status-pages", status_page_json(&["backup"])).await;
+        for (delay, state) in [(Some("0s"), "disrupted"), (Some("10m"), "up"), (None, "disrupted")]
+        {
+            assert_eq!(job.public_state(&page, json!({ "outage_delay": delay })).await, state);
+        }
+        let EditorClient { app, token, .. } = &job.editor;
+        let response =
+            app.request(http::Method::PATCH, &page, token, json!({ "outage_delay": "2h" })).await;
+        response.assert_status(422).assert_field_error("outage_delay");
+    })
+    .await;
 }

@@ -9,7 +9,7 @@ import { SelectField, TextField } from "./inputs";
 import { Ordered } from "./ordered";
 import { MonitorPicker } from "./pickers";
 
-export type Content = Pick<StatusPage, "parts" | "groups" | "response_times" | "maintenance">;
+export type Content = Pick<StatusPage, "parts" | "groups" | "response_times" | "maintenance" | "outage_delay">;
 
 interface FieldsProps {
   value: Content;
@@ -61,6 +61,8 @@ export function ExtraFields({ value, change, problems }: FieldsProps): JSX.Eleme
   const unused = regions.find((name) => value.response_times.every(({ region }) => region !== name));
   return (
     <>
+      <TextField label="Outage delay" name="outage_delay" problems={problems} example="2m" hint="How long an outage must last before visitors see it, from 0s to 1h."
+        value={value.outage_delay ?? ""} change={(delay) => change({ outage_delay: delay || null })} />
       <fieldset>
         <legend>Response times</legend>
         <p class="hint page-note">Optional. The page charts the first monitor of each component in the regions that you add. Visitors see only your labels.</p>

@@ -21,8 +21,8 @@ type Draft = Pick<StatusPage, "name" | "title" | "team" | "logo" | "colour" | "l
 
 const EMPTY: Draft = { name: "", title: "", published: true, networks: [], parts: [COMPONENT], groups: [], links: [], embed_in: [], response_times: [], maintenance: "hidden" };
 
-function draftOf({ name, title, team, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance }: Draft): Draft {
-  return { name, title, team, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance };
+function draftOf({ name, title, team, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance, outage_delay }: Draft): Draft {
+  return { name, title, team, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance, outage_delay };
 }
 
 export function PageEditor({ page: opened, done }: { page?: StatusPage; done: () => void }): JSX.Element {
@@ -51,7 +51,7 @@ export function PageEditor({ page: opened, done }: { page?: StatusPage; done: ()
   return (
     <div class="two page-editor">
       <Card title={page ? page.title : "New page"}>
-        <Form send={send} submit="Save" cancel={done} shown={["title", "name", "host", "networks", "password", "logo", "colour", "embed_in", "maintenance", ...entries]}>
+        <Form send={send} submit="Save" cancel={done} shown={["title", "name", "host", "networks", "password", "logo", "colour", "embed_in", "maintenance", "outage_delay", ...entries]}>
           {(problems) => (
             <>
               <div class="field-row">

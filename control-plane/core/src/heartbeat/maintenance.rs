@@ -3,18 +3,59 @@
 //! A job can't be checked on demand when the window ends, so the first evidence about its health is
 //! its next run.
 
-use super::PingHistory;
 use super::schedule::{first_due_from, to_time_delta};
+use super::{PingHistory, job_status};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
+use std::ops::Range;
 
 /// Maximum time after a maintenance window that an alert waits for a job's next run.
 const MAX_MAINTENANCE_GRACE: TimeDelta = TimeDelta::from_hours(1);
 
 impl PingHistory {
+    /// Returns the maintenance window that still excuses the missed `deadline` at `now`, and the
+    /// extended deadline. `window_at` returns the window that covers a time, with its end.
+    pub fn extended_maintenance<W>(
+        &self,
+        spec: &MonitorSpec,
+        mut deadline: Timestamp,
+        window_at: impl Fn(Timestamp) -> Option<(Timestamp, W)>,
+        now: Timestamp,
+    ) -> Option<(Timestamp, W)> {
+        // The extended deadline can fall into another window, which extends it again.
+        while let Some((window_end, window)) = window_at(deadline) {
+            deadline = self.deadline_after_maintenance(spec, window_end)?;
+            if now < deadline {
+                return Some((deadline, window));
+            }
+        }
+        None
+    }
+
+    /// Returns `true` if the job missed a deadline in one of the maintenance `windows`, and its next
+    /// run isn't overdue yet.
+    pub fn is_awaiting_run(
+        &self,
+        spec: &MonitorSpec,
+        windows: &[Range<Timestamp>],
+        now: Timestamp,
+    ) -> bool {
+        let window_at = |at| {
+            windows
+                .iter()
+                .filter(|window| window.contains(&at))
+                .map(|window| (window.end, ()))
+                .max()
+        };
+        let fault = job_status(spec, self, now).fault;
+        fault
+            .and_then(|fault| self.extended_maintenance(spec, fault.since, window_at, now))
+            .is_some()
+    }
+
     /// Returns the job's first deadline after a maintenance window that ended at `window_end`, or
     /// `None` if the job has reported a failure, which needs no further evidence.
-    pub fn deadline_after_maintenance(
+    fn deadline_after_maintenance(
         &self,
         spec: &MonitorSpec,
         window_end: Timestamp,

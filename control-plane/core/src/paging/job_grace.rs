@@ -32,19 +32,16 @@ impl PagingSnapshot {
 
         // The pings no longer show the fault once the job has recovered, so use the incident then.
         let fault = job_status(spec, pings, at).fault.filter(|_| incident.resolved_at.is_none());
-        let mut deadline = match fault {
+        let deadline = match fault {
             Some(fault) => fault.since,
             None if incident.cause.as_deref() == Some(FAILED.word) => return None,
             None => incident.started_at,
         };
 
-        // The extended deadline can fall into another window, which extends it again.
-        while let Some(window) = matching_suppression(windows, &attributes, deadline) {
-            deadline = pings.deadline_after_maintenance(spec, window.until)?;
-            if at < deadline {
-                return Some(ActiveSuppression { until: deadline, ..window });
-            }
-        }
-        None
+        let window_at = |at| {
+            matching_suppression(windows, &attributes, at).map(|window| (window.until, window))
+        };
+        let (until, window) = pings.extended_maintenance(spec, deadline, window_at, at)?;
+        Some(ActiveSuppression { until, ..window })
     }
 }

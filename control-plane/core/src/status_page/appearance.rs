@@ -1,7 +1,9 @@
-//! Status page branding: the logo, colour, header links and the sites allowed to embed the page.
+//! Status page presentation: branding, the sites allowed to embed the page and the outage delay.
 
 use super::{Colour, logo, validate_line};
 use crate::notification::is_email_address;
+use crate::time::TimeDelta;
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -15,6 +17,8 @@ const MAX_URL_BYTES: usize = 2_000;
 /// Maximum length of an origin that may embed the status page. The limit keeps the full list of
 /// origins within a proxy's header size limit.
 const MAX_ORIGIN_BYTES: usize = 120;
+const DEFAULT_OUTAGE_DELAY: Span = Span::from_secs(120);
+const MAX_OUTAGE_DELAY: Span = Span::from_secs(3_600);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -23,6 +27,8 @@ pub struct Appearance {
     pub colour: Option<String>,
     pub links: Vec<PageLink>,
     pub embed_in: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage_delay: Option<Span>,
 }
 
 /// A link at the top of a status page.
@@ -46,6 +52,7 @@ impl Appearance {
         let normalise_link =
             |PageLink { title, url }| PageLink { title, url: safe_link_url(&url).unwrap_or(url) };
         Self {
+            outage_delay: self.outage_delay,
             logo: non_blank(self.logo).map(|text| logo::from_base64(&text).unwrap_or(text)),
             colour: non_blank(self.colour)
                 .map(|text| Colour::parse(&text).map_or(text, |colour| colour.to_string())),
@@ -58,6 +65,11 @@ impl Appearance {
         }
     }
 
+    /// Returns how long an outage must last before its component is shown as disrupted.
+    pub(super) fn outage_delay(&self) -> TimeDelta {
+        TimeDelta::from_std(self.outage_delay.unwrap_or(DEFAULT_OUTAGE_DELAY).0)
+    }
+
     pub fn colour(&self) -> Option<Colour> {
         self.colour.as_deref().and_then(Colour::parse)
     }
@@ -68,6 +80,12 @@ impl Appearance {
             Vec::from_iter(logo_error.map(|error| FieldProblem::new("logo", error.to_string())));
         if self.colour.is_some() && self.colour().is_none() {
             problems.push(FieldProblem::new("colour", "must be a hex colour, such as #0a7c5a"));
+        }
+        if self.outage_delay > Some(MAX_OUTAGE_DELAY) {
+            problems.push(FieldProblem::new(
+                "outage_delay",
+                format!("must be at most {MAX_OUTAGE_DELAY}"),
+            ));
         }
 
         for (field, count, max) in [

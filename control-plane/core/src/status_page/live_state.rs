@@ -7,8 +7,6 @@ use crate::recovery::Proof;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorHistory, State};
 
-/// How long an outage must last before its component is shown as disrupted.
-const DISRUPTION_DELAY: TimeDelta = TimeDelta::from_mins(2);
 /// An incident that opens this long after its outage started was detected late. This leaves time
 /// for a second scheduled check at the default interval and timeout.
 const LATE_DETECTION: TimeDelta = TimeDelta::from_secs(75);
@@ -20,9 +18,11 @@ pub struct StatusMonitorData {
     /// When the current verdict started.
     pub since: Timestamp,
     pub is_paused: bool,
+    /// Whether a job missed its deadline during maintenance, and its next run isn't overdue yet.
+    pub is_awaiting_run: bool,
     /// Whether the monitor was deleted, in which case only its history is used.
     pub is_deleted: bool,
-    /// The state of each region. Only loaded if the monitor is failing or has an open incident.
+    /// The state of each region. Only loaded if the monitor isn't up or has an open incident.
     pub evaluation: Option<Evaluation>,
     pub open_incidents: Vec<Incident>,
     pub history: MonitorHistory,
@@ -49,9 +49,11 @@ enum PublicState {
 pub(super) fn component_state(
     monitors: &[&StatusMonitorData],
     has_missing_monitor: bool,
+    outage_delay: TimeDelta,
     now: Timestamp,
 ) -> ComponentState {
-    let states = Vec::from_iter(monitors.iter().map(|monitor| monitor.public_state(now)));
+    let states =
+        Vec::from_iter(monitors.iter().map(|monitor| monitor.public_state(outage_delay, now)));
     let has_proof = states.iter().any(|state| matches!(state, PublicState::Up(_)));
     if states.contains(&PublicState::Down) {
         ComponentState::Disrupted
@@ -74,16 +76,18 @@ pub(super) fn component_state(
 }
 
 impl StatusMonitorData {
-    fn public_state(&self, now: Timestamp) -> PublicState {
+    fn public_state(&self, outage_delay: TimeDelta, now: Timestamp) -> PublicState {
         if self.is_paused {
             return PublicState::Paused;
         }
-        if self.history.maintenance.iter().any(|window| window.contains(&now)) {
+        if self.is_awaiting_run
+            || self.history.maintenance.iter().any(|window| window.contains(&now))
+        {
             return PublicState::Maintenance;
         }
 
         let state = match self.verdict {
-            Verdict::Down => self.outage_state(now),
+            Verdict::Down => self.outage_state(outage_delay, now),
             _ => self.state_without_outage(now),
         };
         let is_partial = self.evaluation.as_ref().is_some_and(Evaluation::is_partial_failure);
@@ -102,6 +106,11 @@ impl StatusMonitorData {
             |region: &RegionView| matches!(region.state, RegionState::Down | RegionState::Degraded);
         let has_failing_region =
             self.evaluation.iter().flat_map(|fresh| &fresh.regions).any(is_failing);
+        let has_down_region = self
+            .evaluation
+            .iter()
+            .flat_map(|fresh| &fresh.regions)
+            .any(|region| region.state == RegionState::Down);
         let mut outages = self.open_incidents.iter().filter(|incident| incident.is_visible());
         let has_open_outage = outages.clone().next().is_some();
         let has_recovered = outages.all(|incident| {
@@ -115,7 +124,7 @@ impl StatusMonitorData {
             _ if !has_recovered || (has_open_outage && has_failing_region) => {
                 PublicState::Unresolved
             }
-            _ if self.history.verdicts.state_at(now) >= State::Unresolved => {
+            _ if has_down_region || self.history.verdicts.state_at(now) >= State::Unresolved => {
                 PublicState::Unresolved
             }
             _ => PublicState::Unknown,
@@ -124,9 +133,9 @@ impl StatusMonitorData {
 
     /// Returns the state to show visitors while the monitor is down.
     ///
-    /// For a short time after an outage starts, the page keeps showing the previous state. This
+    /// For `outage_delay` after an outage starts, the page keeps showing the previous state. This
     /// delay is skipped if a maintenance window ended during the outage.
-    fn outage_state(&self, now: Timestamp) -> PublicState {
+    fn outage_state(&self, outage_delay: TimeDelta, now: Timestamp) -> PublicState {
         let outages =
             self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
         let opened_at = outages.clone().map(|incident| incident.opened_at).min();
@@ -137,7 +146,7 @@ impl StatusMonitorData {
 
         let outlasted_maintenance =
             self.history.maintenance.iter().any(|window| (start..=now).contains(&window.end));
-        if outlasted_maintenance || now - start >= DISRUPTION_DELAY {
+        if outlasted_maintenance || now - start >= outage_delay {
             return PublicState::Down;
         }
 

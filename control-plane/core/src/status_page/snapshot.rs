@@ -146,7 +146,12 @@ pub fn build_snapshot(
             all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
         let has_missing_monitor = live_monitors.len() < component.monitors.len();
 
-        let monitored_state = component_state(&live_monitors, has_missing_monitor, now);
+        let monitored_state = component_state(
+            &live_monitors,
+            has_missing_monitor,
+            page.appearance.outage_delay(),
+            now,
+        );
         let state = displayed_state(component, monitored_state, &active_posts);
 
         let [corrected_timeline, measured_timeline] =
@@ -323,6 +328,7 @@ mod tests {
     use crate::time::units::{ms, ts};
     use hyperverge_protocol::monitor::Quorum;
 
+    const DELAY: TimeDelta = TimeDelta::from_mins(2);
     const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
 
     fn monitor_with_verdict(verdict: Verdict, since: Timestamp) -> StatusMonitorData {
@@ -331,6 +337,7 @@ mod tests {
             verdict,
             since,
             is_paused: false,
+            is_awaiting_run: false,
             is_deleted: false,
             evaluation: None,
             open_incidents: Vec::new(),
@@ -355,25 +362,40 @@ mod tests {
         StatusPage { name: "acme".into(), title: "Acme".into(), groups, ..StatusPage::default() }
     }
 
-    #[test]
-    fn component_is_degraded_by_partial_outage_but_not_slowness() {
-        let slow_monitor = monitor_with_verdict(Verdict::Degraded, NOW);
-        let region = "eu".to_owned();
-        let state = RegionState::Degraded;
-        let reason = Some(FAILURE_RATE.to_owned());
-        let view = RegionView {
-            region,
+    fn region_view(state: RegionState, reason: &str) -> RegionView {
+        let reason = Some(reason.to_owned());
+        RegionView {
+            region: state.to_string(),
             region_id: None,
             state,
             since: None,
             reason,
             message: None,
             failure: None,
-        };
+        }
+    }
+
+    #[test]
+    fn unknown_monitor_with_failing_region_keeps_component_from_being_up() {
+        let regions = vec![
+            region_view(RegionState::Down, "status"),
+            region_view(RegionState::Unknown, "silent"),
+        ];
+        let evaluation = Some(evaluate(regions, Quorum::Majority));
+        let monitor =
+            StatusMonitorData { evaluation, ..monitor_with_verdict(Verdict::Unknown, NOW - DAY) };
+        let page = test_page(ComponentStateOverride::Automatic);
+        assert_eq!(snapshot_with(&page, monitor, Vec::new()).headline, "No data for Shop");
+    }
+
+    #[test]
+    fn component_is_degraded_by_partial_outage_but_not_slowness() {
+        let slow_monitor = monitor_with_verdict(Verdict::Degraded, NOW);
+        let view = region_view(RegionState::Degraded, FAILURE_RATE);
         let evaluation = Some(evaluate(vec![view], Quorum::Majority));
         let partly_failing_monitor = StatusMonitorData { evaluation, ..slow_monitor.clone() };
         let states = [&slow_monitor, &partly_failing_monitor]
-            .map(|monitor| component_state(&[monitor], false, NOW));
+            .map(|monitor| component_state(&[monitor], false, DELAY, NOW));
         assert_eq!(states, [ComponentState::Up, ComponentState::Degraded]);
     }
 
@@ -483,11 +505,11 @@ mod tests {
         let region_returned = monitor_with_history(Down, &[(900, Up), (600, Unknown), (10, Down)]);
         let results_stopped = monitor_with_history(Unknown, &[(900, Down), (10, Unknown)]);
         for monitor in [region_returned, results_stopped] {
-            let state = component_state(&[&monitor, &healthy_monitor], false, NOW);
+            let state = component_state(&[&monitor, &healthy_monitor], false, DELAY, NOW);
             assert_eq!(state, ComponentState::Unknown, "{monitor:?}");
         }
         let never_checked = monitor_with_history(Up, &[]);
-        assert_eq!(component_state(&[&never_checked], false, NOW), ComponentState::Unknown);
+        assert_eq!(component_state(&[&never_checked], false, DELAY, NOW), ComponentState::Unknown);
     }
 
     #[test]
@@ -563,7 +585,7 @@ mod tests {
         {
             let mut down_monitor = monitor_with_verdict(Verdict::Down, NOW - ms(35_000));
             down_monitor.history.maintenance.push(NOW - DAY..end);
-            assert_eq!(component_state(&[&down_monitor], false, NOW), state);
+            assert_eq!(component_state(&[&down_monitor], false, DELAY, NOW), state);
         }
     }
 

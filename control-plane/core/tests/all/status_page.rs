@@ -27,6 +27,7 @@ fn outage_that_is_detected_late_does_not_turn_page_green() {
             verdict: Verdict::Down,
             since,
             is_paused: false,
+            is_awaiting_run: false,
             is_deleted: false,
             evaluation: None,
             open_incidents: vec![incident],

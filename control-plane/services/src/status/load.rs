@@ -10,7 +10,10 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::series::{self, Series};
 use hyperverge_control_store::status_pages::{self, StoredPage};
-use hyperverge_control_store::{Store, StoreError, Tx, charts, monitors, states, uptime_history};
+use hyperverge_control_store::{
+    Store, StoreError, Tx, charts, heartbeats, monitors, states, uptime_history,
+};
+use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
@@ -96,18 +99,24 @@ pub(super) async fn current_status(
     )
     .await?;
     let open_incidents = incidents::list_open_for_monitors(tx, organisation, &monitor_ids).await?;
-    let failing_states = verdicts.values().filter(|state| state.verdict.severity_rank() > 0);
+    let failing_states = verdicts.values().filter(|state| state.verdict != Verdict::Up);
     let failing_ids = failing_states
         .map(|state| state.monitor_id)
         .chain(open_incidents.iter().filter_map(Incident::monitor_id));
     let failing_ids = Vec::from_iter(failing_ids.collect::<BTreeSet<MonitorId>>());
     let failing_monitors = states::load_monitors(tx, organisation, &failing_ids).await?;
+    let jobs = heartbeats::load_states(tx, organisation, failing_ids).await?;
     let specs = monitors::latest_specs(tx, organisation, monitor_ids).await?;
 
     let facts = ids.into_iter().map(|(name, id)| {
         let state = verdicts.get(&id);
         let verdict = state.map_or(Verdict::Unknown, |state| state.verdict);
+        let history = histories.remove(&id).unwrap_or_default();
+        let job = jobs.get(&id).zip(specs.get(&id).filter(|spec| spec.kind == Kind::Heartbeat));
         let facts = StatusMonitorData {
+            is_awaiting_run: job.is_some_and(|(pings, spec)| {
+                pings.is_awaiting_run(spec, &history.maintenance, now)
+            }),
             verdict,
             since: state.map_or(now, |state| state.since),
             is_deleted: names.contains(&name),
@@ -121,7 +130,7 @@ pub(super) async fn current_status(
                 .filter(|incident| incident.monitor_id() == Some(id))
                 .cloned()
                 .collect(),
-            history: histories.remove(&id).unwrap_or_default(),
+            history,
         };
         (name, facts)
     });

@@ -5,6 +5,7 @@ use hyperverge_api_types::inputs;
 use hyperverge_control_core::status_page::{
     Appearance, MaintenanceNotice, PageLink, PublicRegion, StatusPage,
 };
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::names::slugs;
 use serde::Deserialize;
@@ -67,6 +68,8 @@ pub(crate) struct CreateStatusPage {
     /// show their names as well.
     #[serde(default)]
     maintenance: MaintenanceNotice,
+    /// How long an outage must last before the page shows it, from 0s to 1h. Defaults to 2m.
+    outage_delay: Option<Span>,
     /// The team that owns the page.
     /// Omit it to keep the current team, or pass an empty string to remove the team.
     pub(super) team: Option<String>,
@@ -92,7 +95,7 @@ fn normalize_host(text: String) -> Option<String> {
 /// The password is left out, because it must be hashed first.
 impl From<CreateStatusPage> for StatusPage {
     fn from(body: CreateStatusPage) -> Self {
-        let CreateStatusPage { logo, colour, links, embed_in, .. } = body;
+        let CreateStatusPage { logo, colour, links, embed_in, outage_delay, .. } = body;
         Self {
             name: body.name,
             title: body.title,
@@ -104,7 +107,7 @@ impl From<CreateStatusPage> for StatusPage {
             groups: convert_all(body.groups),
             response_times: body.response_times,
             maintenance: body.maintenance,
-            appearance: Appearance { logo, colour, links, embed_in }.normalised(),
+            appearance: Appearance { logo, colour, links, embed_in, outage_delay }.normalised(),
         }
     }
 }

@@ -33,7 +33,9 @@ pub(super) const KIND: Kind = Kind {
     post_paths: &["preview"],
     read_only_fields: &["source", "unknown_monitors", "password_changed_at"],
     kept_by_apply: &["title"],
-    patch_style: PatchStyle::ReplaceIgnoringNull { except: &["logo", "colour", "team"] },
+    patch_style: PatchStyle::ReplaceIgnoringNull {
+        except: &["logo", "colour", "outage_delay", "team"],
+    },
     after_commit: |api| {
         api.shared.status_pages.invalidate();
         api.shared.wake_signals.correlator.notify_one();

@@ -77,6 +77,7 @@ impl Resource for types::StatusPage {
             colour: row.page.appearance.colour,
             links: row.page.appearance.links.into(),
             embed_in: row.page.appearance.embed_in,
+            outage_delay: row.page.appearance.outage_delay,
             revision: row.revision,
             created_at: ApiTimestamp::from(row.created_at),
             updated_at: ApiTimestamp::from(row.updated_at),
