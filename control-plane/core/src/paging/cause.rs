@@ -101,7 +101,7 @@ impl Cause {
         let qualifier = match self.kind {
             CauseKind::Parent => format!("that depend on {value}"),
             CauseKind::TokenServer => format!("that use the OAuth server {value}"),
-            CauseKind::Certificate => format!("that serve the certificate {value:.16}…"),
+            CauseKind::Certificate => "that share a certificate".to_owned(),
             CauseKind::Host => format!("on the host {value}"),
             CauseKind::Address => format!("at IP address {value}"),
             CauseKind::Network => format!("in the network {value}"),
@@ -183,11 +183,18 @@ pub(super) fn format_dependants(count: usize) -> String {
 
 /// Returns every cause that `candidate` could share with other incidents.
 pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
+    let attributes = &candidate.attributes;
+    if candidate.is_sent_certificate_warning() {
+        return attributes
+            .certificate
+            .iter()
+            .map(|value| Cause::new(CauseKind::Certificate, value))
+            .collect();
+    }
     if candidate.predates_upgrade {
         return [Cause::new(CauseKind::Upgrade, UPGRADE_CAUSE_TEXT)].into();
     }
 
-    let attributes = &candidate.attributes;
     let parents = candidate.parents.iter().filter(|parent| could_have_caused(parent, candidate));
     let parents = parents.map(|parent| &parent.name);
 
@@ -337,7 +344,10 @@ fn count_subjects(input: &Input, members: &[usize]) -> usize {
 /// Finds the earliest incidents that started at about the same time and are numerous enough to be
 /// grouped. Incidents that started long before them are skipped.
 fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) -> Vec<usize> {
-    if cause.kind == CauseKind::Upgrade {
+    // An expiry is the same problem whenever each monitor notices it.
+    let is_expiry = cause.kind == CauseKind::Certificate
+        && members.iter().all(|index| input.candidates[*index].is_certificate_warning());
+    if cause.kind == CauseKind::Upgrade || is_expiry {
         return members.to_vec();
     }
 

@@ -170,7 +170,9 @@ impl<'a> EvidenceSelector<'a> {
             .find(|index| ids.contains(&candidate(index).incident_id))
             .map(start_and_interval);
         members.retain(|index| {
-            first_start.is_some_and(|first| started_together(first, start_and_interval(index)))
+            candidate(index).is_certificate_warning()
+                || first_start
+                    .is_some_and(|first| started_together(first, start_and_interval(index)))
         });
 
         let is_due = |position: &&usize| {

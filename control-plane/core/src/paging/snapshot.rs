@@ -241,7 +241,11 @@ impl PagingSnapshot {
                 notifications_by_incident.remove(&incident.id).unwrap_or_default();
             notifications.sort_by_key(|notification| notification.event_number);
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
-            if is_down || !notifications.is_empty() || is_recent_warning(incident, now) {
+            if is_down
+                || !notifications.is_empty()
+                || is_recent_warning(incident, now)
+                || is_ungrouped_certificate_alert(incident)
+            {
                 let was_delayed = delayed_for_grouping.contains(&incident.id);
                 let mut candidate = Candidate {
                     has_waited_for_group: was_delayed,
@@ -452,6 +456,12 @@ pub fn is_recent_warning(incident: &Incident, now: Timestamp) -> bool {
     (incident.verdict, incident.track, incident.resolved_at)
         == (Verdict::Degraded, Track::Verdict, None)
         && incident.started_at > now - RECENT_WARNING_WINDOW
+}
+
+/// Returns `true` if later warnings about the same certificate can join this incident's alert.
+fn is_ungrouped_certificate_alert(incident: &Incident) -> bool {
+    (incident.track, incident.resolved_at, incident.group_id) == (Track::Certificate, None, None)
+        && incident.is_announced()
 }
 
 /// Returns `true` if the incident's cause involves TLS, so the target's certificate should be

@@ -16,11 +16,18 @@ impl Candidate {
     /// Returns `true` for an open warning, raised either by a quorum of regions or by a
     /// certificate.
     pub(super) fn is_degraded(&self) -> bool {
-        // Certificate warnings are the only candidates that have a certificate but no host.
-        let is_certificate_warning =
-            self.attributes.certificate.is_some() && self.attributes.host.is_none();
-        let is_warning = self.verdict == Verdict::Degraded || is_certificate_warning;
+        let is_warning = self.verdict == Verdict::Degraded || self.is_certificate_warning();
         is_warning && !self.paged && !self.resolved
+    }
+
+    pub(super) fn is_certificate_warning(&self) -> bool {
+        // Certificate warnings are the only candidates that have a certificate but no host.
+        self.attributes.certificate.is_some() && self.attributes.host.is_none()
+    }
+
+    /// Returns `true` for an open certificate warning that has its own alert.
+    pub(super) fn is_sent_certificate_warning(&self) -> bool {
+        self.is_certificate_warning() && self.pending.is_empty() && !self.resolved
     }
 }
 

@@ -8,6 +8,7 @@ use crate::limits::{
     MAX_NON_URGENT_NOTIFICATIONS,
 };
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
+use hyperverge_control_core::incident::Track;
 use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_WINDOW};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, Incident};
@@ -66,6 +67,13 @@ pub(super) async fn load_incidents(
 
     loaded_incidents
         .extend(incidents::get_many(tx, organisation_id, missing_ids.into_iter().collect()).await?);
+    if loaded_incidents.iter().any(|incident| incident.track == Track::Certificate) {
+        let warnings =
+            incidents::list_ungrouped_certificate_warnings(tx, organisation_id, MAX_CONTEXT_ROWS)
+                .await?;
+        loaded_incidents
+            .extend(warnings.into_iter().filter(|warning| !pending_ids.contains(&warning.id)));
+    }
     Ok(loaded_incidents)
 }
 

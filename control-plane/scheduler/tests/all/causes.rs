@@ -168,7 +168,7 @@ async fn only_certificate_failures_are_grouped_by_certificate() {
         tx.commit().await.unwrap();
 
         env.run_correlator().await;
-        let expected = ["2 monitors that serve the certificate abababababababab…", "c", "d"];
+        let expected = ["2 monitors that share a certificate", "c", "d"];
         assert_eq!(notification_titles(&env).await, expected);
         let outbox = env.outbox().await;
         let group = outbox.iter().find_map(|(_, notice)| notice.group.clone()).unwrap();
@@ -228,7 +228,7 @@ async fn differently_worded_failures_are_grouped_by_certificate() {
         tx.commit().await.unwrap();
         env.run_correlator().await;
 
-        let expected = ["2 monitors that serve the certificate abababababababab…"];
+        let expected = ["2 monitors that share a certificate"];
         assert_eq!(notification_titles(&env).await, expected);
     })
     .await;

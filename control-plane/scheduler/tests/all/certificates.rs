@@ -152,3 +152,23 @@ async fn certificate_warnings_require_opt_in_after_upgrade() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn monitors_that_see_certificate_later_join_its_warning() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let mut ids = Vec::new();
+        for (name, kind) in [("shop", "opened"), ("blog", "widened"), ("wiki", "widened")] {
+            let id = env.create_monitor(name, &format!("{name}.example"), json!({})).await;
+            ids.push(id);
+            env.set_failing_regions(&ids, &[]).await;
+            let notifications = observe_certificate(&mut env, &[id], 8 * DAY, 90 * DAY).await;
+            assert_eq!(notifications, [format!("hook {kind} shop")]);
+        }
+        assert_eq!(
+            observe_certificate(&mut env, &ids, 90 * DAY, 90 * DAY).await,
+            ["hook resolved shop"]
+        );
+    })
+    .await;
+}

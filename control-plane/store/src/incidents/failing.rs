@@ -21,6 +21,19 @@ pub async fn list_failing(
     tx.fetch_as(SQL, params![organisation_id, limit, degraded_after], incident_from_row).await
 }
 
+/// Returns the open certificate warnings that belong to no group, most recent first.
+pub async fn list_ungrouped_certificate_warnings(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    limit: i64,
+) -> Result<Vec<Incident>, StoreError> {
+    const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1
+            AND subject_kind = 'monitor' AND resolved_at IS NULL
+            AND track = 'certificate' AND group_id IS NULL
+        ORDER BY id DESC LIMIT $2";
+    tx.fetch_as(SQL, params![organisation_id, limit], incident_from_row).await
+}
+
 /// Returns the subset of [`list_failing`] that other incidents may be grouped with.
 pub async fn list_grouping_candidates(
     tx: &mut Tx,

@@ -33,6 +33,7 @@ pub use announce::{
 pub use change::{EventKey, NewChange, Subject, apply_condition, record_all, record_change};
 pub use failing::{
     list_failing, list_grouping_candidates, list_open_for_monitors, list_open_outages,
+    list_ungrouped_certificate_warnings,
 };
 pub use hyperverge_control_core::incident::Incident;
 pub use list::{Filter, list_page};

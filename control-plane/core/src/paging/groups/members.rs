@@ -16,7 +16,8 @@ impl Planner<'_> {
             || members.iter().map(|position| (*position, &self.input.candidates[*position]));
         // Choose the group's primary incident. Prefer one that users already know about, and
         // otherwise take the first that is still failing.
-        let notified_member = candidates().find(|(_, member)| member.paged);
+        let is_notified = |member: &Candidate| member.paged || member.is_sent_certificate_warning();
+        let notified_member = candidates().find(|(_, member)| is_notified(member));
         let failing_member =
             candidates().find(|(position, _)| self.is_unannounced_failure(*position));
         let Some((lead_position, lead)) =
@@ -38,8 +39,8 @@ impl Planner<'_> {
 
         // Skip incidents that have already had their own notification, because they keep their
         // separate alerts.
-        let other_members =
-            candidates().filter(|(position, member)| *position != lead_position && !member.paged);
+        let other_members = candidates()
+            .filter(|(position, member)| *position != lead_position && !is_notified(member));
         let other_members: Vec<&Candidate> = other_members.map(|(_, member)| member).collect();
         let dependant_ids = self.suppressed_dependants(members);
         self.plan.new_groups.push(PlannedGroup {

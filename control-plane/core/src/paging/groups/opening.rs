@@ -152,6 +152,8 @@ impl<'a> Planner<'a> {
                 && (group.unresolved_count > 0 || candidate.resolved)
                 && !self.is_dependency_group(group)
                 && (group.cause.kind == CauseKind::Upgrade
+                    || (group.cause.kind == CauseKind::Certificate
+                        && candidate.is_certificate_warning())
                     || started_together(start, (group.latest_started_at, group.interval)))
         });
         groups.min_by_key(|group| group.cause.kind == CauseKind::Failure)
@@ -181,6 +183,7 @@ impl<'a> Planner<'a> {
             let can_join = self.current_group(candidate).is_none_or(|group| group.is_low_priority);
             if low_priority {
                 self.steps[*position] == NotificationStep::WarningPending
+                    || candidate.is_sent_certificate_warning()
             } else {
                 (is_notified || opens_soon) && can_join
             }
