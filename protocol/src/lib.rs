@@ -32,6 +32,7 @@ pub mod limits;
 pub mod monitor;
 pub mod names;
 pub mod outcome;
+pub mod pacing;
 pub mod pattern;
 pub mod placeholders;
 pub mod probes;

@@ -10,6 +10,7 @@ use crate::assignments::{VerifiedAssignment, VerifiedAssignmentSet};
 use crate::clock;
 use crate::runner::{Check, Prober};
 use hyperverge_agent_core::schedule::AssignedMonitor;
+use hyperverge_protocol::pacing::check_cost;
 use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::ResultRow;
 use std::collections::BTreeMap;
@@ -21,9 +22,18 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, info, warn};
 use uuid::Uuid;
 
-/// Prepared checks with their target hosts and spec hashes, keyed by monitor ID and revision.
-pub(super) type PreparedChecks<P> = BTreeMap<(Uuid, u64), PreparedCheck<P>>;
-type PreparedCheck<P> = (Arc<Check<<P as Prober>::Prepared>>, Arc<str>, u64);
+/// Prepared checks, keyed by monitor ID and revision.
+pub(super) type PreparedChecks<P> = BTreeMap<(Uuid, u64), Arc<PreparedCheck<P>>>;
+
+/// A check that is ready to run, with the properties that the schedule needs.
+pub(super) struct PreparedCheck<P: Prober> {
+    pub(super) check: Arc<Check<P::Prepared>>,
+    connection_host: Arc<str>,
+    /// Differs from `connection_host` if the check uses a proxy.
+    target_host: Arc<str>,
+    cost: i64,
+    spec_hash: u64,
+}
 
 /// The scheduling data of an assignment set. Monitor specs are dropped after preparation.
 #[derive(Debug, Clone)]
@@ -122,9 +132,9 @@ pub(super) fn prepare_all<P: Prober>(
         }
         let key = (assignment.monitor, assignment.revision);
         // A database that was rolled back can reuse a revision for a different spec.
-        let check = match existing.get(&key).filter(|(.., hash)| *hash == hash_spec(assignment)) {
+        let check = match existing.get(&key).filter(|old| old.spec_hash == hash_spec(assignment)) {
             Some(check) => check.clone(),
-            None => prepare(prober, assignment, &region),
+            None => Arc::new(prepare(prober, assignment, &region)),
         };
         checks.insert(key, check);
     }
@@ -151,12 +161,24 @@ pub(super) fn prepare<P: Prober>(
                 }),
                 prepared: prober.prepare(&spec),
             };
-            (Arc::new(check), spec.connection_host().into(), hash_spec(assignment))
+            PreparedCheck {
+                check: Arc::new(check),
+                connection_host: spec.connection_host().into(),
+                target_host: spec.target_host().into(),
+                cost: check_cost(&spec),
+                spec_hash: hash_spec(assignment),
+            }
         }
         Err(rule) => {
             warn!(monitor = %assignment.monitor, revision = assignment.revision, rule, "cannot parse the monitor configuration");
-            let placeholder_host = assignment.monitor.to_string().into();
-            (Arc::new(Check::Unsupported(rule)), placeholder_host, hash_spec(assignment))
+            let placeholder_host: Arc<str> = assignment.monitor.to_string().into();
+            PreparedCheck {
+                check: Arc::new(Check::Unsupported(rule)),
+                connection_host: placeholder_host.clone(),
+                target_host: placeholder_host,
+                cost: 1,
+                spec_hash: hash_spec(assignment),
+            }
         }
     }
 }
@@ -203,9 +225,8 @@ impl<P: Prober> Engine<P> {
 
     /// Returns the name of the row's monitor, if that revision is still assigned.
     pub(super) fn monitor_name(&self, row: &ResultRow) -> Option<&str> {
-        let (check, ..) =
-            self.checks.get(&(Uuid::from_slice(&row.monitor_id).ok()?, row.revision))?;
-        match &**check {
+        let prepared = self.checks.get(&(Uuid::from_slice(&row.monitor_id).ok()?, row.revision))?;
+        match &*prepared.check {
             Check::Ready { name, .. } => Some(name),
             Check::Unsupported(_) => None,
         }
@@ -229,14 +250,12 @@ impl<P: Prober> Engine<P> {
     pub(super) fn apply_assignments(&mut self) {
         let Some((set, age)) = &self.active_assignments else { return };
         let is_synced = self.clock.is_synced();
-        let find_check =
-            |timing: &SlotTiming| self.checks.get(&(timing.monitor, timing.revision)).cloned();
+        let find_check = |timing: &SlotTiming| self.checks.get(&(timing.monitor, timing.revision));
         let assignments: Vec<_> = set
             .timings
             .iter()
             .filter_map(|timing| {
-                let (check, target, _) = find_check(timing)?;
-                Some(to_schedule_assignment(timing, check, target, is_synced))
+                Some(to_schedule_assignment(timing, find_check(timing)?, is_synced))
             })
             .collect();
 
@@ -266,12 +285,11 @@ impl<P: Prober> Engine<P> {
 ///
 /// If the clock is not synchronised, checks are numbered from boot time, at the same offset within
 /// their interval, and this agent runs all of them.
-fn to_schedule_assignment<C>(
+fn to_schedule_assignment<P: Prober>(
     timing: &SlotTiming,
-    check: C,
-    target: Arc<str>,
+    prepared: &PreparedCheck<P>,
     is_synced: bool,
-) -> AssignedMonitor<C> {
+) -> AssignedMonitor<Arc<Check<P::Prepared>>> {
     let phase = timing.anchor_ms.rem_euclid(timing.interval_ms);
     let (anchor_ms, first_slot) = if is_synced {
         (timing.anchor_ms, timing.first_slot)
@@ -286,7 +304,9 @@ fn to_schedule_assignment<C>(
         interval_ms: timing.interval_ms,
         first_slot,
         first_due_ms: timing.first_due_ms.filter(|_| is_synced),
-        target,
-        check,
+        target: prepared.connection_host.clone(),
+        paced_host: prepared.target_host.clone(),
+        cost: prepared.cost,
+        check: prepared.check.clone(),
     }
 }

@@ -50,7 +50,7 @@ impl<P: Prober> Engine<P> {
             let region: Arc<str> = region.into();
             let prepared =
                 spawn_blocking(move || set::prepare(&*task_prober, &assignment, &region)).await;
-            let Ok((check, ..)) = prepared else { return };
+            let Ok(set::PreparedCheck { check, .. }) = prepared else { return };
 
             let to_control_us = |reading: ClockReading| reading.boot_us.saturating_add(offset_us);
             let started_us = to_control_us(ClockReading::now());

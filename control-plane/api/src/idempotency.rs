@@ -61,6 +61,7 @@ pub(crate) async fn deduplicate(
         api.shared.settings().limits.body_bytes
     };
 
+    let timeout = crate::timeout::for_request(&request, REQUEST_TIMEOUT);
     let memory = RequestMemory::for_request(&request, &api);
     let (mut parts, body) = request.into_parts();
     let caller = Caller::from_request_parts(&mut parts, &api).await?;
@@ -86,7 +87,7 @@ pub(crate) async fn deduplicate(
     // Finish in a task, because the client that needs the stored response most is one that has
     // disconnected.
     let task = claim.run(api, Request::from_parts(parts, body.into()), next);
-    let task = tokio::spawn(tokio::time::timeout(REQUEST_TIMEOUT, task).in_current_span());
+    let task = tokio::spawn(tokio::time::timeout(timeout, task).in_current_span());
     let timed_out = |_| Problem::from_status(StatusCode::SERVICE_UNAVAILABLE);
     task.await.map_err(Problem::internal)?.map_err(timed_out)?
 }

@@ -53,6 +53,7 @@ pub mod precondition;
 pub mod problem;
 mod resource;
 mod teams;
+mod timeout;
 mod v1;
 mod weight;
 
@@ -79,7 +80,6 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 use tower_http::catch_panic::CatchPanicLayer;
-use tower_http::timeout::TimeoutLayer;
 
 /// State shared by all handlers.
 #[derive(Debug, Clone)]
@@ -145,12 +145,11 @@ pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: Consol
 
 /// Wraps `routes` in the common middleware, innermost first.
 fn with_middleware(api: Api, routes: Router<Api>, request_timeout: Duration) -> Router {
-    let timeout_status = StatusCode::SERVICE_UNAVAILABLE;
     routes
         .fallback(|| async { StatusCode::NOT_FOUND })
         .layer(from_fn_with_state(api.clone(), idempotency::deduplicate))
         .layer(from_fn_with_state(api.clone(), admission::admit))
-        .layer(TimeoutLayer::with_status_code(timeout_status, request_timeout))
+        .layer(from_fn_with_state(request_timeout, timeout::enforce))
         .layer(CatchPanicLayer::custom(handle_panic))
         .layer(from_fn_with_state(api.clone(), cors::cors))
         .layer(from_fn_with_state(api.clone(), exchange::handle_request))

@@ -19,8 +19,8 @@ use std::time::Duration;
 /// Maximum time to handle a request.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long an idempotency key stays claimed if its request never finishes, for example after a
-/// crash. Must be more than [`REQUEST_TIMEOUT`].
-pub const IDEMPOTENCY_CLAIM_TIMEOUT: TimeDelta = TimeDelta::from_secs(40);
+/// crash. Must be more than [`REQUEST_TIMEOUT`] plus [`MAX_PACING_DELAY`].
+pub const IDEMPOTENCY_CLAIM_TIMEOUT: TimeDelta = TimeDelta::from_secs(60);
 /// How often a retry checks whether the first request with its idempotency key has finished.
 pub const IDEMPOTENCY_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Maximum size of a response that is stored for an idempotency key.

@@ -17,6 +17,7 @@
 //! | Other modules | Purpose |
 //! |---|---|
 //! | [`overload`] | When results count as behind, and when an outage counts as large |
+//! | [`pacing`] | When extra checks and test runs may start |
 //! | [`explain`] | Explains why a notification was or wasn't sent |
 //! | [`history`], [`backtest`] | Replays stored results, optionally with a different policy |
 //! | [`record`] | Verdict and outage history, computed from checks |
@@ -64,6 +65,7 @@ pub mod liveness;
 pub mod notification;
 pub mod objective;
 pub mod overload;
+pub mod pacing;
 pub mod paging;
 pub mod people;
 pub mod post_mortem;

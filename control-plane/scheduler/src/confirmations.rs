@@ -1,8 +1,8 @@
 //! Signs requests for confirmation checks, and closes requests that have expired.
 //!
 //! Failures should be confirmed within seconds, so a signal triggers this task immediately. The
-//! timer picks up requests created by other processes. No lease is needed, because two schedulers
-//! signing the same request produce identical results.
+//! timer picks up requests that were held or that other processes created. No lease is needed,
+//! because two schedulers signing the same request produce identical results.
 
 use crate::limits::{CONFIRMATION_EXPIRY_BATCH_SIZE, CONFIRMATION_SIGNING_BATCH_SIZE};
 use bytes::Bytes;
@@ -27,8 +27,10 @@ pub enum ConfirmationError {
     AgentId(#[from] IdentityError),
 }
 
-/// Signs pending confirmation check requests and closes expired requests.
+/// Signs the confirmation check requests whose turn has come, and closes expired requests.
 pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
+    crate::pacing::release_orders(shared).await?;
+
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let orders =

@@ -28,6 +28,7 @@ pub mod limits;
 pub mod liveness;
 pub mod monitor_hosts;
 pub mod objectives;
+mod pacing;
 pub mod planner;
 pub mod presence;
 pub mod record;

@@ -99,7 +99,7 @@ pub async fn load_observed_certificates(
             JOIN regions g ON g.organisation_id = a.organisation_id AND g.id = a.region_id
             JOIN series s ON s.organisation_id = a.organisation_id
                 AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id
-            JOIN checks c ON c.series = s.id AND c.revision = a.revision
+            JOIN checks c ON c.series = s.id AND c.revision BETWEEN COALESCE(a.check_revision, a.revision) AND a.revision
                 AND c.due_us >= COALESCE((SELECT n.due_us FROM checks n WHERE n.series = s.id
                     ORDER BY n.due_us DESC LIMIT 1 OFFSET 2), 0)
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");

@@ -86,6 +86,7 @@ pub async fn set_difference(
 /// Selects which of a monitor's checks are compared.
 #[derive(Debug, Clone, Copy)]
 pub struct ComparisonFilter {
+    /// The first revision of the monitor's current check.
     pub revision: i64,
     pub aspect: Aspect,
     /// Compare only every `step`-th scheduled check.
@@ -125,7 +126,8 @@ impl ComparisonFilter {
                 .any(|success| *success as i64 == outcome)
         };
         let should_compare = |row: &NewResult| {
-            (row.revision, row.confirmation_index) == (self.revision, 0)
+            row.revision >= self.revision
+                && row.confirmation_index == 0
                 && is_success(row.outcome)
                 && row.slot % self.step == 0
         };

@@ -71,6 +71,7 @@ pub mod objectives;
 pub mod organisations;
 pub mod outage_tails;
 pub mod outboxes;
+pub mod pacing;
 pub mod pipeline_health;
 pub mod presence;
 pub mod readiness;

@@ -133,6 +133,8 @@ pub const MAX_AGENT_TEST_RUNS: i64 = 16;
 /// How many of an agent's [`MAX_AGENT_TEST_RUNS`] may be used by automated tests. The rest are
 /// reserved for interactive users.
 pub const MAX_AGENT_AUTOMATED_TEST_RUNS: i64 = 14;
+/// Maximum number of an organisation's test runs that are paced at once. The most urgent go first.
+pub const MAX_PACED_TEST_RUNS: i64 = 10_000;
 
 /// Age after which a calculated SLO state is too stale to display.
 pub const MAX_OBJECTIVE_STATE_AGE: TimeDelta = TimeDelta::from_mins(15);

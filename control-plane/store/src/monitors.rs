@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{from_row, params, spec_cache};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::evaluation::is_same_check;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::FleetMonitor;
@@ -75,6 +76,8 @@ macro_rules! select {
 struct NewRevision {
     monitor_id: MonitorId,
     number: i64,
+    /// The earlier revision whose check continues, if any.
+    check_revision: Option<i64>,
     redacted_spec: String,
     encrypted_spec: Option<Vec<u8>>,
 }
@@ -87,17 +90,21 @@ async fn add_revisions(
     is_deletion: bool,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::with_rows_sql!(tx, "$2", [id uuid, revision bigint, spec text, filled bytea],
+    let sql = crate::with_rows_sql!(tx, "$2",
+        [id uuid, revision bigint, check_revision bigint, spec text, filled bytea],
         "INSERT INTO monitor_revisions
-            (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
-        SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
+            (organisation_id, monitor_id, revision, check_revision, open_spec, sealed_spec, created_at, deleted)
+        SELECT $1, l.id, l.revision, l.check_revision, l.spec, l.filled, $3, $4 FROM listed l");
 
     let monitors_to_plan: Vec<_> =
         revisions.iter().map(|revision| (revision.monitor_id, revision.number)).collect();
     let rows = revisions.into_iter().map(|revision| {
         let id = encode_json_uuid(revision.monitor_id);
         let encrypted_spec = revision.encrypted_spec.map(encode_json_bytes);
-        json!({ "id": id, "revision": revision.number, "spec": revision.redacted_spec, "filled": encrypted_spec })
+        json!({
+            "id": id, "revision": revision.number, "check_revision": revision.check_revision,
+            "spec": revision.redacted_spec, "filled": encrypted_spec,
+        })
     });
 
     tx.execute(sql, params![organisation, encode_json_rows(rows), now, is_deletion]).await?;
@@ -145,6 +152,7 @@ pub async fn insert_all(
         revisions.push(NewRevision {
             monitor_id: id,
             number: 1,
+            check_revision: None,
             redacted_spec: redacted,
             encrypted_spec: resolved,
         });
@@ -346,6 +354,8 @@ pub async fn replace(
 
     let EncodedSpec { redacted, encrypted, resolved, host } =
         specs::encode(tx, keys, organisation, id, spec).await?;
+    let new_json = specs::decrypt(keys, organisation, id, &redacted, resolved.as_deref())?;
+    let check_revision = find_continued_check(tx, keys, organisation, id, &new_json).await?;
     let name = &spec.name;
     let enabled = spec.enabled;
     let values =
@@ -357,10 +367,29 @@ pub async fn replace(
     let revisions = vec![NewRevision {
         monitor_id: id,
         number: revision,
+        check_revision,
         redacted_spec: redacted,
         encrypted_spec: resolved,
     }];
     add_revisions(tx, organisation, revisions, false, now).await
+}
+
+/// Returns the first revision of the monitor's current check, if `new_json` specifies the same
+/// check. A revision that can't be read counts as a different check, so that an edit can fix it.
+async fn find_continued_check(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: OrganisationId,
+    id: MonitorId,
+    new_json: &str,
+) -> Result<Option<i64>, StoreError> {
+    let current = assignments::load_monitors(tx, organisation, vec![id]).await?.pop();
+    Ok(current.and_then(|current| {
+        let old_spec =
+            serde_json::from_str(&current.decrypt_spec(keys, organisation).ok()?).ok()?;
+        let new_spec = serde_json::from_str(new_json).ok()?;
+        is_same_check(&old_spec, &new_spec).then_some(current.check_revision)
+    }))
 }
 
 /// Deletes a monitor and its current state. Its results, incidents and revisions are kept so that
@@ -408,6 +437,7 @@ pub async fn delete_all(
         revisions.push(NewRevision {
             monitor_id: monitor.id,
             number,
+            check_revision: None,
             redacted_spec,
             encrypted_spec: None,
         });

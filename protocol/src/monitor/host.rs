@@ -16,7 +16,12 @@ impl MonitorSpec {
         {
             return host.to_owned();
         }
+        self.target_host()
+    }
 
+    /// Returns the host that handles the checks' requests. Unlike [`Self::connection_host`], this is
+    /// never a proxy.
+    pub fn target_host(&self) -> String {
         let destination = match (self.kind, &self.dns.server) {
             (Kind::Dns, Some(server)) => server,
             (Kind::Dns, None) => return self.target.clone(),

@@ -372,6 +372,9 @@ async fn assign(
         predecessor_through: None,
         able_at: None,
         first_due_ms: None,
+        check_revision: None,
+        takeover_slot: None,
+        is_spread: true,
         refusal: None,
     };
     assignments::assign(tx, agent.source.organisation_id, &[assignment]).await.unwrap();

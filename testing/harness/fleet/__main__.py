@@ -10,7 +10,7 @@ from .case import IS_CAMPAIGN
 # They take long, and mostly repeat what a short case or a unit test holds.
 LONG: tuple[str, ...] = ("test_small_packets", "test_killed_replica", "test_watchdog")
 LONG += ("test_slow_dns", "test_slow_target", "test_wrong_address", "test_old_certificate", "test_router_drops")
-LONG += ("Fallback.test_long_",)
+LONG += ("Fallback.test_long_", "Pacing.test_long_")
 # A case mostly waits for the timers of the programs.
 SIDE_BY_SIDE = 4
 NAMESPACE = ["unshare", "--user", "--map-root-user", "--net", "--mount"]

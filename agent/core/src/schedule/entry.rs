@@ -213,13 +213,17 @@ impl<C> Entry<C> {
             Queue::Ready => self.in_ready_queue = false,
             Queue::Overdue => self.in_overdue_queue = false,
         }
-        let matches_queue = |waiting: &WaitingSlot| waiting.is_overdue == (queue == Queue::Overdue);
-        let startable_slot =
-            self.waiting_slot.filter(|waiting| self.in_flight == 0 && matches_queue(waiting));
+        let startable_slot = self.startable_slot(queue);
         if startable_slot.is_some() && queue == Queue::Ready {
             self.queue_position = None;
         }
         startable_slot
+    }
+
+    /// Returns the waiting check, if it belongs in `queue` and no other check is running.
+    pub(super) fn startable_slot(&self, queue: Queue) -> Option<WaitingSlot> {
+        let matches_queue = |waiting: &WaitingSlot| waiting.is_overdue == (queue == Queue::Overdue);
+        self.waiting_slot.filter(|waiting| self.in_flight == 0 && matches_queue(waiting))
     }
 
     pub(super) fn leave_all_queues(&mut self) {

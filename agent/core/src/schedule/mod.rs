@@ -9,8 +9,7 @@
 //!   `admission.rs` is reached. A newer slot inherits its predecessor's queue position, so no
 //!   monitor starves under overload.
 //! - Slots that are late because of a suspend, clock step or agent downtime go into a separate,
-//!   rate-limited queue. Monitors whose next slot is furthest away go first, so that a daily check
-//!   is not skipped.
+//!   paced queue. See `overdue.rs`.
 //! - When the assignment set changes, unchanged assignments keep their timing. A removed or revised
 //!   assignment runs until its successor's first slot.
 //! - Confirmation checks take priority over slots. See `confirmation.rs`.
@@ -26,6 +25,7 @@
 mod admission;
 mod confirmation;
 mod entry;
+mod overdue;
 mod set;
 mod slot;
 #[cfg(test)]
@@ -33,8 +33,7 @@ mod tests;
 mod waiting;
 
 use crate::limits::{
-    CLOCK_JUMP_THRESHOLD_MS, LATE_STARTS_PER_SECOND, MAX_IN_FLIGHT_PER_MONITOR, MAX_SLOT_WAIT_MS,
-    SLOW_CHECK_THRESHOLD_MS,
+    CLOCK_JUMP_THRESHOLD_MS, MAX_IN_FLIGHT_PER_MONITOR, MAX_SLOT_WAIT_MS, SLOW_CHECK_THRESHOLD_MS,
 };
 use crate::missed::{MissedRange, MissedReason};
 pub use admission::ConcurrencyLimits;
@@ -45,6 +44,7 @@ pub use slot::{AssignedMonitor, DueCheck, Effect, Now, ResumeState, Ticket};
 
 use entry::{Entry, Queue, WaitingSlot};
 use hyperverge_protocol::outcome::Outcome;
+use overdue::OverdueQueue;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
 use std::sync::Arc;
@@ -81,13 +81,7 @@ pub struct Schedule<C> {
     /// Min-heap of `(due time, entry index)` for each monitor's next scheduled check.
     upcoming_checks: BinaryHeap<Reverse<(i64, usize)>>,
     admission: AdmissionControl,
-    /// Monitors with an overdue check. The monitor whose next scheduled check is furthest away
-    /// comes first.
-    overdue_queue: BTreeSet<(Reverse<i64>, usize)>,
-    /// When the next overdue check may start.
-    next_overdue_start_ms: i64,
-    /// Delay between starting the overdue checks of monitors with long intervals.
-    overdue_spacing_ms: i64,
+    overdue_queue: OverdueQueue,
     /// `(deadline, entry index, ticket)` of each check that is waiting to start, in deadline order.
     /// Checks that are no longer waiting are removed lazily from the front.
     wait_deadlines: VecDeque<(i64, usize, Ticket)>,
@@ -118,9 +112,7 @@ impl<C: Clone> Schedule<C> {
             entries: Vec::new(),
             upcoming_checks: BinaryHeap::new(),
             admission: AdmissionControl::new(limits),
-            overdue_queue: BTreeSet::new(),
-            next_overdue_start_ms: i64::MIN,
-            overdue_spacing_ms: 1_000 / LATE_STARTS_PER_SECOND,
+            overdue_queue: OverdueQueue::default(),
             wait_deadlines: VecDeque::new(),
             running_checks: BTreeMap::new(),
             confirmations: Confirmations::default(),
@@ -302,7 +294,7 @@ impl<C: Clone> Schedule<C> {
         let next_due_ms = self.upcoming_checks.peek().map(|Reverse((due_ms, _))| *due_ms);
         let wait_deadline = self.wait_deadlines.front().map(|(until_ms, _, _)| *until_ms);
         let can_start_overdue = !self.overdue_queue.is_empty() && self.admission.has_capacity();
-        let next_overdue_ms = can_start_overdue.then_some(self.next_overdue_start_ms);
+        let next_overdue_ms = can_start_overdue.then_some(self.overdue_queue.next_start_ms());
         // Only set a timer for future confirmation checks. Those that are already due start when
         // another check finishes.
         let next_confirmation_ms = self.confirmations.next_wakeup_after(self.last_tick_ms);

@@ -18,8 +18,12 @@ pub struct AssignedMonitor<C> {
     pub first_slot: i64,
     /// Overrides the due time of the first check, to start it partway through its interval.
     pub first_due_ms: Option<i64>,
-    /// The host to check. Monitors with the same host share a concurrency limit.
+    /// The host to connect to. Monitors with the same host share a concurrency limit.
     pub target: Arc<str>,
+    /// The host on which overdue checks are paced. It differs from `target` behind a proxy.
+    pub paced_host: Arc<str>,
+    /// The number of tokens that a check takes (`pacing::check_cost`).
+    pub cost: i64,
     pub check: C,
 }
 

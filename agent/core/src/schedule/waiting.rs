@@ -1,39 +1,20 @@
 //! Queues scheduled checks as they become due, and expires those that wait too long.
 
 use super::{Entry, MissedReason, Queue, Schedule, WaitingSlot};
-use crate::limits::{
-    CATCH_UP_WINDOW_MS, LATE_STARTS_PER_SECOND, LATE_THRESHOLD_MS, LONG_INTERVAL_MS,
-    MAX_SLOT_WAIT_MS,
-};
+use crate::limits::{LATE_THRESHOLD_MS, MAX_SLOT_WAIT_MS};
 use crate::missed::MissedRange;
 use crate::schedule::Effect;
 use std::cmp::Reverse;
 
-/// Default delay between starting overdue checks. This is also the most unused time that the rate
-/// limiter can save up while idle.
-const DEFAULT_OVERDUE_SPACING_MS: i64 = 1_000 / LATE_STARTS_PER_SECOND;
-
 impl<C: Clone> Schedule<C> {
     /// Queues every check that is due. Skipped checks are reported as missed with `reason`.
     pub(super) fn queue_due_slots(&mut self, now_ms: i64, reason: MissedReason) {
-        let previous_overdue_count = self.overdue_queue.len();
         while let Some(&Reverse((due_ms, entry_index))) = self.upcoming_checks.peek() {
             if due_ms > now_ms {
                 break;
             }
             self.upcoming_checks.pop();
             self.advance_entry(entry_index, now_ms, reason);
-        }
-
-        if self.overdue_queue.len() > previous_overdue_count {
-            let infrequent_count = self
-                .overdue_queue
-                .iter()
-                .take_while(|(due, _)| has_distant_next_slot(*due, now_ms))
-                .count();
-            let divisor = i64::try_from(infrequent_count).unwrap_or(i64::MAX).max(1);
-            self.overdue_spacing_ms =
-                (CATCH_UP_WINDOW_MS / divisor).clamp(1, DEFAULT_OVERDUE_SPACING_MS);
         }
     }
 
@@ -184,9 +165,8 @@ impl<C: Clone> Schedule<C> {
 
         if waiting.is_overdue {
             if entry.join_queue(Queue::Overdue) {
-                // Prioritise the monitor whose next scheduled check is furthest away.
                 let next_ms = entry.assignment.due_ms(entry.next_slot);
-                self.overdue_queue.insert((Reverse(next_ms), entry_index));
+                self.overdue_queue.push(entry_index, next_ms);
             }
         } else if entry.join_queue(Queue::Ready) {
             entry.queue_position =
@@ -194,32 +174,17 @@ impl<C: Clone> Schedule<C> {
         }
     }
 
-    /// Moves overdue checks to the ready queue, subject to the rate limit.
+    /// Moves overdue checks to the ready queue, as their turns come.
     pub(super) fn promote_overdue_checks(&mut self, now_ms: i64) {
-        // Clamp the next start time, so that a suspend or clock step causes neither a burst of
-        // starts nor a long wait.
-        self.next_overdue_start_ms = self
-            .next_overdue_start_ms
-            .clamp(now_ms - DEFAULT_OVERDUE_SPACING_MS, now_ms + DEFAULT_OVERDUE_SPACING_MS);
-        while self.admission.has_capacity() && self.next_overdue_start_ms <= now_ms {
-            let Some((next_ms, entry_index)) = self.overdue_queue.pop_first() else { break };
+        self.overdue_queue.clamp_next_start(now_ms);
+        while self.admission.has_capacity()
+            && let Some(entry_index) = self.overdue_queue.pop(&self.entries, now_ms)
+        {
             let entry = &mut self.entries[entry_index];
             if let Some(waiting) = entry.leave_queue(Queue::Overdue) {
                 entry.waiting_slot = Some(WaitingSlot { is_overdue: false, ..waiting });
                 self.enqueue(entry_index);
-                let is_infrequent = has_distant_next_slot(next_ms, now_ms);
-                self.next_overdue_start_ms += if is_infrequent {
-                    self.overdue_spacing_ms
-                } else {
-                    DEFAULT_OVERDUE_SPACING_MS
-                };
             }
         }
     }
-}
-
-/// Returns `true` if the monitor's next scheduled check is so far away that its overdue check
-/// shouldn't be skipped.
-fn has_distant_next_slot(Reverse(next_ms): Reverse<i64>, now_ms: i64) -> bool {
-    next_ms.saturating_sub(now_ms) > LONG_INTERVAL_MS
 }

@@ -43,6 +43,9 @@ async fn store_result(
         predecessor_through: None,
         able_at: None,
         first_due_ms: None,
+        check_revision: None,
+        takeover_slot: None,
+        is_spread: true,
         refusal: None,
     };
     assignments::assign(&mut tx, organisation_id, &[assignment]).await.unwrap();

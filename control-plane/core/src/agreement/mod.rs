@@ -30,7 +30,7 @@ pub struct RegionReadings {
 /// A mismatch between the values that regions observe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
-    /// The revision of the monitor.
+    /// The first revision of the check that found the difference.
     pub revision: i64,
     pub aspect: Aspect,
     pub since: Timestamp,

@@ -5,21 +5,26 @@
 //! joins. See `placement.rs` for how agents are chosen.
 //!
 //! A handover happens at a single slot: the old assignment ends just before that slot and the new
-//! assignment starts with it. The anchor is fixed within a revision, so a slot number always refers
-//! to the same time. Changing the spec creates a new revision, which starts immediately.
+//! assignment starts with it. An edit creates a new revision, which continues the schedule unless the
+//! check has changed. See `timing.rs` for each case, and `first_check.rs` for how first checks are
+//! paced.
 
+mod first_check;
 mod monitors_without_votes;
 pub mod parts;
+mod phases;
 mod placement;
 mod plan;
 mod regions;
 mod slots;
 mod ticks;
+mod timing;
 mod versions;
 
 use crate::ids::{MonitorId, RegionId};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
+use hyperverge_protocol::pacing::{Pacer, check_cost};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -44,10 +49,9 @@ pub struct PlannerInput {
     #[serde(default)]
     #[serde(rename = "refusals")]
     pub rejections: Vec<AssignmentRejection>,
-    /// Total number of monitors being assigned at about this time, if `monitors` is only a subset.
+    /// The turns that earlier plans reserved for first checks.
     #[serde(default)]
-    #[serde(rename = "together")]
-    pub batch_size: usize,
+    pub pacer: Pacer,
     /// Total number of monitors in the organisation. [`Slots::align_to_tick`] uses it to decide how
     /// many checks start together.
     #[serde(default)]
@@ -59,6 +63,8 @@ pub struct PlannerInput {
 pub struct Monitor {
     pub id: MonitorId,
     pub revision: i64,
+    /// The first of the consecutive revisions that run the current check.
+    pub check_revision: i64,
     pub enabled: bool,
     #[serde(rename = "interval_ms")]
     pub interval: TimeDelta,
@@ -70,10 +76,10 @@ pub struct Monitor {
     #[serde(default)]
     #[serde(rename = "needs")]
     pub required_features: BTreeSet<String>,
-    /// Whether the first check of a new revision runs immediately.
-    #[serde(default)]
-    #[serde(rename = "at_once")]
-    pub check_immediately: bool,
+    /// The host on which first checks are paced (`MonitorSpec::target_host`).
+    pub host: String,
+    /// The number of tokens that a check takes (`pacing::check_cost`).
+    pub cost: i64,
     #[serde(default)]
     pub quorum: Quorum,
 }
@@ -84,6 +90,7 @@ impl Monitor {
         Self {
             id,
             revision,
+            check_revision: revision,
             enabled: spec.enabled,
             interval: TimeDelta::from_std(spec.interval.0).max(TimeDelta::MILLISECOND),
             // Heartbeat monitors are pinged by their jobs, so they need no agent.
@@ -97,9 +104,15 @@ impl Monitor {
                 .into_iter()
                 .map(ToOwned::to_owned)
                 .collect(),
-            check_immediately: false,
+            host: spec.target_host(),
+            cost: check_cost(spec),
             quorum: spec.policy.quorum,
         }
+    }
+
+    /// Returns `true` if `revision` ran the same check as the current revision.
+    fn continues(&self, revision: i64) -> bool {
+        (self.check_revision..=self.revision).contains(&revision)
     }
 
     /// Returns the capabilities that this monitor requires but that are missing from
@@ -171,6 +184,11 @@ pub struct CurrentAssignment {
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
+    /// Whether the anchor is derived from the monitor ID (see `phases.rs`).
+    pub is_spread: bool,
+    /// See [`NewAssignment::takeover_slot`].
+    pub takeover_slot: Option<i64>,
+    pub assigned_at: Timestamp,
     #[serde(rename = "predecessor_through")]
     pub predecessor_complete_through: Option<Timestamp>,
 }
@@ -183,6 +201,7 @@ pub struct EndedAssignment {
     pub revision: i64,
     pub last_slot: i64,
     pub slots: Slots,
+    pub is_spread: bool,
 }
 
 /// The assignment changes to store. Apply all of `to_end` before `to_start`.
@@ -192,6 +211,9 @@ pub struct Plan {
     pub to_end: Vec<AssignmentEnd>,
     #[serde(rename = "assigns")]
     pub to_start: Vec<NewAssignment>,
+    /// The pacer to store, if the plan reserves any turns.
+    #[serde(default)]
+    pub pacer: Option<Pacer>,
 }
 
 impl Plan {
@@ -232,9 +254,14 @@ pub struct NewAssignment {
     pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
+    pub check_revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
-    /// The time up to which the previous agent had reported results, if it ran the same revision.
+    pub is_spread: bool,
+    /// The first slot that runs under this revision, if the agent runs the slots from `first_slot`
+    /// until then under a previous revision.
+    pub takeover_slot: Option<i64>,
+    /// The time up to which the previous agent had reported results, if it ran the same check.
     #[serde(rename = "predecessor_through")]
     pub predecessor_complete_through: Option<Timestamp>,
     pub reason: Reason,
@@ -264,4 +291,6 @@ pub enum Reason {
     Spread,
     /// The assignment starts too far in the future because the clock moved backwards.
     ClockSetBack,
+    /// The schedule moves to the phase that the monitor ID determines.
+    Rephased,
 }

@@ -104,7 +104,7 @@ impl<'a> Placement<'a> {
     fn eligibility(&self, monitor: &Monitor, agent: &Agent) -> Eligibility {
         match self.rejections.get(&(monitor.id, agent.id.as_str())) {
             None => Eligibility::Eligible,
-            Some(revision) if *revision == Some(monitor.revision) => Eligibility::Rejected,
+            Some(Some(revision)) if monitor.continues(*revision) => Eligibility::Rejected,
             Some(_) => Eligibility::PreviouslyRejected,
         }
     }

@@ -1,73 +1,53 @@
 //! Plans which assignments to start and end.
 
+use super::first_check::FirstChecks;
+use super::phases::Phases;
 use super::placement::Placement;
-use super::slots::first_check_time;
+use super::timing::Timing;
 use super::{
     Agent, AssignmentEnd, CurrentAssignment, EndedAssignment, Monitor, NewAssignment, Plan,
     PlannerInput, Reason, Region, Slots,
 };
 use crate::ids::{MonitorId, RegionId};
-use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
-use hyperverge_protocol::limits::ASSIGNMENT_LEAD_TIME;
+use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
-
-const LEAD_TIME: TimeDelta = TimeDelta::from_millis(ASSIGNMENT_LEAD_TIME.as_millis() as i64);
-/// Assignments are left unchanged if the clock moves backwards by less than this.
-const CLOCK_ROLLBACK_TOLERANCE: TimeDelta = TimeDelta::from_secs(3);
 
 type MonitorRegionKey = (MonitorId, RegionId);
 
 /// Plans the assignment changes needed at `now`. Planning again after applying them returns an
 /// empty plan.
 pub fn plan(input: &PlannerInput, now: Timestamp) -> Plan {
-    let planner = Planner::new(input);
-    let mut plan = Plan::default();
+    let mut planner = Planner::new(input, now);
     let mut desired_keys = BTreeSet::new();
-    let batch_size = input.batch_size.max(input.monitors.len());
 
     for monitor in input.monitors.iter().filter(|monitor| monitor.enabled) {
         let region_ids = planner.region_ids(monitor);
-        let first_due_at = first_check_time(monitor.id, monitor.interval, batch_size, now);
-        let first_new_index = plan.to_start.len();
-        for (rank, region_id) in (0u32..).zip(&region_ids) {
-            desired_keys.insert((monitor.id, *region_id));
-            let region_count = u32::try_from(region_ids.len()).unwrap_or(u32::MAX);
-            let position = (monitor.id, monitor.interval, rank, region_count);
-            let slots = match (
-                monitor.check_immediately,
-                planner.find_existing_slots(monitor, &region_ids),
-            ) {
-                (false, _) => Slots::staggered(position.0, position.1, position.2, position.3),
-                (true, Some(existing)) => Slots::relative_to(position, existing),
-                (true, None) => Slots::starting_at(position, first_due_at),
-            };
-            planner.plan_region(
-                monitor,
-                *region_id,
-                slots.align_to_tick(input.monitor_count),
-                now,
-                &mut plan,
-            );
-        }
-
-        if monitor.check_immediately {
-            for assignment in &mut plan.to_start[first_new_index..] {
-                planner.expedite_first_check(assignment, first_due_at);
+        let mut phases = Phases {
+            monitor,
+            region_count: u32::try_from(region_ids.len()).unwrap_or(u32::MAX),
+            monitor_count: input.monitor_count,
+            taken: region_ids.iter().filter_map(|id| planner.kept_anchor(monitor, *id)).collect(),
+        };
+        for (rank, region_id) in (0u32..).zip(region_ids) {
+            let key = (monitor.id, region_id);
+            desired_keys.insert(key);
+            let new_slots = || phases.claim(rank);
+            match planner.current.get(&key) {
+                Some(current) => planner.plan_assigned(monitor, current, new_slots),
+                None => planner.plan_unassigned(monitor, region_id, new_slots),
             }
         }
     }
 
     for current in &input.current {
         if !desired_keys.contains(&(current.monitor_id, current.region_id)) {
-            let last_slot = handover_slot(current.slots, now) - 1;
-            plan.to_end.push(planner.end_assignment(current, last_slot, Reason::OutOfScope));
+            planner.end_assignment(current, current.to_ended(now).last_slot, Reason::OutOfScope);
         }
     }
-    plan
+    Plan { pacer: planner.first_checks.into_changed_pacer(), ..planner.plan }
 }
 
-/// The planner's input, indexed for lookups.
+/// The planner's input, indexed for lookups, and the plan so far.
 struct Planner<'a> {
     /// Regions keyed by name. The name order determines each region's offset within the check
     /// interval.
@@ -76,10 +56,13 @@ struct Planner<'a> {
     agents: BTreeMap<&'a str, &'a Agent>,
     current: BTreeMap<MonitorRegionKey, &'a CurrentAssignment>,
     ended: BTreeMap<MonitorRegionKey, &'a EndedAssignment>,
+    first_checks: FirstChecks,
+    plan: Plan,
+    now: Timestamp,
 }
 
 impl<'a> Planner<'a> {
-    fn new(input: &'a PlannerInput) -> Self {
+    fn new(input: &'a PlannerInput, now: Timestamp) -> Self {
         Self {
             regions: input.regions.iter().map(|region| (region.name.as_str(), region)).collect(),
             placement: Placement::new(input),
@@ -94,6 +77,9 @@ impl<'a> Planner<'a> {
                 .iter()
                 .map(|ended| ((ended.monitor_id, ended.region_id), ended))
                 .collect(),
+            first_checks: FirstChecks::new(input.pacer.clone(), now),
+            plan: Plan::default(),
+            now,
         }
     }
 
@@ -106,198 +92,108 @@ impl<'a> Planner<'a> {
             .collect()
     }
 
-    /// Finds a region that already runs the monitor's current revision, and returns its index in
-    /// `region_ids` and its check schedule.
-    fn find_existing_slots(
-        &self,
-        monitor: &Monitor,
-        region_ids: &[RegionId],
-    ) -> Option<(u32, Slots)> {
-        (0u32..).zip(region_ids).find_map(|(rank, region_id)| {
-            let current = self.current.get(&(monitor.id, *region_id))?;
-            (current.revision == monitor.revision).then_some((rank, current.slots))
-        })
+    /// Returns the region's anchor, if this plan won't change it.
+    fn kept_anchor(&self, monitor: &Monitor, region_id: RegionId) -> Option<Timestamp> {
+        let current = self.current.get(&(monitor.id, region_id))?;
+        (current.is_spread && monitor.continues(current.revision))
+            .then_some(current.slots.anchor_ms)
     }
 
-    fn plan_region(
-        &self,
+    fn plan_unassigned(
+        &mut self,
         monitor: &Monitor,
         region_id: RegionId,
-        new_slots: Slots,
-        now: Timestamp,
-        plan: &mut Plan,
+        new_slots: impl FnOnce() -> Slots,
     ) {
-        let key = (monitor.id, region_id);
-        let Some(current) = self.current.get(&key) else {
-            if let Some(agent) = self.placement.pick_agent(monitor, region_id) {
-                let (first_slot, slots) = self.resume_slots(key, monitor, new_slots, now);
-                let start = AssignmentStart {
-                    first_slot,
-                    slots,
-                    predecessor_complete_through: None,
-                    reason: Reason::New,
-                };
-                plan.to_start.push(new_assignment(monitor, region_id, agent, &start));
+        let Some(agent) = self.placement.pick_agent(monitor, region_id) else { return };
+        let timing = match self.ended.get(&(monitor.id, region_id)) {
+            Some(ended) if monitor.continues(ended.revision) => {
+                Timing::resume(ended, monitor.revision, self.now)
             }
-            return;
+            _ => Timing::start(new_slots(), None, self.now),
         };
+        self.start_assignment(monitor, region_id, agent, timing, Reason::New);
+    }
 
+    fn plan_assigned(
+        &mut self,
+        monitor: &Monitor,
+        current: &CurrentAssignment,
+        new_slots: impl FnOnce() -> Slots,
+    ) {
+        let now = self.now;
         let assignee = self.agents.get(current.agent_id.as_str()).copied();
-        let is_revised = current.revision != monitor.revision;
-        let clock_moved_back =
-            is_too_far_ahead(current.slots.without_expedited_check(), current.first_slot, now);
         let (successor, reason) =
-            match self.placement.find_reassignment(monitor, region_id, assignee) {
+            match self.placement.find_reassignment(monitor, current.region_id, assignee) {
                 Some(change) => change,
-                None if is_revised => (assignee, Reason::Revised),
-                None if clock_moved_back => (assignee, Reason::ClockSetBack),
+                None if current.is_too_far_ahead(now) => (assignee, Reason::ClockSetBack),
+                None if current.revision != monitor.revision => (assignee, Reason::Revised),
+                None if !current.is_spread => (assignee, Reason::Rephased),
                 None => return,
             };
 
-        let slots = if is_revised { new_slots } else { current.slots.without_expedited_check() };
-        let first_slot = if is_revised {
-            handover_slot(slots, now)
-        } else {
-            handover_slot_after(slots, current.first_slot - 1, now)
-        };
-        let last_slot =
-            if is_revised { handover_slot(current.slots, now) - 1 } else { first_slot - 1 };
-        plan.to_end.push(self.end_assignment(current, last_slot, reason));
-
-        if let Some(agent) = successor {
-            let complete_through =
-                if is_revised { None } else { results_complete_through(current, assignee) };
-            let start = AssignmentStart {
-                first_slot,
-                slots,
-                predecessor_complete_through: complete_through,
-                reason,
-            };
-            plan.to_start.push(new_assignment(monitor, region_id, agent, &start));
-        }
-    }
-
-    /// Brings the first check forward to `first_due_at` if the region has no results for this
-    /// revision yet.
-    fn expedite_first_check(&self, assignment: &mut NewAssignment, first_due_at: Timestamp) {
-        let key = (assignment.monitor_id, assignment.region_id);
-        let is_supported = (self.agents.get(assignment.agent_id.as_str()))
-            .is_some_and(|agent| agent.capabilities.contains(FIRST_CHECK_CAPABILITY));
-        let is_handed_over =
-            self.current.get(&key).is_some_and(|current| current.revision == assignment.revision);
-        let ended_assignment = self
-            .ended
-            .get(&key)
-            .filter(|ended_assignment| ended_assignment.revision == assignment.revision);
-        let expedited_schedule =
-            assignment.slots.expedite(assignment.first_slot, first_due_at).filter(|(slot, _)| {
-                is_supported
-                    && !is_handed_over
-                    && ended_assignment.is_none_or(|ended| ended.last_slot < *slot)
-            });
-        (assignment.first_slot, assignment.slots) =
-            expedited_schedule.unwrap_or((assignment.first_slot, assignment.slots));
-    }
-
-    /// Resumes checks in a region that had no agent, returning the number of the first check and
-    /// the schedule. An unchanged monitor continues its previous schedule, without assigning any
-    /// check twice.
-    fn resume_slots(
-        &self,
-        key: MonitorRegionKey,
-        monitor: &Monitor,
-        new_slots: Slots,
-        now: Timestamp,
-    ) -> (i64, Slots) {
-        match self.ended.get(&key) {
-            Some(ended) if ended.revision == monitor.revision => {
-                let slots = ended.slots.without_expedited_check();
-                (handover_slot_after(slots, ended.last_slot, now), slots)
+        let ended = current.to_ended(now);
+        let (last_slot, timing) = match (reason, successor) {
+            _ if !monitor.continues(current.revision) => {
+                (ended.last_slot, Timing::start(new_slots(), Some(current.slots), now))
             }
-            _ => (handover_slot(new_slots, now), new_slots),
+            (Reason::Revised, Some(agent)) => {
+                let restart = || Timing::resume(&ended, monitor.revision, now);
+                (ended.last_slot, Timing::inherit(current, agent, now).unwrap_or_else(restart))
+            }
+            (Reason::Rephased, Some(agent)) => {
+                let Some(timing) = Timing::rephase(current, agent, new_slots(), now) else {
+                    return;
+                };
+                (timing.first_slot - 1, timing)
+            }
+            _ => {
+                let timing = Timing::hand_over(current, assignee, successor, now);
+                (timing.first_slot - 1, timing)
+            }
+        };
+
+        self.end_assignment(current, last_slot, reason);
+        if let Some(agent) = successor {
+            self.start_assignment(monitor, current.region_id, agent, timing, reason);
         }
     }
 
-    fn end_assignment(
-        &self,
-        current: &CurrentAssignment,
-        last_slot: i64,
+    fn start_assignment(
+        &mut self,
+        monitor: &Monitor,
+        region_id: RegionId,
+        agent: &Agent,
+        timing: Timing,
         reason: Reason,
-    ) -> AssignmentEnd {
+    ) {
+        let timing = self.first_checks.expedite(monitor, agent, timing);
+        self.plan.to_start.push(NewAssignment {
+            monitor_id: monitor.id,
+            region_id,
+            agent_id: agent.id.clone(),
+            revision: monitor.revision,
+            check_revision: monitor.check_revision,
+            first_slot: timing.first_slot,
+            slots: timing.slots,
+            is_spread: timing.is_spread,
+            takeover_slot: timing.takeover_slot,
+            predecessor_complete_through: timing.predecessor_complete_through,
+            reason,
+        });
+    }
+
+    fn end_assignment(&mut self, current: &CurrentAssignment, last_slot: i64, reason: Reason) {
         let assignee = self.agents.get(current.agent_id.as_str());
-        AssignmentEnd {
+        // After an edit, the agent's state either continues or no longer applies.
+        let is_replaced = reason != Reason::Revised;
+        self.plan.to_end.push(AssignmentEnd {
             monitor_id: current.monitor_id,
             region_id: current.region_id,
             agent_id: current.agent_id.clone(),
             last_slot,
-            agent_distrusted: assignee.is_some_and(|agent| agent.distrusted),
+            agent_distrusted: is_replaced && assignee.is_some_and(|agent| agent.distrusted),
             reason,
-        }
-    }
-}
-
-/// Returns the number of the first scheduled check that a new agent can take over, allowing time
-/// for the assignment to reach it.
-fn handover_slot(slots: Slots, now: Timestamp) -> i64 {
-    slots.first_after(now + LEAD_TIME.min(slots.interval_ms))
-}
-
-/// Returns the number of the first check after `last_assigned` that a new agent can take over. If
-/// the clock moved backwards, this may instead be a check that was already assigned.
-fn handover_slot_after(slots: Slots, last_assigned: i64, now: Timestamp) -> i64 {
-    let earliest_slot = handover_slot(slots, now);
-    if is_too_far_ahead(slots, last_assigned + 1, now) {
-        earliest_slot
-    } else {
-        earliest_slot.max(last_assigned + 1)
-    }
-}
-
-/// Returns `true` if `slot` is so far ahead that the clock must have moved backwards since it was
-/// assigned.
-fn is_too_far_ahead(slots: Slots, slot: i64, now: Timestamp) -> bool {
-    let max_due_at =
-        now + LEAD_TIME.min(slots.interval_ms) + slots.interval_ms + CLOCK_ROLLBACK_TOLERANCE;
-    slots.due_at(slot) > max_due_at
-}
-
-/// For a monitor that is moving to another agent, returns the time up to which all its results have
-/// arrived. Returns `None` if the previous agent is considered unreliable.
-fn results_complete_through(
-    current: &CurrentAssignment,
-    assignee: Option<&Agent>,
-) -> Option<Timestamp> {
-    if assignee.is_some_and(|agent| agent.distrusted) {
-        return None;
-    }
-    let agent_complete_through = assignee.and_then(|agent| agent.complete_through);
-    match agent_complete_through {
-        Some(time) if time >= current.slots.due_at(current.first_slot) => Some(time),
-        _ => current.predecessor_complete_through,
-    }
-}
-
-struct AssignmentStart {
-    first_slot: i64,
-    slots: Slots,
-    predecessor_complete_through: Option<Timestamp>,
-    reason: Reason,
-}
-
-fn new_assignment(
-    monitor: &Monitor,
-    region_id: RegionId,
-    agent: &Agent,
-    start: &AssignmentStart,
-) -> NewAssignment {
-    NewAssignment {
-        monitor_id: monitor.id,
-        region_id,
-        agent_id: agent.id.clone(),
-        revision: monitor.revision,
-        first_slot: start.first_slot,
-        slots: start.slots,
-        predecessor_complete_through: start.predecessor_complete_through,
-        reason: start.reason,
+        });
     }
 }

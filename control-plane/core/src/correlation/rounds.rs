@@ -64,6 +64,8 @@ pub struct RecentRound {
     /// The most checks that the round can run, in all regions together.
     pub max_checks: u32,
     pub requested_at: Timestamp,
+    /// Whether the round is still waiting for its turn (see [`crate::pacing`]).
+    pub is_held: bool,
 }
 
 /// When a monitor's checks last showed a failure, and when they last suggested a recovery.
@@ -73,6 +75,9 @@ pub struct LatestResults {
     pub failed_at: Option<Timestamp>,
     /// When a failing region last started a check that passed.
     pub passed_at: Option<Timestamp>,
+    /// When the check that follows a suppression got its turn. Keeps advancing while the check waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fresh_check_at: Option<Timestamp>,
 }
 
 /// Returns `true` if the monitor may be checked ahead of its schedule. With a short interval, the

@@ -8,6 +8,7 @@ use crate::overload::is_late;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::failure::FailureDetails;
 use serde::{Deserialize, Serialize};
+use std::ops::RangeInclusive;
 
 /// Reason code for a region that is `unknown` because its agent is considered unreliable.
 pub const DISTRUSTED: &str = "discredited";
@@ -79,6 +80,23 @@ pub struct RegionAssignment {
     #[serde(default)]
     #[serde(rename = "discredited")]
     pub distrusted: bool,
+}
+
+impl MonitorRegion {
+    /// Attributes everything that belongs to the current check to the last of `check_revisions`, and
+    /// drops an assignment for another check. Stored rows keep their old revision until the planner
+    /// has handled an edit.
+    #[must_use]
+    pub fn for_check(mut self, check_revisions: RangeInclusive<i64>) -> Self {
+        self.assignment.take_if(|assignment| !check_revisions.contains(&assignment.revision));
+        if let Some(assignment) = &mut self.assignment {
+            assignment.revision = *check_revisions.end();
+        }
+        if let Some(row) = self.row.as_mut().filter(|row| check_revisions.contains(&row.revision)) {
+            row.revision = *check_revisions.end();
+        }
+        self
+    }
 }
 
 /// The current state of a monitor in one region.

@@ -10,9 +10,11 @@ use crate::correlation::confirmation::{
 };
 use crate::correlation::{RecentRound, Trigger};
 use crate::ids::{ConfirmationId, MonitorId, RegionId};
+use crate::pacing::endpoint_key;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::limits::MAX_CONFIRMATION_TTL;
+use hyperverge_protocol::pacing::check_cost;
 use std::collections::BTreeMap;
 
 /// An organisation's recent rounds, and the agents available to run more.
@@ -52,6 +54,12 @@ pub struct NewConfirmation {
     pub agent_id: String,
     /// The host that the monitor checks (`MonitorSpec::connection_host`).
     pub host: String,
+    /// The host on which the round waits for its turn (`MonitorSpec::target_host`).
+    pub target_host: String,
+    /// The number of tokens that a check takes (`pacing::check_cost`).
+    pub cost: i64,
+    /// See [`endpoint_key`].
+    pub endpoint: String,
     /// Each region stops after this many failed checks.
     pub max_failures: u32,
     pub requested_at: Timestamp,
@@ -177,6 +185,9 @@ impl ConfirmationBudget {
             },
             agent_id: origin.as_str().to_owned(),
             host: monitor.spec.connection_host(),
+            target_host: monitor.spec.target_host(),
+            cost: check_cost(&monitor.spec),
+            endpoint: endpoint_key(&monitor.spec),
             max_failures,
             requested_at: self.now,
             expires_at: self.now.saturating_add(lifetime),
@@ -187,6 +198,7 @@ impl ConfirmationBudget {
             host: round.host.clone(),
             max_checks: max_checks(max_failures, regions.len()),
             requested_at: self.now,
+            is_held: true,
         });
         Some((round, regions))
     }
@@ -196,9 +208,9 @@ impl ConfirmationBudget {
         monitor: &MonitorWithRegions,
     ) -> Option<LastConfirmation> {
         let (revision, last) = self.latest_by_monitor.get(&monitor.monitor_id)?;
-        // Ignore running confirmation checks for another revision of the monitor, because their
-        // results don't apply to its current settings.
-        Some(LastConfirmation { active: last.active && *revision == monitor.revision, ..*last })
+        // Agents cancel an unfinished round when its revision is replaced, so it must be repeated.
+        let is_cancelled = last.active && *revision != monitor.revision;
+        (!is_cancelled).then_some(*last)
     }
 
     /// Returns the monitor's agents that support extra checks.
@@ -225,6 +237,7 @@ mod tests {
     #[test]
     fn minimum_allowance_is_not_added_to_exhausted_host_budget() {
         let round = |number| RecentRound {
+            is_held: false,
             monitor_id: MonitorId::from_u128(number),
             origin: Trigger::HostOutage.as_str().to_owned(),
             host: "edge.example".to_owned(),

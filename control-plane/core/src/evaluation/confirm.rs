@@ -132,7 +132,13 @@ impl ConfirmationBudget {
     ) -> Option<PlannedRound> {
         let origin = Origin::Trigger(Trigger::Recheck);
         let counts = self.counts_for(monitor, origin, 1);
-        let is_allowed = may_recheck(self.last_confirmation(monitor), counts, self.now);
+        // A new round would replace the waiting round, and lose its place in the queue.
+        let is_waiting = self
+            .recent_rounds
+            .iter()
+            .any(|round| round.is_held && round.monitor_id == monitor.monitor_id);
+        let is_allowed =
+            !is_waiting && may_recheck(self.last_confirmation(monitor), counts, self.now);
         is_allowed.then(|| self.start_round(monitor, origin, 1, new_id))?
     }
 }

@@ -1,9 +1,7 @@
 //! Computes a monitor's verdict and incident change from its regions' reports.
 
 use super::backlog::is_catching_up;
-use super::restart::{
-    RESTART_GRACE_PERIOD, is_awaiting_restarted_region, keeps_state_after_edit, was_recently_edited,
-};
+use super::restart::{is_awaiting_restarted_region, keeps_state_after_edit, was_recently_edited};
 use super::state::next_state;
 use super::{
     FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, MonitorWithRegions,
@@ -66,10 +64,11 @@ pub(super) fn evaluate_with_override(
     }
 
     let Plan { change, settle_until, transitions } = if keeps_state {
-        // A healthy monitor is only evaluated again while it has a deadline.
-        let deadline = monitor.revised_at.map(|at| at + RESTART_GRACE_PERIOD);
-        let settle_until = input.settle_until.or(deadline.filter(|_| incident.is_none()));
-        Plan { change: None, settle_until, transitions: input.transitions.clone() }
+        Plan {
+            change: None,
+            settle_until: input.settle_until,
+            transitions: input.transitions.clone(),
+        }
     } else if is_awaiting_restarted_region(snapshot, &input.evaluation, now)
         || is_returning_region_failing(snapshot, &input.evaluation)
         || is_failure_spreading(snapshot, &input.evaluation, now)
@@ -192,12 +191,7 @@ fn invalidate_history(
     let resolved_incident = incident.as_ref().zip(changes.recovered_at);
     let recalculate_from = resolved_incident
         .map(|(open_incident, at)| open_incident.started_at.max(at - HISTORY_LOOKBACK));
-    // A cosmetic edit keeps the verdict, but the previous revision's results no longer count
-    // towards it. Only the history can find an outage among them.
-    let may_hide_outage =
-        monitor.has_cosmetic_edit && incident.is_none() && was_recently_edited(monitor, now);
-    let edited_at = monitor.revised_at.filter(|_| may_hide_outage);
-    for from in [verdict_changed_at, recalculate_from, edited_at].into_iter().flatten() {
+    for from in [verdict_changed_at, recalculate_from].into_iter().flatten() {
         changes.outdated_history =
             OutdatedHistory { from, is_late: false }.merge(changes.outdated_history);
     }

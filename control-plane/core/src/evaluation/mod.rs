@@ -46,7 +46,7 @@ pub use ongoing::OngoingOutage;
 pub use outage_size::{Deferrals, OutageSize};
 pub use recheck::{Recheck, RecheckAvailability, plan_recheck};
 pub use resolve_flapping::{ResolveFlappingError, resolve_flapping};
-pub use restart::{RESTART_GRACE_PERIOD, is_cosmetic_edit};
+pub use restart::is_same_check;
 pub use unchanged::{MAX_EVALUATION_INTERVAL, unchanged_until};
 pub use vote::compute_verdict;
 
@@ -57,9 +57,8 @@ pub struct MonitorWithRegions {
     pub revision: i64,
     /// When the monitor was last edited, if ever.
     pub revised_at: Option<Timestamp>,
-    /// Whether the last edit was recent and left the check as it was, for example by changing only
-    /// a label (see [`is_cosmetic_edit`]).
-    pub has_cosmetic_edit: bool,
+    /// The first of the consecutive revisions that run the current check (see [`is_same_check`]).
+    pub check_revision: i64,
     pub spec: Arc<MonitorSpec>,
     /// The monitor's regions, sorted by name, with the failure rates from `recent_checks` applied.
     pub regions: Vec<MonitorRegion>,
@@ -107,7 +106,7 @@ pub struct MonitorSnapshot {
     pub results_delayed_until: Option<Timestamp>,
 }
 
-/// The reports of one region about a monitor's current revision.
+/// The reports of one region about a monitor's current check.
 #[derive(Debug, Clone, Default)]
 pub struct RegionReports {
     pub region_id: RegionId,

@@ -1,5 +1,5 @@
-//! Handles the gap in results after an edit restarts a monitor's checks. The gap must not end a
-//! failing verdict or resolve an incident, and a cosmetic edit must not change the verdict at all.
+//! Decides whether an edit restarts a monitor's checks, and handles the gap in results if it does.
+//! The gap must not end a failing verdict or resolve an incident.
 
 use super::{MonitorSnapshot, MonitorWithRegions};
 use crate::correlation::{
@@ -9,15 +9,26 @@ use crate::correlation::{
 use crate::incident::Criteria;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use std::ops::RangeInclusive;
 
-/// How long regions may take to resume checking after an edit.
-pub const RESTART_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(90);
+/// How long regions may take to report, once their first check after an edit is due.
+const RESTART_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(90);
 
-/// Returns `true` if results from before an edit still show whether the monitor is up, because the
-/// same check runs in the same regions.
-pub fn is_cosmetic_edit(old_spec: &MonitorSpec, new_spec: &MonitorSpec) -> bool {
-    old_spec.regions == new_spec.regions
+/// Returns `true` if an edit leaves the check as it was, so that its schedule, region states and
+/// results carry over to the new revision. Both specifications must include their secret values.
+pub fn is_same_check(old_spec: &MonitorSpec, new_spec: &MonitorSpec) -> bool {
+    old_spec.enabled
+        && new_spec.enabled
+        && new_spec.kind != Kind::Heartbeat
+        && old_spec.interval == new_spec.interval
         && Criteria::from_spec(old_spec) == Criteria::from_spec(new_spec)
+}
+
+impl MonitorWithRegions {
+    /// Returns the revisions whose results count towards the monitor's current state.
+    pub fn check_revisions(&self) -> RangeInclusive<i64> {
+        self.check_revision..=self.revision
+    }
 }
 
 /// Returns `true` if the monitor keeps its stored state, because the verdict is only unknown while
@@ -28,12 +39,7 @@ pub(super) fn keeps_state_after_edit(
     now: Timestamp,
 ) -> bool {
     let MonitorSnapshot { monitor, state, .. } = snapshot;
-    let is_still_valid = match state.verdict {
-        Verdict::Down | Verdict::Degraded => true,
-        Verdict::Up => monitor.has_cosmetic_edit,
-        Verdict::Unknown => false,
-    };
-    is_still_valid
+    matches!(state.verdict, Verdict::Down | Verdict::Degraded)
         && evaluation.verdict == Verdict::Unknown
         && restarting_regions(monitor, evaluation, now).next().is_some()
 }
@@ -78,6 +84,12 @@ fn restarting_regions<'a>(
     })
 }
 
+/// Returns `true` from the last edit until `window` after the first checks that followed it were
+/// due. The pacer can delay those checks by up to one interval.
 fn was_edited_within(monitor: &MonitorWithRegions, window: TimeDelta, now: Timestamp) -> bool {
-    monitor.revised_at.is_some_and(|at| (TimeDelta::ZERO..window).contains(&(now - at)))
+    monitor.revised_at.is_some_and(|edited_at| {
+        let latest_start = edited_at + TimeDelta::from_std(monitor.spec.interval.0);
+        let restarted_at = monitor.results_missing_since(edited_at).min(latest_start);
+        (edited_at..restarted_at + window).contains(&now)
+    })
 }

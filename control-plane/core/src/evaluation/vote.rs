@@ -63,7 +63,11 @@ impl MonitorWithRegions {
         if evaluation.is_failure_rate() {
             let failures = rows.iter().filter(|row| row.failures > 0).map(|row| row.observed_at);
             let failed_at = failures.max().flatten().max(self.recent_checks.last_episode_at());
-            return LatestResults { failed_at, passed_at: self.last_healthy_at(now) };
+            return LatestResults {
+                failed_at,
+                passed_at: self.last_healthy_at(now),
+                fresh_check_at: None,
+            };
         }
 
         // Sort the regions by how recently they failed, with those that have since passed last.
@@ -77,6 +81,7 @@ impl MonitorWithRegions {
             passed_at: recovering_regions
                 .filter_map(|region| region.row.as_ref()?.observed_at)
                 .max(),
+            fresh_check_at: None,
         }
     }
 

@@ -67,6 +67,9 @@ pub struct CountedSuccesses {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revision {
     pub number: i64,
+    /// The earlier revision whose check this revision continues, if the edit left it unchanged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_revision: Option<i64>,
     pub spec: MonitorSpec,
     /// When the revision took effect. It applies until the next revision is created.
     pub created_at: Timestamp,
@@ -196,6 +199,11 @@ impl History {
     pub fn revision(&self, number: i64) -> Option<&Revision> {
         let index = self.revisions.binary_search_by_key(&number, |revision| revision.number);
         self.revisions.get(index.ok()?)
+    }
+
+    /// Returns the first of the consecutive revisions that run the same check as revision `number`.
+    pub fn check_revision(&self, number: i64) -> i64 {
+        self.revision(number).and_then(|revision| revision.check_revision).unwrap_or(number)
     }
 
     /// Returns when the monitor was first paused or deleted after revision `number`.

@@ -209,10 +209,12 @@ impl<'a> Replay<'a> {
         for PastRegion { name, id: region_id, assignment, vote_exclusion } in
             history.regions_at(spec, self.now)
         {
-            // Ignore assignments for older revisions.
-            let assignment = assignment.filter(|assignment| assignment.revision == revision.number);
+            // Identify each check by its first revision, so that state survives other edits.
+            let check_revision = history.check_revision(revision.number);
+            let assignment = assignment
+                .filter(|assignment| history.check_revision(assignment.revision) == check_revision);
             let region_assignment = assignment.map(|assignment| RegionAssignment {
-                revision: assignment.revision,
+                revision: check_revision,
                 first_slot: assignment.first_slot,
                 slots: assignment.slots,
                 predecessor_complete_through: assignment.predecessor_through,
@@ -299,7 +301,8 @@ impl<'a> Replay<'a> {
             assignment.complete_through =
                 agent_id.and_then(|agent| self.complete_through.get(agent)).copied();
             let matches_assignment = |arrival: &&ReceivedReport| {
-                arrival.region_id == region_id && arrival.revision == assignment.revision
+                arrival.region_id == region_id
+                    && self.history.check_revision(arrival.revision) == assignment.revision
             };
             let reports: Vec<&SlotReport> = new_reports
                 .iter()
@@ -331,9 +334,10 @@ impl<'a> Replay<'a> {
     fn update_failure_rate(&mut self, new_reports: &[ReceivedReport]) {
         let Some((spec, revision)) = self.spec().zip(self.current_revision()) else { return };
         self.is_dirty |= self.recent_checks.is_tracking();
-        let current_revision_reports =
-            new_reports.iter().filter(|arrival| arrival.revision == revision.number);
-        let reports = current_revision_reports.map(|arrival| (arrival.region_id, &arrival.report));
+        let check_revisions = self.history.check_revision(revision.number)..=revision.number;
+        let current_reports =
+            new_reports.iter().filter(|arrival| check_revisions.contains(&arrival.revision));
+        let reports = current_reports.map(|arrival| (arrival.region_id, &arrival.report));
         update_failure_rate(&mut self.recent_checks, spec, &mut self.regions, reports, self.now);
     }
 
@@ -346,8 +350,8 @@ impl<'a> Replay<'a> {
             slot: scheduled_slot.unwrap_or(check.slot - 1),
             started_at: check.started_at,
         };
-        let latest_check =
-            self.latest_checks.entry((arrival.region_id, arrival.revision)).or_insert(new_check);
+        let key = (arrival.region_id, self.history.check_revision(arrival.revision));
+        let latest_check = self.latest_checks.entry(key).or_insert(new_check);
         latest_check.slot = latest_check.slot.max(scheduled_slot.unwrap_or(latest_check.slot));
         latest_check.started_at = latest_check.started_at.max(new_check.started_at);
     }

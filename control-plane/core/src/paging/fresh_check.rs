@@ -16,7 +16,7 @@ use super::stage::NotificationStep;
 use super::{
     Candidate, Cause, PagingSnapshot, RECHECK_INTERVAL, SuppressedNotifications, SuppressionReason,
 };
-use crate::correlation::{ExtraCheck, Trigger, accepts_extra_checks};
+use crate::correlation::{ExtraCheck, LatestResults, Trigger, accepts_extra_checks};
 use crate::ids::IncidentId;
 use crate::incident::Incident;
 use crate::notification::suppression::{Suppression, incident_suppression};
@@ -24,8 +24,12 @@ use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// How long an alert waits for a result after its suppression ends.
+/// How long an alert waits for a result, once its suppression has ended and its check has started.
 pub const FRESH_CHECK_TIMEOUT: TimeDelta = TimeDelta::from_secs(90);
+
+/// [`LatestResults::fresh_check_at`] refers to the first such check within this time, so that
+/// repeating a check doesn't extend the timeout.
+pub const FRESH_CHECK_LOOKBACK: TimeDelta = FRESH_CHECK_TIMEOUT.saturating_mul(2);
 
 /// How long a confirmed alert waits for related monitors whose suppression ended at the same time,
 /// so that they share one notification. This covers a check that reaches the default timeout.
@@ -87,7 +91,7 @@ impl Candidate {
     /// can instead show that the failure ended earlier, even before the suppression started.
     pub(super) fn recovered_before_fresh_check(&self, now: Timestamp) -> bool {
         self.suppression_phase.ended_at().is_some_and(|at| {
-            (at - RECHECK_INTERVAL..=at + FRESH_CHECK_TIMEOUT)
+            (at - RECHECK_INTERVAL..=fresh_check_deadline(self.latest_results, at))
                 .contains(&self.ended_at.unwrap_or(now))
         })
     }
@@ -97,6 +101,12 @@ impl Candidate {
         self.latest_results
             .is_some_and(|results| results.failed_at.max(results.passed_at) < Some(since))
     }
+}
+
+/// Returns when to stop waiting for a result after a suppression that ended at `ended_at`.
+fn fresh_check_deadline(results: Option<LatestResults>, ended_at: Timestamp) -> Timestamp {
+    let started_at = results.and_then(|results| results.fresh_check_at);
+    started_at.map_or(ended_at, |at| at.max(ended_at)) + FRESH_CHECK_TIMEOUT
 }
 
 /// Returns `true` if the suppression ended so recently that alerts may still need a new check.
@@ -142,7 +152,9 @@ impl PagingSnapshot {
             monitor.settle_until.is_some()
                 && !monitor.is_intermittent
                 && incident.details.crash_loop.is_none()
-                && monitor.recovered_at.is_some_and(|at| at <= ended_at + FRESH_CHECK_TIMEOUT)
+                && monitor.recovered_at.is_some_and(|at| {
+                    at <= fresh_check_deadline(Some(monitor.latest_results), ended_at)
+                })
         })
     }
 
@@ -186,7 +198,7 @@ pub(super) fn delay_for_fresh_check(
     now: Timestamp,
 ) -> Option<NotificationStep<'static>> {
     let ended_at = phase.ended_at()?;
-    let has_timed_out = now - ended_at >= FRESH_CHECK_TIMEOUT;
+    let has_timed_out = now >= fresh_check_deadline(candidate.latest_results, ended_at);
     let still_fails = candidate.latest_results?.failed_at >= Some(ended_at);
     if still_fails || (has_timed_out && candidate.lacks_result_since(ended_at)) {
         return None;

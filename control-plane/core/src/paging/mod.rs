@@ -76,7 +76,9 @@ pub use changes::{
 pub use concern::{EvidenceScope, EvidenceSelector, GroupEvidence, SuppressionReason};
 pub use decide::{DecisionContext, changes_from_plan};
 pub use evidence::MAX_EVIDENCE_CANDIDATES;
-pub use fresh_check::{FRESH_CHECK_TIMEOUT, SuppressionPhase, has_just_ended};
+pub use fresh_check::{
+    FRESH_CHECK_LOOKBACK, FRESH_CHECK_TIMEOUT, SuppressionPhase, has_just_ended,
+};
 pub use group::{GroupState, StoredGroup};
 pub use job_grace::JobMaintenance;
 pub use late::DroppedAlert;

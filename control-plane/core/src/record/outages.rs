@@ -133,7 +133,7 @@ pub fn provisional_end(
         return outage.ended_at;
     }
 
-    let Revision { number, spec, created_at, deleted } = latest_revision;
+    let Revision { number, spec, created_at, deleted, .. } = latest_revision;
     let was_edited = *number > 1 && window.read_range.contains(created_at);
     let outage = outages.last().filter(|_| was_edited && spec.enabled && !deleted)?;
     outage.ended_at.filter(|end| {

@@ -242,7 +242,8 @@ impl<'a> RegionTimeline<'a> {
             );
             previous_check = Some(last_check);
             if revision.number > previous_revision.number {
-                previous_check = self.switch_revision(revision, last_check, &check);
+                previous_check =
+                    self.switch_revision(previous_revision, revision, last_check, &check);
             } else {
                 revision = previous_revision;
             }
@@ -277,16 +278,18 @@ impl<'a> RegionTimeline<'a> {
         }
     }
 
-    /// Carries the region's state over when the monitor is edited. The first successful check after
-    /// the edit is enough to end an outage, as it is in real-time evaluation.
+    /// Carries the region's state over when the monitor is edited. If the check has changed, its
+    /// first success is enough to end an outage, as it is in real-time evaluation.
     fn switch_revision(
         &mut self,
+        previous_revision: &Revision,
         revision: &Revision,
         last_check: LatestCheck,
         check: &CheckReport,
     ) -> Option<LatestCheck> {
         let is_success = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
-        if is_success && self.state() != RegionState::Up {
+        let is_new_check = self.history.check_revision(revision.number) > previous_revision.number;
+        if is_new_check && is_success && self.state() != RegionState::Up {
             self.finish_recovery();
             self.row = None;
             return None;

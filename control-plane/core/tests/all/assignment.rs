@@ -3,23 +3,27 @@
 use crate::units::{ms, ts};
 use hyperverge_control_core::assignment::{
     Agent, CurrentAssignment, EndedAssignment, Health, Monitor, NewAssignment, Plan, PlannerInput,
-    Reason, Region, monitors_without_votes, plan,
+    Reason, Region, Slots, monitors_without_votes, plan,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::TimeDelta;
+use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::monitor::Quorum;
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
 const CAPABILITY: &str = "probe:http";
 
-fn region(n: u128) -> Region {
+pub(crate) fn region(n: u128) -> Region {
     Region { id: RegionId::from_u128(100 + n), name: format!("region-{n}"), is_private: false }
 }
 
-fn agent(n: u128, region: u128, health: Health, is_capable: bool) -> Agent {
-    let capabilities =
-        if is_capable { BTreeSet::from([CAPABILITY.to_owned()]) } else { BTreeSet::new() };
+pub(crate) fn agent(n: u128, region: u128, health: Health, is_capable: bool) -> Agent {
+    let capabilities = if is_capable {
+        [CAPABILITY, FIRST_CHECK_CAPABILITY].map(str::to_owned).into()
+    } else {
+        BTreeSet::new()
+    };
     Agent {
         id: format!("agent-{n}"),
         region_id: RegionId::from_u128(100 + region),
@@ -32,7 +36,7 @@ fn agent(n: u128, region: u128, health: Health, is_capable: bool) -> Agent {
     }
 }
 
-fn monitor(n: u128, revision: i64, interval_ms: i64, regions: &[&str]) -> Monitor {
+pub(crate) fn monitor(n: u128, revision: i64, interval_ms: i64, regions: &[&str]) -> Monitor {
     Monitor {
         id: MonitorId::from_u128(n),
         revision,
@@ -41,13 +45,18 @@ fn monitor(n: u128, revision: i64, interval_ms: i64, regions: &[&str]) -> Monito
         regions: regions.iter().map(|name| (*name).to_owned()).collect(),
         capability: CAPABILITY.to_owned(),
         required_features: BTreeSet::new(),
-        check_immediately: false,
+        check_revision: revision,
+        host: "example.com".to_owned(),
+        cost: 1,
         quorum: Quorum::Majority,
     }
 }
 
 /// Applies `plan` to `input`, as the scheduler would apply it to the database.
-fn apply_plan(input: &mut PlannerInput, plan: &Plan) {
+pub(crate) fn apply_plan(input: &mut PlannerInput, plan: &Plan) {
+    if let Some(pacer) = &plan.pacer {
+        input.pacer.clone_from(pacer);
+    }
     for assignment_end in &plan.to_end {
         let key = (assignment_end.monitor_id, assignment_end.region_id);
         let index = input.current.iter().position(|c| (c.monitor_id, c.region_id) == key);
@@ -60,6 +69,7 @@ fn apply_plan(input: &mut PlannerInput, plan: &Plan) {
             revision: current_assignment.revision,
             last_slot: assignment_end.last_slot,
             slots: current_assignment.slots,
+            is_spread: current_assignment.is_spread,
         });
     }
     for assignment in &plan.to_start {
@@ -72,12 +82,15 @@ fn apply_plan(input: &mut PlannerInput, plan: &Plan) {
             revision: assignment.revision,
             first_slot: assignment.first_slot,
             slots: assignment.slots,
+            is_spread: assignment.is_spread,
+            takeover_slot: assignment.takeover_slot,
+            assigned_at: assignment.slots.due_at(assignment.first_slot),
             predecessor_complete_through: assignment.predecessor_complete_through,
         });
     }
 }
 
-fn three_region_input() -> PlannerInput {
+pub(crate) fn three_region_input() -> PlannerInput {
     PlannerInput {
         monitors: vec![monitor(1, 1, 30_000, &["*"])],
         regions: (0..3).map(region).collect(),
@@ -107,7 +120,7 @@ fn new_monitor_staggers_regions_evenly_across_interval() {
 
 #[test]
 fn check_times_align_to_50_ms_with_many_monitors() {
-    let monitor = |n| Monitor { check_immediately: true, ..monitor(n, 1, 30_000, &["*"]) };
+    let monitor = |n| monitor(n, 1, 30_000, &["*"]);
     let unaligned =
         PlannerInput { monitors: (0..200).map(monitor).collect(), ..three_region_input() };
     let aligned = PlannerInput { monitor_count: 200, ..unaligned.clone() };
@@ -152,7 +165,7 @@ fn reassigned_monitor_continues_schedule_without_gap() {
         (Reason::AgentSilent, Reason::AgentSilent)
     );
     assert_eq!(assignment_end.last_slot + 1, new_assignment.first_slot);
-    assert_eq!(new_assignment.slots, original_assignment.slots);
+    assert_eq!(new_assignment.slots, Slots { first_due_ms: None, ..original_assignment.slots });
     assert_ne!(new_assignment.agent_id, original_assignment.agent_id);
     assert_eq!(new_assignment.predecessor_complete_through, Some(ts(1_400_000)));
 
@@ -323,7 +336,11 @@ fn updated_fleet(
         .map(|n| {
             let scopes: [&[&str]; 4] = [&["*"], &["region-0"], &["region-1"], &["region-0", "x"]];
             let scope = scopes[change.scopes[n] as usize];
-            monitor(n as u128, revisions[n], intervals[n], scope)
+            // Every second revision continues the check.
+            Monitor {
+                check_revision: revisions[n] & !1,
+                ..monitor(n as u128, revisions[n], intervals[n], scope)
+            }
         })
         .collect();
     PlannerInput { monitors, agents, regions: (0..2).map(region).collect(), ..previous_input }
@@ -353,12 +370,13 @@ proptest! {
                 spans.last_mut().unwrap().1 = Some(end.last_slot);
             }
             for assignment in &current_plan.to_start {
-                prop_assert!(assignment.slots.due_at(assignment.first_slot) > ts(now));
+                let first_slot = assignment.takeover_slot.unwrap_or(assignment.first_slot);
+                prop_assert!(assignment.slots.due_at(first_slot) > ts(now));
                 let assignee = input.agents.iter().find(|a| a.id == assignment.agent_id).unwrap();
                 prop_assert!(assignee.health != Health::Barred);
                 prop_assert_eq!(assignee.region_id, assignment.region_id);
                 assigned_ranges.entry((assignment.monitor_id, assignment.region_id, assignment.revision)).or_default()
-                    .push((assignment.first_slot, None, assignment.slots.anchor_ms.as_millis()));
+                    .push((first_slot, None, assignment.slots.anchor_ms.as_millis()));
             }
             apply_plan(&mut input, &current_plan);
             let replanned = plan(&input, ts(now));

@@ -61,6 +61,7 @@ fn history(arrivals: Vec<ReceivedReport>) -> History {
 
     History {
         revisions: vec![Revision {
+            check_revision: None,
             number: 1,
             spec: spec_with_policy(json!({})),
             created_at: ts(START - 2),
@@ -205,6 +206,7 @@ fn disabling_monitor_resolves_incident() {
     disabled_spec.enabled = false;
     let created_at = slot_due_at(5) + 5_000;
     stored_history.revisions.push(Revision {
+        check_revision: None,
         number: 2,
         spec: disabled_spec,
         created_at: ts(created_at),

@@ -9,7 +9,7 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::evaluation::{
     MonitorSnapshot, MonitorState, MonitorWithRegions, RecheckAvailability, RegionReports,
-    evaluate, is_cosmetic_edit, unchanged_until,
+    evaluate, is_same_check, unchanged_until,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::incident::{
@@ -62,7 +62,7 @@ impl Driver {
             monitor_id: MonitorId::nil(),
             revision: 1,
             revised_at: None,
-            has_cosmetic_edit: false,
+            check_revision: 1,
             spec: Arc::new(build_spec(overrides)),
             regions: (0..region_count).map(build_region).collect(),
             recent_checks: Default::default(),
@@ -191,12 +191,21 @@ impl Driver {
         let now = self.now();
         let spec = build_spec(overrides);
         let monitor = &mut self.snapshot.monitor;
-        monitor.has_cosmetic_edit = is_cosmetic_edit(&monitor.spec, &spec);
+        let is_unchanged = is_same_check(&monitor.spec, &spec);
         monitor.spec = Arc::new(spec);
         monitor.revision += 1;
         monitor.revised_at = Some(now);
         for assignment in monitor.regions.iter_mut().flat_map(|region| &mut region.assignment) {
             assignment.revision = monitor.revision;
+        }
+        if is_unchanged {
+            let rows = monitor.regions.iter_mut().flat_map(|region| &mut region.row);
+            rows.for_each(|row| row.revision = monitor.revision);
+            return;
+        }
+
+        monitor.check_revision = monitor.revision;
+        for assignment in monitor.regions.iter_mut().flat_map(|region| &mut region.assignment) {
             assignment.first_slot = self.now_secs / INTERVAL_SECS;
         }
         self.latest_checks.fill(None);
@@ -442,7 +451,6 @@ fn only_cosmetic_edit_keeps_monitor_up_until_next_result() {
         driver.edit(&edited);
         driver.run(OFFLINE, 10);
         assert_eq!(driver.snapshot.state.verdict, expected, "{edited}");
-        assert!(!driver.snapshot.state.is_steady(), "it must be evaluated again");
 
         driver.run(OFFLINE, 90);
         assert_eq!(driver.snapshot.state.verdict, Verdict::Unknown);

@@ -122,7 +122,7 @@ fn healthy_snapshot(region_count: usize) -> MonitorSnapshot {
         monitor_id: MonitorId::nil(),
         revision: 1,
         revised_at: None,
-        has_cosmetic_edit: false,
+        check_revision: 1,
         spec: Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap()),
         regions: (0..region_count).map(region).collect(),
         recent_checks: Default::default(),

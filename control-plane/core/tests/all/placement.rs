@@ -36,7 +36,9 @@ fn assigned_fleet(agents: &[&str]) -> PlannerInput {
         regions: ["*".to_owned()].into(),
         capability: Kind::Http.capability().to_owned(),
         required_features: BTreeSet::new(),
-        check_immediately: false,
+        check_revision: 1,
+        host: "example.com".to_owned(),
+        cost: 1,
         quorum: Quorum::Majority,
     };
     let mut input = PlannerInput {
@@ -61,6 +63,9 @@ fn rebalance(input: &mut PlannerInput) -> usize {
         assert!(next.is_none_or(|next| next.first_slot == end.last_slot + 1));
     }
     input.current.extend(assignment_plan.to_start.iter().map(|assignment| CurrentAssignment {
+        is_spread: true,
+        takeover_slot: None,
+        assigned_at: crate::units::ts(0),
         monitor_id: assignment.monitor_id,
         region_id: assignment.region_id,
         agent_id: assignment.agent_id.clone(),

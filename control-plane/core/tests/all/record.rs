@@ -30,7 +30,7 @@ fn revision(number: i64, second: i64, overrides: &Value) -> Revision {
         "timeout": "1s", "policy": { "stale_after": "10s" } });
     spec.as_object_mut().unwrap().extend(overrides.as_object().unwrap().clone());
     let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap();
-    Revision { number, spec, created_at: ts(second * SECOND), deleted: false }
+    Revision { number, check_revision: None, spec, created_at: ts(second * SECOND), deleted: false }
 }
 
 /// Builds a history from one pattern per region, and a list of `(second, changed fields)` edits.

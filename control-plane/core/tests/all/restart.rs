@@ -53,7 +53,7 @@ fn snapshot(now: Timestamp, east_reported: bool) -> MonitorSnapshot {
         monitor_id: MonitorId::nil(),
         revision: 2,
         revised_at: Some(EDITED_AT),
-        has_cosmetic_edit: false,
+        check_revision: 2,
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
         regions: vec![
             east,
@@ -120,19 +120,6 @@ fn recovery_at_unknown_time_triggers_history_recomputation() {
     let changes = evaluate(&mut stale_snapshot, &[], ms(0), now);
     assert_eq!(changes.recovered_at, Some(now));
     assert_eq!(changes.outdated_history, Some(OutdatedHistory { from: ts(90_000), is_late: true }));
-}
-
-#[test]
-fn cosmetic_edit_triggers_history_recomputation_although_verdict_is_unchanged() {
-    let outdated_history = |now| {
-        let mut healthy = MonitorSnapshot { incident: None, ..snapshot(now, true) };
-        healthy.monitor.has_cosmetic_edit = true;
-        evaluate(&mut healthy, &[], ms(0), now).outdated_history
-    };
-
-    let since_edit = OutdatedHistory { from: EDITED_AT, is_late: false };
-    assert_eq!(outdated_history(EDITED_AT + ms(3_000)), Some(since_edit));
-    assert_eq!(outdated_history(EDITED_AT + ms(600_000)), None);
 }
 
 #[test]

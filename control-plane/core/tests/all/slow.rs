@@ -49,7 +49,7 @@ fn snapshot(recover_after: u32) -> MonitorSnapshot {
         monitor_id: MonitorId::nil(),
         revision: 1,
         revised_at: None,
-        has_cosmetic_edit: false,
+        check_revision: 1,
         spec: Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap()),
         regions: (0..).zip(["east", "north", "west"]).map(assigned_region).collect(),
         recent_checks: Default::default(),

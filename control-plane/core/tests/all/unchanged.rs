@@ -29,7 +29,7 @@ fn snapshot(state: &str, failed_at: Timestamp) -> MonitorSnapshot {
         monitor_id: MonitorId::nil(),
         revision: 1,
         revised_at: None,
-        has_cosmetic_edit: false,
+        check_revision: 1,
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
         regions: vec![from_value(region).unwrap()],
         recent_checks: Default::default(),

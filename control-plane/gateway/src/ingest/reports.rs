@@ -255,22 +255,27 @@ impl PendingReports {
         .await
     }
 
-    /// Removes and returns each region's reports for the monitor's current revision.
+    /// Removes and returns each region's reports for the monitor's current check.
     fn take_reports(
         &mut self,
         organisation_id: OrganisationId,
         monitor: &MonitorWithRegions,
     ) -> Vec<RegionReports> {
-        let key = (monitor.monitor_id, monitor.revision);
+        let keys =
+            (monitor.monitor_id, monitor.check_revision)..=(monitor.monitor_id, monitor.revision);
         let regions = monitor.regions.iter().filter_map(|region| region.region_id);
         let reports = regions.filter_map(|region_id| {
             let region = (organisation_id, region_id);
+            let entries = self.by_region.get_mut(&region)?.extract_if(keys.clone(), |_, _| true);
+            let reports: Vec<SlotReport> = entries.flat_map(|(_, reports)| reports).collect();
             let previous_checks = self.previous_checks.get(&region);
+            let previous_check =
+                previous_checks.and_then(|checks| checks.range(keys.clone()).next_back());
             let senders = self.non_routine_senders.get(&region);
-            Some(RegionReports {
+            (!reports.is_empty()).then(|| RegionReports {
                 region_id,
-                reports: self.by_region.get_mut(&region)?.remove(&key)?,
-                previous_check: previous_checks.and_then(|checks| checks.get(&key)).copied(),
+                reports,
+                previous_check: previous_check.map(|(_, check)| *check),
                 failing_agent: senders.and_then(|agents| agents.get(&monitor.monitor_id)).cloned(),
             })
         });

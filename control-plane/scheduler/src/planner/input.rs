@@ -33,8 +33,7 @@ pub(super) async fn load(
         rejections: assignments::list_rejections(tx, organisation_id, ids.to_vec()).await?,
         current: current_assignments.into_iter().map(CurrentAssignment::from).collect(),
         ended: ended_assignments.into_iter().map(to_ended_assignment).collect(),
-        batch_size: 0,
-        monitor_count: 0,
+        ..PlannerInput::default()
     })
 }
 
@@ -59,7 +58,7 @@ fn decode_monitor(
         Ok(spec) => {
             let mut monitor = Monitor::from_spec(row.id, row.revision, &spec);
             monitor.enabled = row.enabled;
-            monitor.check_immediately = true;
+            monitor.check_revision = row.check_revision;
             Some(monitor)
         }
         Err(problems) => {
@@ -76,5 +75,6 @@ fn to_ended_assignment(row: Assignment) -> EndedAssignment {
         revision: row.revision,
         last_slot: row.last_slot.unwrap_or(row.first_slot - 1),
         slots: row.slots(),
+        is_spread: row.is_spread,
     }
 }

@@ -157,7 +157,6 @@ impl Planner {
         } else {
             monitors::count(&mut tx, organisation_id).await?
         };
-        let planned_count = changed_monitors.len();
         let monitor_count = usize::try_from(total_monitors).unwrap_or(usize::MAX);
         drop(tx);
 
@@ -165,9 +164,7 @@ impl Planner {
         let mut total_signed = 0;
         for batch in changed_monitors.chunks(PLANNER_BATCH_SIZE) {
             let ids: Vec<MonitorId> = batch.iter().map(|entry| entry.monitor_id).collect();
-            let Some(signed_count) =
-                planner.plan_batch(&ids, batch, planned_count, monitor_count).await?
-            else {
+            let Some(signed_count) = planner.plan_batch(&ids, batch, monitor_count).await? else {
                 return Ok(total_signed);
             };
             total_signed += signed_count;
@@ -236,7 +233,7 @@ async fn plan_all_monitors(
         drop(tx);
         let Some(last_id) = ids.last() else { return Ok(Some(total_signed)) };
         cursor = *last_id;
-        let Some(signed_count) = planner.plan_batch(&ids, &[], count, count).await? else {
+        let Some(signed_count) = planner.plan_batch(&ids, &[], count).await? else {
             return Ok(None);
         };
         total_signed += signed_count;

@@ -10,6 +10,7 @@ use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::assignments::{self, Fleet, UnplannedMonitor};
 use hyperverge_control_store::leases::Lease;
+use hyperverge_control_store::pacing::{self, Queue};
 use hyperverge_control_store::{StoreError, Tx, states};
 use hyperverge_logging::info;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,23 +27,21 @@ impl OrganisationPlanner<'_> {
     /// Plans the given monitors and removes `changed_monitors` from the planning queue. A monitor
     /// that changes again in the meantime stays queued.
     ///
-    /// `planned_count` (monitors being planned) and `monitor_count` (the organisation's total)
-    /// determine how first checks are staggered. No write transaction is opened if nothing needs to
-    /// change.
+    /// `monitor_count` is the organisation's total. No write transaction is opened if nothing needs
+    /// to change.
     ///
     /// Returns the number of assignment updates signed, or `None` if the lease was lost.
     pub(super) async fn plan_batch(
         &self,
         ids: &[MonitorId],
         changed_monitors: &[UnplannedMonitor],
-        planned_count: usize,
         monitor_count: usize,
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, fleet, .. } = *self;
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let input = input::load(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
-        let input = PlannerInput { batch_size: planned_count, monitor_count, ..input };
+        let input = PlannerInput { monitor_count, ..input };
         let draft_plan = plan(&input, now);
         let unchecked_ids = monitors_without_votes(&input, &draft_plan).into_iter().collect();
         let ids_to_reevaluate =
@@ -52,28 +51,32 @@ impl OrganisationPlanner<'_> {
         if draft_plan.is_empty() && ids_to_reevaluate.is_empty() && changed_monitors.is_empty() {
             return Ok(Some(0));
         }
-        self.commit_plan(&input, changed_monitors).await
+        self.commit_plan(input, changed_monitors).await
     }
 
     async fn commit_plan(
         &self,
-        input: &PlannerInput,
+        mut input: PlannerInput,
         changed_monitors: &[UnplannedMonitor],
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, .. } = *self;
         let group_wait = shared.settings().correlator.group_wait();
         let Some(mut tx) = self.begin_with_lease().await? else { return Ok(None) };
 
-        // Plan again, because check schedules depend on the current time and starting the
-        // transaction may have blocked.
+        // Plan again, because check schedules depend on the pacer and on the current time, and
+        // starting the transaction may have blocked.
+        input.pacer = pacing::lock_pacer(&mut tx, organisation_id, Queue::FirstChecks).await?;
         let now = tx.now().await?;
-        let plan = plan(input, now);
+        let plan = plan(&input, now);
+        if let Some(pacer) = &plan.pacer {
+            pacing::save_pacer(&mut tx, organisation_id, Queue::FirstChecks, pacer).await?;
+        }
         write_assignments(&mut tx, organisation_id, &plan, now).await?;
 
         let changes_by_agent = changed_monitors_by_agent(&plan);
         let signed_count = self.sign_assignments(&mut tx, &changes_by_agent, now).await?;
         let summary =
-            update_states(&mut tx, organisation_id, input, &plan, group_wait, now).await?;
+            update_states(&mut tx, organisation_id, &input, &plan, group_wait, now).await?;
         assignments::remove_unplanned(&mut tx, organisation_id, changed_monitors).await?;
         tx.commit().await?;
 
@@ -181,7 +184,10 @@ async fn write_assignments(
         region_id: assignment.region_id,
         agent_id: assignment.agent_id.clone(),
         revision: assignment.revision,
+        check_revision: Some(assignment.check_revision),
         first_slot: assignment.first_slot,
+        takeover_slot: assignment.takeover_slot,
+        is_spread: assignment.is_spread,
         anchor_ms: assignment.slots.anchor_ms,
         interval_ms: assignment.slots.interval_ms,
         first_due_ms: assignment.slots.first_due_ms,
@@ -239,11 +245,16 @@ async fn update_states(
     let unchecked_ids = monitors_without_votes(input, plan).into_iter().collect();
     let up_monitor_ids = states::find_up_monitors(tx, organisation_id, unchecked_ids).await?;
 
+    let continued = plan.to_start.iter().filter(|start| start.check_revision < start.revision);
+    let continued_ids = Vec::from_iter(continued.map(|start| start.monitor_id));
+
     // Lock all the monitors at once. Separate batches wouldn't be in ID order, and could deadlock.
-    let mut ids = [postponed_ids.as_slice(), up_monitor_ids.as_slice()].concat();
+    let mut ids =
+        [postponed_ids.as_slice(), up_monitor_ids.as_slice(), continued_ids.as_slice()].concat();
     ids.extend(plan.to_end.iter().filter(|end| end.agent_distrusted).map(|end| end.monitor_id));
     states::lock_only(tx, organisation_id, ids).await?;
 
+    states::carry_over_region_states(tx, organisation_id, continued_ids).await?;
     reset_unreliable_region_states(tx, organisation_id, plan).await?;
     states::request_evaluation(tx, organisation_id, postponed_ids).await?;
     if up_monitor_ids.is_empty() {

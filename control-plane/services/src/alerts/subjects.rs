@@ -1,6 +1,6 @@
 //! Loads the details of affected monitors that are needed to route and compose notifications.
 
-use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::correlation::{LatestResults, Scope, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::incident::fleet::is_offline_cause;
@@ -8,7 +8,7 @@ use hyperverge_control_core::paging::{AffectedMonitors, MonitorFacts, regions_to
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{
-    StoreError, Tx, assignments, heartbeats, monitors, results, states,
+    StoreError, Tx, assignments, confirmations, heartbeats, monitors, results, states,
 };
 use hyperverge_protocol::monitor::Kind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,12 +35,18 @@ pub async fn load_monitor_facts(
     let mut revision_times = BTreeMap::new();
     let mut failure_times = BTreeMap::new();
     let mut latest_results = BTreeMap::new();
+    let fresh_checks =
+        confirmations::load_fresh_checks(tx, organisation_id, to_reevaluate, now).await?;
     for monitor in states::load_monitors(tx, organisation_id, to_reevaluate).await? {
         intermittent_ids
             .extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revision_times.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
         failure_times.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
-        latest_results.insert(monitor.monitor_id, monitor.latest_results(now));
+        let fresh_check_at = fresh_checks.get(&monitor.monitor_id).copied();
+        latest_results.insert(
+            monitor.monitor_id,
+            LatestResults { fresh_check_at, ..monitor.latest_results(now) },
+        );
         verdicts.insert(monitor.monitor_id, monitor.current_verdict(now));
         specs.insert(monitor.monitor_id, monitor.spec);
     }

@@ -19,13 +19,15 @@ pub async fn assign(
     let sql = crate::with_rows_sql!(tx, "$2",
         [monitor_id uuid, region_id uuid, agent_id text, revision bigint, first_slot bigint,
          anchor_ms bigint, interval_ms bigint, assigned_at bigint, predecessor_through bigint,
-         first_due_ms bigint],
+         first_due_ms bigint, check_revision bigint, takeover_slot bigint, is_spread boolean],
         "INSERT INTO assignments (organisation_id, monitor_id, region_id, agent_id, revision,
-            first_slot, anchor_ms, interval_ms, assigned_at, predecessor_through, first_due_ms)
+            first_slot, anchor_ms, interval_ms, assigned_at, predecessor_through, first_due_ms,
+            check_revision, takeover_slot, is_spread)
         SELECT $1, l.* FROM listed l WHERE TRUE
         ON CONFLICT (organisation_id, monitor_id, region_id, revision, agent_id, first_slot)
         DO UPDATE SET ended_at = NULL, last_slot = NULL, assigned_at = excluded.assigned_at,
-            predecessor_through = excluded.predecessor_through, first_due_ms = excluded.first_due_ms
+            predecessor_through = excluded.predecessor_through, first_due_ms = excluded.first_due_ms,
+            anchor_ms = excluded.anchor_ms, takeover_slot = excluded.takeover_slot, is_spread = excluded.is_spread
         WHERE assignments.ended_at IS NOT NULL");
 
     let rows = assignments.iter().map(|assignment| {
@@ -40,6 +42,9 @@ pub async fn assign(
             "assigned_at": assignment.assigned_at,
             "predecessor_through": assignment.predecessor_through,
             "first_due_ms": assignment.first_due_ms,
+            "check_revision": assignment.check_revision,
+            "takeover_slot": assignment.takeover_slot,
+            "is_spread": assignment.is_spread,
         })
     });
 

@@ -41,9 +41,15 @@ pub struct Assignment {
     pub region_id: RegionId,
     pub agent_id: String,
     pub revision: i64,
+    /// The earliest revision whose results apply to this assignment. Defaults to `revision`.
+    pub check_revision: Option<i64>,
     /// Index of the first scheduled check to run. Check `k` is due at
     /// `anchor_ms + k * interval_ms`.
     pub first_slot: i64,
+    /// The first check to run under this revision, if earlier checks ran under a previous revision.
+    pub takeover_slot: Option<i64>,
+    /// Whether the anchor is derived from the monitor ID.
+    pub is_spread: bool,
     pub anchor_ms: Timestamp,
     pub interval_ms: TimeDelta,
     /// When the first check is due, if that is later than its regular time in the schedule.
@@ -87,6 +93,9 @@ impl From<Assignment> for CurrentAssignment {
             agent_id: row.agent_id,
             revision: row.revision,
             first_slot: row.first_slot,
+            takeover_slot: row.takeover_slot,
+            is_spread: row.is_spread,
+            assigned_at: row.assigned_at,
             predecessor_complete_through: row.predecessor_through,
         }
     }
@@ -117,11 +126,12 @@ pub async fn list_latest_ended(
 ) -> Result<Vec<Assignment>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT a.* FROM assignments a
         JOIN monitors m ON m.organisation_id = a.organisation_id AND m.id = a.monitor_id
-            AND m.revision = a.revision
+            AND a.revision >= COALESCE((SELECT r.check_revision FROM monitor_revisions r
+                WHERE r.organisation_id = $1 AND r.monitor_id = m.id AND r.revision = m.revision), m.revision)
         WHERE a.organisation_id = $1 AND a.ended_at IS NOT NULL AND NOT EXISTS (
             SELECT 1 FROM assignments b
             WHERE b.organisation_id = a.organisation_id AND b.monitor_id = a.monitor_id
-                AND b.region_id = a.region_id AND (b.ended_at IS NULL
+                AND b.region_id = a.region_id AND (b.ended_at IS NULL OR b.revision > a.revision
                     OR (b.revision = a.revision AND b.first_slot > a.first_slot)))
             AND a.monitor_id ", uuids "$2", " ORDER BY a.monitor_id, a.region_id, a.last_slot");
     tx.fetch_all(sql, params![organisation_id, monitor_ids])
@@ -134,6 +144,7 @@ pub async fn list_latest_ended(
 fn assignment_from_row(row: &Row) -> Result<Assignment, StoreError> {
     Ok(from_row!(row => Assignment {
         get: monitor_id, region_id, agent_id, revision, first_slot, anchor_ms, interval_ms,
-            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, refusal;
+            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, refusal,
+            check_revision, takeover_slot, is_spread;
     }))
 }

@@ -12,6 +12,8 @@ use std::ops::Range;
 pub struct PlannedMonitor {
     pub id: MonitorId,
     pub revision: i64,
+    /// The first of the consecutive revisions that run the current check.
+    pub check_revision: i64,
     pub enabled: bool,
     /// The specification as JSON, with each secret replaced by a placeholder.
     pub open_spec: String,
@@ -48,7 +50,8 @@ pub async fn load_monitors(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<PlannedMonitor>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT m.id, m.revision, m.enabled, m.open_spec, r.sealed_spec
+    let sql = crate::in_list_sql!(tx, "SELECT m.id, m.revision, m.enabled, m.open_spec, r.sealed_spec,
+            COALESCE(r.check_revision, r.revision) AS check_revision
         FROM monitors m JOIN monitor_revisions r ON r.organisation_id = m.organisation_id
             AND r.monitor_id = m.id AND r.revision = m.revision
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.id");
@@ -56,7 +59,7 @@ pub async fn load_monitors(
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => PlannedMonitor {
-                get: id, revision, enabled, open_spec, sealed_spec;
+                get: id, revision, check_revision, enabled, open_spec, sealed_spec;
             }))
         })
         .collect()
@@ -90,8 +93,8 @@ pub async fn load_assigned_monitors(
     agent_id: &str,
     id_range: Range<MonitorId>,
 ) -> Result<Vec<AssignedMonitor>, StoreError> {
-    const SQL: &str = "SELECT a.monitor_id, a.revision, a.first_slot, a.anchor_ms, a.interval_ms,
-            a.first_due_ms, r.open_spec, r.sealed_spec
+    const SQL: &str = "SELECT a.monitor_id, a.revision, a.anchor_ms, a.interval_ms, a.first_due_ms,
+            COALESCE(a.takeover_slot, a.first_slot) AS first_slot, r.open_spec, r.sealed_spec
         FROM assignments a JOIN monitor_revisions r ON r.organisation_id = a.organisation_id
             AND r.monitor_id = a.monitor_id AND r.revision = a.revision
         WHERE a.organisation_id = $1 AND a.agent_id = $2 AND a.ended_at IS NULL

@@ -1,4 +1,4 @@
-//! Storage for confirmation rounds, in which all of a monitor's regions run a check immediately.
+//! Storage for confirmation rounds, in which all of a monitor's regions run an extra check.
 //! The database schema calls a round a `burst`.
 //!
 //! | Module | Purpose |
@@ -24,6 +24,7 @@ use hyperverge_control_core::correlation::confirmation::LastConfirmation;
 use hyperverge_control_core::correlation::{RecentRound, Trigger};
 use hyperverge_control_core::evaluation::{PlannedRound, max_checks};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::paging::FRESH_CHECK_LOOKBACK;
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +35,7 @@ pub use history::{
 pub use hyperverge_control_core::evaluation::{
     ConfirmationTarget, NewConfirmation, SkippedConfirmation,
 };
-pub use manual::{count_manual_checks, load_round_progress, request_manual_check};
+pub use manual::{RoundProgress, count_manual_checks, load_round_progress, request_manual_check};
 pub use orders::{
     OpenOrder, OrderKind, UnsignedOrder, list_open_orders, list_unsigned, mark_sent, store_envelope,
 };
@@ -68,15 +69,18 @@ pub async fn load_recent(
     organisation_id: OrganisationId,
     since: Timestamp,
 ) -> Result<Vec<RecentRound>, StoreError> {
-    let sql = bulk_select_sql!(tx, "agent_id, host, max_checks, asked_at", bytes [], uuids ["monitor_id"],
+    let sql = bulk_select_sql!(tx, "agent_id, host, max_checks, asked_at,
+            CASE WHEN held_for_host IS NOT NULL AND settled_at IS NULL THEN 1 ELSE 0 END",
+        bytes [], uuids ["monitor_id"],
         "FROM bursts WHERE organisation_id = $1 AND asked_at > $2");
     let rows = fetch_bulk(tx, sql, params![organisation_id, since]).await?;
-    let to_round = |(origin, host, max_checks, requested_at, monitor_id)| RecentRound {
+    let to_round = |(origin, host, max_checks, requested_at, held_flag, monitor_id)| RecentRound {
         monitor_id,
         origin,
         host,
         max_checks,
         requested_at,
+        is_held: matches!(held_flag, 1u8),
     };
     Ok(rows.into_iter().map(to_round).collect())
 }
@@ -110,6 +114,26 @@ pub async fn load_latest(
             Ok((row.get("monitor_id")?, (row.get("revision")?, last_round)))
         })
         .collect()
+}
+
+/// Returns when each monitor's first recent check after a suppression was requested.
+pub async fn load_fresh_checks(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: &[MonitorId],
+    now: Timestamp,
+) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id, MIN(asked_at) AS asked_at FROM bursts
+        WHERE organisation_id = $1 AND agent_id = $3 AND asked_at > $4 AND monitor_id ", uuids "$2",
+        " GROUP BY monitor_id");
+    let origin = Trigger::SuppressionEnded.as_str();
+    let values = params![organisation_id, monitor_ids.to_vec(), origin, now - FRESH_CHECK_LOOKBACK];
+    let rows = tx.fetch_all(sql, values).await?;
+    rows.iter().map(|row| Ok((row.get("monitor_id")?, row.get("asked_at")?))).collect()
 }
 
 /// Returns the online agents assigned to the given monitors.
@@ -164,11 +188,12 @@ async fn start_distinct_rounds(
 ) -> Result<(), StoreError> {
     let insert_rounds = crate::with_rows_sql!(tx, "$2",
         [id uuid, monitor_id uuid, revision bigint, region_id uuid, agent_id text, host text,
-         failures bigint, asked_at bigint, expires_at bigint, max_checks bigint],
+         failures bigint, asked_at bigint, expires_at bigint, max_checks bigint,
+         held_for_host text, endpoint text, cost bigint],
         "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
-            agent_id, host, failures, asked_at, expires_at, max_checks)
+            agent_id, host, failures, asked_at, expires_at, max_checks, held_for_host, endpoint, cost)
         SELECT $1, id, monitor_id, revision, region_id,
-            agent_id, host, failures, asked_at, expires_at, max_checks FROM listed");
+            agent_id, host, failures, asked_at, expires_at, max_checks, held_for_host, endpoint, cost FROM listed");
     let insert_orders = crate::with_rows_sql!(tx, "$2",
         [burst_id uuid, region_id uuid, agent_id text, expires_at bigint],
         "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
@@ -189,6 +214,9 @@ async fn start_distinct_rounds(
             "region_id": encode_json_uuid(round.region_id),
             "agent_id": round.agent_id,
             "host": round.host,
+            "held_for_host": round.target_host,
+            "endpoint": round.endpoint,
+            "cost": round.cost,
             "failures": round.max_failures,
             "asked_at": round.requested_at,
             "expires_at": round.expires_at,

@@ -1,7 +1,7 @@
 //! Storage for confirmation orders, which instruct an agent to run a check immediately.
 //!
-//! An order is stored unsigned, signed by a scheduler, and then sent by the gateway that the agent
-//! is connected to.
+//! An order is stored unsigned and waits for its turn (see [`crate::pacing`]). A scheduler then signs
+//! it, and the gateway that the agent is connected to sends it.
 
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
@@ -56,6 +56,7 @@ pub async fn list_unsigned(
         FROM burst_orders o JOIN bursts b
             ON b.organisation_id = o.organisation_id AND b.id = o.burst_id
         WHERE o.envelope IS NULL AND o.expires_at > $1 AND b.settled_at IS NULL
+            AND b.held_for_host IS NULL
         ORDER BY b.asked_at LIMIT $2";
     let rows = tx.fetch_all(SQL, params![now, limit]).await?;
     rows.iter()

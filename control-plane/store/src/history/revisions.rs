@@ -34,7 +34,7 @@ pub async fn load_revisions_by_monitor(
     monitor_ids: Vec<MonitorId>,
     until: Timestamp,
 ) -> Result<BTreeMap<MonitorId, Vec<Revision>>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT * FROM (SELECT monitor_id, revision, open_spec, created_at, deleted,
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM (SELECT monitor_id, revision, check_revision, open_spec, created_at, deleted,
             ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
         FROM monitor_revisions WHERE organisation_id = $1 AND +created_at <= $3 AND monitor_id ", uuids "$2",
         ") r WHERE place <= $4 ORDER BY revision");
@@ -48,6 +48,7 @@ pub async fn load_revisions_by_monitor(
         match spec_cache::get_or_parse(row).map(Arc::unwrap_or_clone) {
             Ok(spec) => revisions_by_monitor.entry(monitor_id).or_default().push(Revision {
                 number,
+                check_revision: row.get("check_revision")?,
                 spec,
                 created_at: row.get("created_at")?,
                 deleted: row.get("deleted")?,

@@ -79,7 +79,8 @@ pub async fn load_current(
             c.reason, c.resolve_us, c.connect_us, c.tls_us, c.processing_us, c.transfer_us,
             c.address, c.status, c.certificate_expires_s",
         bytes ["c.details"], uuids ["s.monitor_id", "s.region_id"],
-        "series s CROSS JOIN assignments a CROSS JOIN regions g", "+revision = a.revision",
+        "series s CROSS JOIN assignments a CROSS JOIN regions g", 
+        "+revision BETWEEN COALESCE(a.check_revision, a.revision) AND a.revision",
         "s.organisation_id = $1 AND g.organisation_id = $1 AND g.id = s.region_id
             AND a.organisation_id = $1 AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
             AND a.ended_at IS NULL");
@@ -159,7 +160,8 @@ pub async fn load_current_outcomes(
     }
 
     let sql = latest_checks_sql!(tx, "c.due_us + c.late_us, c.outcome, c.reason",
-        bytes [], uuids ["s.monitor_id"], "series s CROSS JOIN assignments a", "+revision = a.revision",
+        bytes [], uuids ["s.monitor_id"], "series s CROSS JOIN assignments a", 
+        "+revision BETWEEN COALESCE(a.check_revision, a.revision) AND a.revision",
         "s.organisation_id = $1
             AND s.region_id = (SELECT id FROM regions WHERE organisation_id = $1 AND name = $3)
             AND a.organisation_id = $1 AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id

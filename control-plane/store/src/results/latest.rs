@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 /// Returns each monitor's latest position in the check schedule and latest check start time in a
 /// region. These are used to detect failures that arrive out of order.
 ///
-/// Only current revisions are included. The map is keyed by `(monitor ID, revision)`.
+/// Only results of the assigned check are included. The map is keyed by `(monitor ID, assigned
+/// revision)`.
 pub async fn load_latest_slots(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -18,14 +19,15 @@ pub async fn load_latest_slots(
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<(MonitorId, i64), LatestCheck>, StoreError> {
     // `COALESCE` falls back to confirmation checks if there is no scheduled check yet.
-    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, c.revision, c.slot, c.burst_index,
+    let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, a.revision, c.slot, c.burst_index,
             c.due_us + c.late_us AS started_us
         FROM series s JOIN assignments a
             ON a.organisation_id = s.organisation_id AND a.monitor_id = s.monitor_id
                 AND a.region_id = s.region_id
-        JOIN checks c ON c.series = s.id AND c.revision = a.revision
+        JOIN checks c ON c.series = s.id AND c.revision BETWEEN COALESCE(a.check_revision, a.revision) AND a.revision
             AND c.due_us >= COALESCE((SELECT n.due_us FROM checks n
-                WHERE n.series = s.id AND n.revision = a.revision AND n.burst_index = 0
+                WHERE n.series = s.id AND n.burst_index = 0
+                    AND n.revision BETWEEN COALESCE(a.check_revision, a.revision) AND a.revision
                 ORDER BY n.due_us DESC LIMIT 1), 0)
         WHERE s.organisation_id = $1 AND s.region_id = $2 AND a.ended_at IS NULL
             AND c.burst_index >= 0 AND s.monitor_id ", uuids "$3", "");

@@ -11,7 +11,7 @@ pub(super) fn encode(row: &StateRow) -> Option<String> {
     serde_json::to_string(&(checksum(row.message.as_deref()), failure)).ok()
 }
 
-pub(super) fn decode(column: Option<String>, message: Option<&str>) -> Option<Box<FailureDetails>> {
+pub(crate) fn decode(column: Option<String>, message: Option<&str>) -> Option<Box<FailureDetails>> {
     let (stored_checksum, failure): (u32, _) = serde_json::from_str(&column?).ok()?;
     (stored_checksum == checksum(message)).then_some(failure)
 }

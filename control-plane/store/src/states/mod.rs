@@ -5,8 +5,7 @@
 
 mod delays;
 mod due;
-mod edits;
-mod failure;
+pub(crate) mod failure;
 mod lagging;
 mod new_verdicts;
 mod ongoing;
@@ -35,8 +34,8 @@ pub use recent::{
 };
 pub use regions::{load_monitors, load_specs};
 pub use rows::{
-    delete_region_state, delete_region_states, load_region_states, load_states_in_region,
-    reset_region_states, upsert_region_state, upsert_region_states,
+    carry_over_region_states, delete_region_state, delete_region_states, load_region_states,
+    load_states_in_region, reset_region_states, upsert_region_state, upsert_region_states,
 };
 pub use stamps::{MonitorFingerprint, load_fingerprints};
 pub use verdicts::{

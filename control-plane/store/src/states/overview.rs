@@ -128,13 +128,17 @@ fn build_region_items(
 ) -> Vec<RegionItem> {
     let has_assignment = monitor.regions.iter().any(|entry| entry.assignment.is_some());
     let stale_after = Thresholds::from_spec(&monitor.spec).stale_after;
-    let result_key = |entry: &MonitorRegion| {
-        Some((monitor.monitor_id, entry.region_id?, entry.assignment.as_ref()?.revision))
-    };
+    let mut results_by_region = BTreeMap::new();
+    for entry in monitor.regions.iter().filter(|entry| entry.assignment.is_some()) {
+        let result =
+            entry.region_id.and_then(|id| latest_results.remove(&(monitor.monitor_id, id)));
+        let result = result.filter(|result| monitor.check_revisions().contains(&result.revision));
+        results_by_region.extend(entry.region_id.zip(result));
+    }
 
     let views = Vec::from_iter(monitor.regions.iter().map(|entry| view(entry, stale_after, now)));
     let checked_at = |entry: &MonitorRegion| {
-        Some(latest_results.get(&result_key(entry)?)?.started_at.to_millis())
+        Some(results_by_region.get(&entry.region_id?)?.started_at.to_millis())
     };
     let unverified = unverified_regions(&monitor.regions, &views, &monitor.spec, checked_at, now);
 
@@ -144,7 +148,7 @@ fn build_region_items(
         .zip(views)
         .map(|(entry, view)| {
             let RegionView { region, state, since, reason, message, failure, .. } = view;
-            let latest_result = result_key(entry).and_then(|key| latest_results.remove(&key));
+            let latest_result = entry.region_id.and_then(|id| results_by_region.remove(&id));
             RegionItem {
                 cross_check: unverified.get(&region).copied(),
                 region,
@@ -166,10 +170,11 @@ fn build_region_items(
         .collect()
 }
 
-/// The latest results, keyed by monitor ID, region ID and revision.
-type LatestResults = BTreeMap<(MonitorId, RegionId, i64), LatestResult>;
+/// The latest results, keyed by monitor ID and region ID.
+type LatestResults = BTreeMap<(MonitorId, RegionId), LatestResult>;
 
 struct LatestResult {
+    revision: i64,
     started_at: TimestampMicros,
     phases: Phases,
     details: Option<Vec<u8>>,
@@ -189,11 +194,12 @@ async fn load_latest_results(
         fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids.to_vec()).await?;
     let to_entry = |row: LatestRow| {
         let result = LatestResult {
+            revision: row.revision,
             started_at: row.started_at,
             phases: to_phases([row.resolve, row.connect, row.tls, row.processing, row.transfer]),
             details: row.details,
         };
-        ((row.monitor_id, row.region_id, row.revision), result)
+        ((row.monitor_id, row.region_id), result)
     };
     Ok(rows.into_iter().map(to_entry).collect())
 }

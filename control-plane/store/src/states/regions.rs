@@ -1,6 +1,5 @@
 //! Loads monitors and their regions for evaluation, using a constant number of queries.
 
-use super::edits::find_cosmetic_edits;
 use super::load_region_states;
 use crate::{
     StoreError, Tx, assignments, bulk_select_sql, comparisons, fetch_bulk, heartbeats, votes,
@@ -43,21 +42,21 @@ pub async fn load_monitors(
     let mut states = load_states_by_region(tx, organisation_id, monitor_ids).await?;
 
     let rows = load_monitor_rows(tx, organisation_id, monitor_ids).await?;
-    let cosmetic_edits = find_cosmetic_edits(tx, organisation_id, &rows).await?;
     let heartbeat_regions = load_heartbeat_regions(tx, organisation_id, &rows).await?;
     let compared_rows = rows.iter().filter(|row| !row.spec.agree.is_empty());
     let compared_ids = compared_rows.map(|row| row.monitor_id).collect();
     let differences = comparisons::load_differences(tx, organisation_id, compared_ids).await?;
 
     let mut monitors = Vec::with_capacity(rows.len());
-    for MonitorRow { monitor_id, revision, revised_at, spec, recent_checks } in rows {
+    for MonitorRow { monitor_id, revision, check_revision, revised_at, spec, recent_checks } in rows
+    {
         if let Some(job_region) = heartbeat_regions.get(&monitor_id) {
             let monitor_regions = vec![job_region.clone()];
             monitors.push(MonitorWithRegions {
                 monitor_id,
                 revision,
                 revised_at,
-                has_cosmetic_edit: false,
+                check_revision,
                 spec,
                 regions: monitor_regions,
                 recent_checks: Default::default(),
@@ -76,17 +75,14 @@ pub async fn load_monitors(
                 let key = region.map(|region| (monitor_id, region.id));
                 MonitorRegion {
                     region_id: region.map(|region| region.id),
-                    // Ignore an assignment for an older revision, which remains until the planner
-                    // assigns the current revision.
-                    assignment: key
-                        .and_then(|key| current_assignments.remove(&key))
-                        .filter(|assignment| assignment.revision == revision),
+                    assignment: key.and_then(|key| current_assignments.remove(&key)),
                     row: key.and_then(|key| states.remove(&key)),
-                    mismatch: difference.and_then(|diff| diff.for_region(revision, &name)),
+                    mismatch: difference.and_then(|diff| diff.for_region(check_revision, &name)),
                     vote_exclusion: None,
                     failure_rate: None,
                     region: name,
                 }
+                .for_check(check_revision..=revision)
             })
             .collect();
 
@@ -94,7 +90,7 @@ pub async fn load_monitors(
             monitor_id,
             revision,
             revised_at,
-            has_cosmetic_edit: cosmetic_edits.contains(&monitor_id),
+            check_revision,
             spec,
             regions: monitor_regions,
             recent_checks,
@@ -186,24 +182,26 @@ async fn load_heartbeat_regions(
     Ok(heartbeat_monitors.into_iter().map(to_entry).collect())
 }
 
-/// Returns the ID, revision and specification of each of the given monitors.
+/// Returns each monitor's ID, the first revision of its current check, and its specification.
 pub async fn load_specs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<Vec<(MonitorId, i64, MonitorSpec)>, StoreError> {
     let rows = load_monitor_rows(tx, organisation_id, monitor_ids).await?;
-    let to_entry = |row: MonitorRow| (row.monitor_id, row.revision, Arc::unwrap_or_clone(row.spec));
+    let to_entry =
+        |row: MonitorRow| (row.monitor_id, row.check_revision, Arc::unwrap_or_clone(row.spec));
     Ok(rows.into_iter().map(to_entry).collect())
 }
 
 /// A monitor without its regions.
-pub(super) struct MonitorRow {
-    pub(super) monitor_id: MonitorId,
+struct MonitorRow {
+    monitor_id: MonitorId,
     revision: i64,
+    check_revision: i64,
     /// The time of the last edit, if there was one.
-    pub(super) revised_at: Option<Timestamp>,
-    pub(super) spec: Arc<MonitorSpec>,
+    revised_at: Option<Timestamp>,
+    spec: Arc<MonitorSpec>,
     recent_checks: RecentChecks,
 }
 
@@ -213,6 +211,8 @@ async fn load_monitor_rows(
     monitor_ids: &[MonitorId],
 ) -> Result<Vec<MonitorRow>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT id, revision, open_spec, updated_at,
+            CASE WHEN revision > 1 THEN (SELECT r.check_revision FROM monitor_revisions r
+                WHERE r.organisation_id = $1 AND r.monitor_id = m.id AND r.revision = m.revision) END AS check_revision,
             (SELECT s.recent_checks FROM monitor_states s
                 WHERE s.organisation_id = $1 AND s.monitor_id = m.id) AS recent_checks
         FROM monitors m WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
@@ -226,6 +226,7 @@ async fn load_monitor_rows(
             Ok(spec) => monitors.push(MonitorRow {
                 monitor_id,
                 revision,
+                check_revision: row.get::<Option<i64>>("check_revision")?.unwrap_or(revision),
                 revised_at: (revision > 1).then_some(row.get("updated_at")?),
                 spec,
                 recent_checks: super::recent::recent_checks_from_row(row)?,

@@ -136,6 +136,25 @@ pub async fn delete_region_states(
     Ok(deleted_count)
 }
 
+/// Moves region states to the assigned revision, if it runs the same check. The caller must have
+/// locked the monitors.
+pub async fn carry_over_region_states(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+) -> Result<(), StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(());
+    }
+
+    let sql = crate::in_list_sql!(tx, "UPDATE region_states SET revision = COALESCE((SELECT a.revision
+            FROM assignments a WHERE a.organisation_id = $1 AND a.ended_at IS NULL
+                AND a.monitor_id = region_states.monitor_id AND a.region_id = region_states.region_id
+                AND region_states.revision BETWEEN a.check_revision AND a.revision), revision)
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
+    tx.execute(sql, params![organisation_id, monitor_ids]).await.map(drop)
+}
+
 /// Resets the given monitors by deleting all of their region states.
 pub async fn reset_region_states(
     tx: &mut Tx,

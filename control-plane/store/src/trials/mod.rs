@@ -21,9 +21,16 @@ pub struct NewTrial<'a> {
     pub requested_by: UserId,
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
-    /// The test ID and response timeout, set only for automated tests. The timeout starts when the
-    /// request to the agent is signed.
-    pub automated_test: Option<(TrialId, TimeDelta)>,
+    /// The host on which the run waits for its turn.
+    pub target_host: String,
+    /// The number of tokens that a check takes (`pacing::check_cost`).
+    pub cost: i64,
+    /// When the run starts, even if its turn hasn't come.
+    pub start_by: Timestamp,
+    /// Replaces `expires_at` once the request to the agent is signed.
+    pub response_timeout: TimeDelta,
+    /// The automated test that this run belongs to, if any.
+    pub test_id: Option<TrialId>,
     /// Whether agents should also send a preview of the target's response.
     pub wants_preview: bool,
     /// The monitor specification to send to the agents.
@@ -37,6 +44,7 @@ pub struct TrialRegionResult {
     pub agent_id: String,
     /// The wire-encoded `ResultRow` sent by the agent, or `None` if it has not responded.
     pub answer: Option<Vec<u8>>,
+    pub expires_at: Timestamp,
 }
 
 /// Returns the number of interactive test runs that a user requested after `since`.
@@ -97,10 +105,9 @@ pub async fn enqueue(
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "INSERT INTO trials (organisation_id, id, agent_id, region, asked_by, asked_at,
-            expires_at, is_signed, sealed_order, test_id, wait_ms, wants_preview)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11)";
+            expires_at, is_signed, sealed_order, test_id, wait_ms, wants_preview, held_for_host, start_by, cost)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11, $12, $13, $14)";
 
-    let (test_id, response_timeout) = trial.automated_test.unzip();
     for (region, agent_id) in agents {
         let encrypted_spec = encrypt_order(
             keys,
@@ -118,9 +125,12 @@ pub async fn enqueue(
             trial.requested_at,
             trial.expires_at,
             encrypted_spec,
-            test_id,
-            response_timeout,
-            i64::from(trial.wants_preview)
+            trial.test_id,
+            trial.response_timeout,
+            i64::from(trial.wants_preview),
+            &trial.target_host,
+            trial.start_by,
+            trial.cost
         ];
         tx.execute(SQL, values).await?;
     }
@@ -146,10 +156,12 @@ pub async fn list_results(
     organisation_id: OrganisationId,
     id: TrialId,
 ) -> Result<Vec<TrialRegionResult>, StoreError> {
-    const SQL: &str = "SELECT region, agent_id, answer FROM trials
+    const SQL: &str = "SELECT region, agent_id, answer, expires_at FROM trials
         WHERE organisation_id = $1 AND id = $2 ORDER BY region";
     let rows = tx.fetch_all(SQL, params![organisation_id, id]).await?;
     rows.iter()
-        .map(|row| Ok(from_row!(row => TrialRegionResult { get: region, agent_id, answer; })))
+        .map(|row| {
+            Ok(from_row!(row => TrialRegionResult { get: region, agent_id, answer, expires_at; }))
+        })
         .collect()
 }

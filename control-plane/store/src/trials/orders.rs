@@ -38,7 +38,7 @@ pub async fn list_unsigned(
         FROM (
             SELECT organisation_id, id, agent_id, ROW_NUMBER() OVER (PARTITION BY agent_id
                 ORDER BY is_signed DESC, test_id IS NOT NULL, asked_at, id) AS place
-            FROM trials WHERE answer IS NULL AND expires_at > $1) q
+            FROM trials WHERE answer IS NULL AND expires_at > $1 AND (held_for_host IS NULL OR is_signed = 1)) q
         JOIN trials t ON t.organisation_id = q.organisation_id AND t.id = q.id
             AND t.agent_id = q.agent_id
         WHERE t.is_signed = 0 AND (q.place <= $3 OR t.test_id IS NULL AND q.place <= $4)

@@ -32,6 +32,9 @@ fn assignment(
         predecessor_through: None,
         able_at: None,
         first_due_ms: None,
+        check_revision: None,
+        takeover_slot: None,
+        is_spread: true,
         refusal: None,
     }
 }

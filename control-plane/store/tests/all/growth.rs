@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 /// Tables that need no retention rule, as `(reason, space-separated table names)`.
 const EXEMPT_TABLES: &[(&str, &str)] = &[
     ("compaction deletes them", "bands checks detectors results segments series summaries"),
-    ("a fixed number of rows", "installation key_fingerprints leases upgrades"),
+    ("a fixed number of rows", "installation key_fingerprints leases pacers upgrades"),
     (
         "each write deletes the oldest",
         "fallback_messages fallback_tests former_page_names heartbeat_reports key_holders known_addresses",

@@ -42,6 +42,9 @@ pub(crate) async fn insert_assigned_monitor(
             predecessor_through: None,
             able_at: None,
             first_due_ms: None,
+            check_revision: None,
+            takeover_slot: None,
+            is_spread: true,
             refusal: None,
         };
         assignments::assign(tx, fleet.organisation_id, &[assignment]).await.unwrap();

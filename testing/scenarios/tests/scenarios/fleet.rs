@@ -25,6 +25,11 @@ fn agents_alert_while_the_control_plane_is_down() -> Result<()> {
 }
 
 #[test]
+fn edits_and_on_demand_checks_are_paced() -> Result<()> {
+    run_python_module(&["harness.fleet", "pacing"])
+}
+
+#[test]
 fn traceroute_identifies_last_reachable_router() -> Result<()> {
     run_python_module(&["harness.fleet", "paths"])
 }

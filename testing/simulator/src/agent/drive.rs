@@ -14,6 +14,7 @@ use hyperverge_agent_core::limits::CLOCK_JUMP_THRESHOLD_MS;
 use hyperverge_agent_core::missed::MissedRange;
 use hyperverge_agent_core::schedule::{AssignedMonitor, Effect, Now, Ticket};
 use hyperverge_agent_core::session::Effect as Asked;
+use hyperverge_protocol::pacing::check_cost;
 use result_row::to_result_row;
 use std::sync::Arc;
 
@@ -368,6 +369,8 @@ impl Process {
                     interval_ms: entry.interval_ms,
                     first_slot,
                     target: monitor.monitor.host.as_str().into(),
+                    paced_host: monitor.monitor.host.as_str().into(),
+                    cost: check_cost(&monitor.spec),
                     check: entry.monitor,
                     first_due_ms: if is_clock_synced { entry.first_due_ms } else { None },
                 }

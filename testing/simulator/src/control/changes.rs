@@ -33,7 +33,9 @@ pub(super) fn update_monitor(
 
     let number = topology.monitors[monitor].revision + 1;
     let spec = new_spec.unwrap_or(old_spec).clone();
-    let revision = Revision { number, spec, created_at: now, deleted: new_spec.is_none() };
+    let check_revision = topology.continued_check(monitor, new_spec);
+    let revision =
+        Revision { number, check_revision, spec, created_at: now, deleted: new_spec.is_none() };
     db.revisions.put((monitor, number), revision);
     overload::request_evaluation(db, monitor);
 

@@ -126,6 +126,7 @@ fn store_rounds(
             requested_at: round.requested_at,
             expires_at: round.expires_at,
             is_finished: false,
+            is_held: true,
         };
         db.confirmations.put(id, row);
         if trigger.is_none_or(Trigger::is_early_check) {
@@ -177,7 +178,7 @@ fn load_host(db: &Database, topology: &Topology, host: &str, now: Timestamp) -> 
     monitors_on_host(topology, host).filter_map(load).collect()
 }
 
-fn checks_per_minute(db: &Database, topology: &Topology, host: &str) -> u32 {
+pub(super) fn checks_per_minute(db: &Database, topology: &Topology, host: &str) -> u32 {
     const HOUR: TimeDelta = TimeDelta::from_hours(1);
     let assignments = monitors_on_host(topology, host).flat_map(|monitor| {
         let regions = topology.monitors[monitor].regions.iter();
@@ -194,20 +195,15 @@ pub(super) fn load_budget(
     now: Timestamp,
 ) -> ConfirmationBudget {
     let host_of = |monitor: MonitorIndex| topology.monitors[monitor].spec.connection_host();
-    let recent_rows = db
-        .confirmations
-        .iter()
-        .rev()
-        .take_while(|(_, row)| row.requested_at > now - HOST_LOAD_WINDOW);
-    let recent_rounds = recent_rows.map(|(_, row)| {
-        let agent_name = row.origin_agent.map(|agent| topology.agents[agent].name.as_str());
-        RecentRound {
-            monitor_id: topology.monitors[row.monitor].id,
-            origin: row.trigger.map(Trigger::as_str).or(agent_name).unwrap_or_default().to_owned(),
-            host: host_of(row.monitor),
-            max_checks: row.max_checks,
-            requested_at: row.requested_at,
-        }
+    let recent_rows =
+        recent_rounds(db, now).filter(|(_, row)| row.requested_at > now - HOST_LOAD_WINDOW);
+    let recent_rounds = recent_rows.map(|(_, row)| RecentRound {
+        monitor_id: topology.monitors[row.monitor].id,
+        origin: origin(topology, row).to_owned(),
+        host: host_of(row.monitor),
+        max_checks: row.max_checks,
+        is_held: row.is_held && !row.is_finished,
+        requested_at: row.requested_at,
     });
     let hosts: BTreeSet<String> = monitors.iter().copied().map(host_of).collect();
     let usual_checks = hosts.into_iter().map(|host| {
@@ -259,11 +255,7 @@ fn load_targets(
 
 /// Marks the monitor's latest request for confirmation checks as finished.
 pub(super) fn finish_latest_confirmation(db: &mut Database, monitor: MonitorIndex, now: Timestamp) {
-    let mut recent_rows = db
-        .confirmations
-        .iter()
-        .rev()
-        .take_while(|(_, row)| row.requested_at > now - MAX_CONFIRMATION_AGE);
+    let mut recent_rows = recent_rounds(db, now);
     let latest_id = recent_rows.find(|(_, row)| row.monitor == monitor).map(|(id, _)| *id);
     drop(recent_rows);
     latest_id.into_iter().for_each(|id| mark_finished(db, id));
@@ -281,12 +273,8 @@ pub(super) fn sign_pending_requests(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let unsigned_requests: Vec<((u64, RegionIndex), OrderRow)> = db
-        .confirmations
-        .iter()
-        .rev()
-        .take_while(|(_, confirmation)| confirmation.requested_at > now - MAX_CONFIRMATION_AGE)
-        .filter(|(_, confirmation)| is_active(confirmation, now))
+    let unsigned_requests: Vec<((u64, RegionIndex), OrderRow)> = recent_rounds(db, now)
+        .filter(|(_, confirmation)| is_active(confirmation, now) && !confirmation.is_held)
         .flat_map(|(id, _)| db.orders.range((*id, 0)..=(*id, usize::MAX)))
         .filter(|(_, order)| !order.signed)
         .map(|(key, order)| (*key, order.clone()))
@@ -309,11 +297,7 @@ pub(super) fn pending_requests(
     now: Timestamp,
 ) -> Vec<(u64, ConfirmationRound)> {
     let region = topology.agents[agent].region;
-    let recent_rows = db
-        .confirmations
-        .iter()
-        .rev()
-        .take_while(|(_, row)| row.requested_at > now - MAX_CONFIRMATION_AGE);
+    let recent_rows = recent_rounds(db, now);
     let requests = recent_rows.filter(|(_, confirmation)| is_active(confirmation, now)).filter_map(
         |(id, confirmation)| {
             let order = db.orders.get(&(*id, region))?;
@@ -329,7 +313,23 @@ pub(super) fn pending_requests(
 /// Maximum lifetime of a request for confirmation checks.
 const MAX_CONFIRMATION_AGE: TimeDelta = TimeDelta::from_mins(10);
 
-fn is_active(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
+/// Returns the rounds that can still be active, newest first.
+pub(super) fn recent_rounds(
+    db: &Database,
+    now: Timestamp,
+) -> impl Iterator<Item = (&u64, &ConfirmationRow)> {
+    db.confirmations
+        .iter()
+        .rev()
+        .take_while(move |(_, row)| row.requested_at > now - MAX_CONFIRMATION_AGE)
+}
+
+pub(super) fn origin<'a>(topology: &'a Topology, row: &ConfirmationRow) -> &'a str {
+    let agent_name = row.origin_agent.map(|agent| topology.agents[agent].name.as_str());
+    row.trigger.map(Trigger::as_str).or(agent_name).unwrap_or_default()
+}
+
+pub(super) fn is_active(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
     !confirmation.is_finished && confirmation.expires_at > now
 }
 

@@ -22,6 +22,7 @@ use hyperverge_control_core::paging::{AlertKey, AlertMembership, Outbox, StoredG
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::pacing::Pacer;
 use std::sync::Arc;
 
 /// Identifies an incident. IDs are assigned sequentially as incidents open.
@@ -48,6 +49,8 @@ pub struct AssignmentRow {
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
+    pub is_spread: bool,
+    pub takeover_slot: Option<i64>,
     pub last_slot: Option<i64>,
     pub assigned_at: Timestamp,
     pub ended_at: Option<Timestamp>,
@@ -129,6 +132,8 @@ pub struct ConfirmationRow {
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
     pub is_finished: bool,
+    /// Whether the round is waiting for its turn.
+    pub is_held: bool,
 }
 
 /// The confirmation request sent to one region's agent, and its results so far.
@@ -224,7 +229,7 @@ tables! {
     first_check_at: (MonitorIndex, RegionIndex) => Timestamp,
     /// Stored check results. The value is `None` if the result has no reliable timestamp.
     results: ResultKey => Option<SlotReport>,
-    /// The latest stored check for each monitor and region, with the monitor revision it used.
+    /// The latest stored check for each monitor and region, with the first revision of its check.
     latest_checks: (MonitorIndex, RegionIndex) => (i64, LatestCheck),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
@@ -246,6 +251,7 @@ tables! {
     /// When each incident's alerts must next be reconciled.
     alert_marks: IncidentId => Timestamp,
     leases: &'static str => LeaseRow,
+    pacers: &'static str => Pacer,
     confirmations: u64 => ConfirmationRow,
     latest_confirmation: MonitorIndex => u64,
     /// When each agent's latest successful confirmation check was requested.
@@ -257,6 +263,14 @@ impl Database {
     /// Returns a monitor's revisions, oldest first.
     pub fn monitor_revisions(&self, monitor: MonitorIndex) -> impl Iterator<Item = &Revision> {
         self.revisions.range((monitor, 0)..(monitor + 1, 0)).map(|(_, revision)| revision)
+    }
+
+    /// Returns the first of the consecutive revisions that run the same check as `revision`.
+    pub fn check_revision(&self, monitor: MonitorIndex, revision: i64) -> i64 {
+        self.revisions
+            .get(&(monitor, revision))
+            .and_then(|row| row.check_revision)
+            .unwrap_or(revision)
     }
 
     /// Returns an incident's pending notification requests with their event numbers.

@@ -11,7 +11,7 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::evaluation::{
     MonitorChanges, MonitorSnapshot, MonitorWithRegions, OutageSize, RecheckAvailability,
-    RegionReports, evaluate as decide, is_cosmetic_edit,
+    RegionReports, evaluate as decide,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -134,8 +134,7 @@ pub(super) fn load_monitor(
         spec: Arc::clone(&config.spec),
         regions,
         recent_checks,
-        has_cosmetic_edit: (db.revisions.get(&(monitor, config.revision - 1)))
-            .is_some_and(|previous| is_cosmetic_edit(&previous.spec, &config.spec)),
+        check_revision: config.check_revision,
         revised_at: last_edit.map(|revision| revision.created_at),
     }
 }
@@ -147,9 +146,8 @@ fn load_region(
     region: RegionIndex,
     vote_exclusion: Option<VoteExclusion>,
 ) -> MonitorRegion {
-    let revision = topology.monitors[monitor].revision;
-    let current_assignment =
-        db.assignments.get(&(monitor, region)).filter(|assignment| assignment.revision == revision);
+    let config = &topology.monitors[monitor];
+    let current_assignment = db.assignments.get(&(monitor, region));
     MonitorRegion {
         region: topology.regions[region].name.clone(),
         region_id: Some(topology.regions[region].id),
@@ -166,6 +164,7 @@ fn load_region(
         vote_exclusion,
         failure_rate: None,
     }
+    .for_check(config.check_revision..=config.revision)
 }
 
 fn apply_changes(

@@ -11,7 +11,7 @@ use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::assignment::{
     self, CurrentAssignment, EndedAssignment, Health, Monitor, NewAssignment, Plan, Region,
 };
-use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope};
+use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope, StateRow};
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::incident::{OpenIncident, fleet};
 use hyperverge_control_core::liveness::{self, Settings};
@@ -27,6 +27,7 @@ use std::sync::Arc;
 const PAGE_SIZE: usize = 1_000;
 /// Age at which an agent's assignments are signed again, even if they haven't changed.
 const RENEW_AFTER: TimeDelta = TimeDelta::from_hours(1);
+const FIRST_CHECKS_PACER: &str = "first_checks";
 
 /// Marks agents as offline or online, and maintains one incident per offline region.
 pub(super) fn update_liveness(
@@ -191,6 +192,9 @@ pub(super) fn plan_assignments(
 ) {
     let plan = assignment::plan(&load_planner_input(db, topology), now);
     apply_plan(db, topology, &plan, now);
+    if let Some(pacer) = &plan.pacer {
+        db.pacers.put(FIRST_CHECKS_PACER, pacer.clone());
+    }
     let changed_agents = plan.affected_agents();
     for agent in 0..topology.agents.len() {
         let needs_renewal = db
@@ -221,12 +225,13 @@ fn load_planner_input(db: &Database, topology: &Topology) -> assignment::Planner
         is_stable: false,
     });
 
-    let monitors = topology.monitors.iter();
+    let monitors = topology.monitors.iter().map(|entry| Monitor {
+        check_revision: entry.check_revision,
+        ..Monitor::from_spec(entry.id, entry.revision, &entry.monitor.spec)
+    });
     let regions = topology.regions.iter();
     assignment::PlannerInput {
-        monitors: monitors
-            .map(|entry| Monitor::from_spec(entry.id, entry.revision, &entry.monitor.spec))
-            .collect(),
+        monitors: monitors.collect(),
         regions: regions
             .map(|region| Region { id: region.id, name: region.name.clone(), is_private: false })
             .collect(),
@@ -242,6 +247,9 @@ fn load_planner_input(db: &Database, topology: &Topology) -> assignment::Planner
                 revision: row.revision,
                 first_slot: row.first_slot,
                 slots: row.slots,
+                is_spread: row.is_spread,
+                takeover_slot: row.takeover_slot,
+                assigned_at: row.assigned_at,
                 predecessor_complete_through: row.previous_agent_watermark,
             })
             .collect(),
@@ -255,10 +263,11 @@ fn load_planner_input(db: &Database, topology: &Topology) -> assignment::Planner
                 revision: row.revision,
                 last_slot: row.last_slot.unwrap_or(row.first_slot - 1),
                 slots: row.slots,
+                is_spread: row.is_spread,
             })
             .collect(),
-        batch_size: 0,
-        monitor_count: 0,
+        pacer: db.pacers.get(&FIRST_CHECKS_PACER).cloned().unwrap_or_default(),
+        monitor_count: topology.monitors.len(),
     }
 }
 
@@ -295,6 +304,15 @@ fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestam
         history.push(row.clone());
         db.assignment_history.put((row.agent, key.0), history);
         db.assignments.put(key, row);
+        let NewAssignment { check_revision, revision, .. } = *new_assignment;
+        if db
+            .region_states
+            .get(&key)
+            .is_some_and(|state| (check_revision..revision).contains(&state.revision))
+            && let Some(state) = db.region_states.lock(&key).cloned()
+        {
+            db.region_states.put(key, StateRow { revision, ..state });
+        }
         overload::request_evaluation(db, key.0);
     }
 }
@@ -317,6 +335,8 @@ fn assignment_row(
         revision: new_assignment.revision,
         first_slot: new_assignment.first_slot,
         slots: new_assignment.slots,
+        is_spread: new_assignment.is_spread,
+        takeover_slot: new_assignment.takeover_slot,
         last_slot: None,
         assigned_at: now,
         ended_at: None,
@@ -332,7 +352,7 @@ fn issue_assignment_set(db: &mut Database, agent: AgentIndex, now: Timestamp) {
             revision: row.revision,
             anchor_ms: row.slots.anchor_ms.as_millis(),
             interval_ms: row.slots.interval_ms.as_millis(),
-            first_slot: row.first_slot,
+            first_slot: row.takeover_slot.unwrap_or(row.first_slot),
             first_due_ms: row.slots.first_due_ms.map(Timestamp::as_millis),
         })
         .collect();

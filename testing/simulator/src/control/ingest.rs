@@ -173,14 +173,20 @@ fn store_rows(
             to_stored_result(monitor, agent, region, &row, outcome, !batch.undated),
             report.clone(),
         ));
-        reports.add(monitor, region, row.revision, agent, report);
+        reports.add(monitor, region, db.check_revision(monitor, row.revision), agent, report);
     }
 
     for missed in &batch.missed {
         let validated = validator.validate_missed(missed).ok();
         match validated.and_then(|valid| Some((monitor_index(&valid.range.monitor_id)?, valid))) {
             Some((monitor, valid)) => {
-                reports.add(monitor, region, valid.range.revision, agent, valid.report);
+                reports.add(
+                    monitor,
+                    region,
+                    db.check_revision(monitor, valid.range.revision),
+                    agent,
+                    valid.report,
+                );
             }
             None => counts.count_rejected(topology, &missed.monitor_id, missed.revision),
         }
@@ -295,7 +301,8 @@ fn to_stored_result(
 /// newer than all stored results.
 fn update_latest_check(db: &mut Database, result: &StoredResult, lacks_timestamp: bool) -> bool {
     let key = (result.monitor, result.region);
-    let previous = db.latest_checks.get(&key).filter(|(revision, _)| *revision == result.revision);
+    let check_revision = db.check_revision(result.monitor, result.revision);
+    let previous = db.latest_checks.get(&key).filter(|(revision, _)| *revision == check_revision);
     let previous = previous.map(|(_, latest)| *latest);
     let is_newer = previous
         .is_none_or(|previous| previous.started_at < Timestamp::from_millis(result.started_at));
@@ -312,6 +319,6 @@ fn update_latest_check(db: &mut Database, result: &StoredResult, lacks_timestamp
     });
     let started_at = Timestamp::from_millis(result.started_at);
     let started_at = previous.map_or(started_at, |previous| previous.started_at.max(started_at));
-    db.latest_checks.put(key, (result.revision, LatestCheck { slot, started_at }));
+    db.latest_checks.put(key, (check_revision, LatestCheck { slot, started_at }));
     is_newer
 }

@@ -22,6 +22,7 @@ mod evaluation;
 mod fleet;
 mod incidents;
 mod overload;
+mod pacing;
 mod paging;
 mod replica;
 mod reports;
@@ -84,6 +85,7 @@ impl ControlPlane {
 
             let spec = topology.monitors[monitor].monitor.spec.clone();
             let first_revision = Revision {
+                check_revision: None,
                 number: 1,
                 spec,
                 created_at: Timestamp::from_millis(EPOCH_MS),

@@ -5,7 +5,8 @@ use super::incidents::{number_to_uuid, platform_incidents, uuid_to_number};
 use super::{confirmations, evaluation, trust};
 use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{
-    AGENT_OFFLINE, LatestOutcome, MonitorRegion, Scope, Thresholds, Verdict, accepts_extra_checks,
+    AGENT_OFFLINE, LatestOutcome, LatestResults, MonitorRegion, Scope, Thresholds, Verdict,
+    accepts_extra_checks,
 };
 use hyperverge_control_core::ids;
 use hyperverge_control_core::ids::{GroupId, MonitorId};
@@ -183,7 +184,12 @@ pub(super) fn load_monitor_facts(
             .get(&monitor)
             .is_some_and(|recent| recent.is_rate_suspected()),
         failed_at: current.and_then(|current| current.quorum_failed_at(now)),
-        latest_results: current.map(|current| current.latest_results(now)).unwrap_or_default(),
+        latest_results: current
+            .map(|current| LatestResults {
+                fresh_check_at: super::pacing::fresh_check_at(db, monitor, now),
+                ..current.latest_results(now)
+            })
+            .unwrap_or_default(),
         addresses: [topology.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
         latest_outcomes: load_latest_outcomes(db, topology, monitor, now),

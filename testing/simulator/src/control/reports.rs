@@ -10,7 +10,7 @@ use hyperverge_control_core::evaluation::RegionReports;
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A region, a monitor and the monitor's revision.
+/// A region, a monitor and the first revision of the monitor's check.
 type ReportKey = (RegionIndex, MonitorIndex, i64);
 
 /// The reports received in one ingest transaction, awaiting evaluation.
@@ -52,7 +52,7 @@ impl PendingReports {
             let current_revision = db
                 .assignments
                 .get(&(monitor, region))
-                .map(|current_revision| current_revision.revision);
+                .map(|assignment| db.check_revision(monitor, assignment.revision));
             if let Some((revision, latest)) = db.latest_checks.get(&(monitor, region))
                 && current_revision == Some(*revision)
             {
@@ -99,7 +99,7 @@ impl PendingReports {
 
     fn take_reports(&mut self, topology: &Topology, monitor: MonitorIndex) -> Vec<RegionReports> {
         let reports = topology.monitors[monitor].regions.iter().filter_map(|region| {
-            let key = (*region, monitor, topology.monitors[monitor].revision);
+            let key = (*region, monitor, topology.monitors[monitor].check_revision);
             let agent = self.non_routine_reporters.get(&(*region, monitor));
             Some(RegionReports {
                 region_id: topology.regions[*region].id,

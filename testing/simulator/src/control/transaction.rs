@@ -155,7 +155,10 @@ impl ControlPlane {
                     fleet::plan_assignments(db, topology, events, clock);
                 }
             }
-            Work::SignConfirmations => confirmations::sign_pending_requests(db, events, clock),
+            Work::SignConfirmations => {
+                super::pacing::release_rounds(db, topology, clock);
+                confirmations::sign_pending_requests(db, events, clock);
+            }
             Work::Correlate { fence } => {
                 if db.verify_lease("correlator", holder, *fence, clock) {
                     pending.next_batch = correlator::run_once(db, topology, events, clock);

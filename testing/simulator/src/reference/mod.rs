@@ -202,7 +202,10 @@ impl ReferenceModel {
                 violations.extend(self.check_announced_quorums(ctx, &announced));
             }
             ControlEvent::MonitorChanged { monitor, .. } => {
-                self.observations.reset_monitor(*monitor)
+                let config = &ctx.topology.monitors[*monitor];
+                if config.check_revision == config.revision {
+                    self.observations.reset_monitor(*monitor);
+                }
             }
             ControlEvent::ConfirmationSkipped { monitor, reason, .. } => {
                 self.timeliness.on_confirmation_skipped(*monitor, *reason, ctx.now)
@@ -218,6 +221,13 @@ impl ReferenceModel {
     /// Records that an agent sent a request to a monitor's target at time `at`.
     pub(crate) fn on_request(&mut self, monitor: MonitorIndex, at: i64, response: &CheckResponse) {
         self.on_call.record_request(monitor, at, response);
+    }
+
+    /// Returns when the targets received requests, in chronological order.
+    pub fn request_times(&self) -> Vec<i64> {
+        let mut times = Vec::from_iter(self.on_call.request_times());
+        times.sort_unstable();
+        times
     }
 
     /// Records a verdict change and returns any invariant violations that it causes.

@@ -159,15 +159,14 @@ impl Observations {
         }
     }
 
-    /// Resets a monitor's state after a change, because each revision numbers its scheduled checks
-    /// separately.
+    /// Resets a monitor's state after its check has changed.
     pub(super) fn reset_monitor(&mut self, monitor: MonitorIndex) {
         self.states[monitor].fill(RegionState::default());
     }
 
     /// Records a result that has reached the control plane.
     pub(super) fn record_result(&mut self, ctx: &CheckContext<'_>, result: &StoredResult) {
-        if result.revision != ctx.topology.monitors[result.monitor].revision {
+        if result.revision < ctx.topology.monitors[result.monitor].check_revision {
             return;
         }
         self.update_region_state(ctx, result);

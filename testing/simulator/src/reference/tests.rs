@@ -52,6 +52,8 @@ impl Fixture {
                     3,
                 );
                 let row = AssignmentRow {
+                    is_spread: true,
+                    takeover_slot: None,
                     agent: region,
                     revision: 1,
                     first_slot: 0,

@@ -60,6 +60,10 @@ impl World {
             Event::Task { task, .. } => {
                 self.queue.push(self.now + task.period(), Event::Task { replica, epoch, task });
                 self.run_periodic_task(replica, task);
+                // The scheduler polls for held rounds as often as the correlator runs.
+                if task == Task::Correlator && self.control.has_held_rounds(self.now) {
+                    self.start_work(replica, Work::SignConfirmations, 1);
+                }
             }
             Event::Retry { work, attempt, .. } => self.start_work(replica, work, attempt),
             Event::Commit(pending) => {

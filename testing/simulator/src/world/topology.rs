@@ -6,6 +6,7 @@ use crate::random::{Random, Stream};
 use crate::scenario::{Monitor, Scenario, SuppressionEntry, to_millis};
 use hyperverge_control_core::assignment::voting_region_names;
 use hyperverge_control_core::correlation::Thresholds;
+use hyperverge_control_core::evaluation::is_same_check;
 use hyperverge_control_core::ids::{MonitorId, RegionId, SuppressionId};
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::{Suppression, SuppressionKind};
@@ -73,6 +74,8 @@ pub struct MonitorConfig {
     pub spec: Arc<MonitorSpec>,
     /// Revision number, starting at 1 and incremented on each change.
     pub revision: i64,
+    /// The first of the consecutive revisions that run the current check.
+    pub check_revision: i64,
     /// Time of the last change, in milliseconds since the start of the run.
     pub changed_at: Option<i64>,
     pub thresholds: Thresholds,
@@ -161,9 +164,24 @@ impl Topology {
     /// paused.
     pub fn update_monitor(&mut self, monitor: MonitorIndex, spec: Option<&MonitorSpec>, now: i64) {
         let revision = self.monitors[monitor].revision + 1;
+        let check_revision = self.continued_check(monitor, spec).unwrap_or(revision);
         let changed_at = Some(now);
-        self.monitors[monitor] =
-            MonitorConfig { revision, changed_at, ..self.monitor_with_spec(monitor, spec) };
+        self.monitors[monitor] = MonitorConfig {
+            revision,
+            check_revision,
+            changed_at,
+            ..self.monitor_with_spec(monitor, spec)
+        };
+    }
+
+    /// Returns the first revision of the monitor's current check, if `spec` runs the same check.
+    pub fn continued_check(
+        &self,
+        monitor: MonitorIndex,
+        spec: Option<&MonitorSpec>,
+    ) -> Option<i64> {
+        let config = &self.monitors[monitor];
+        is_same_check(&config.spec, spec?).then_some(config.check_revision)
     }
 
     /// Returns a copy of the monitor with the given specification, or a paused copy if `spec` is
@@ -234,6 +252,7 @@ fn build_monitor_config(
         monitor: monitor.clone(),
         spec: Arc::new(spec.clone()),
         revision: 1,
+        check_revision: 1,
         changed_at: None,
     }
 }

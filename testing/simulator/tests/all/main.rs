@@ -7,6 +7,7 @@ mod command;
 mod extra_checks;
 mod notifications;
 mod notified;
+mod pacing;
 mod rewording;
 mod scenarios;
 mod seeds;

@@ -39,7 +39,7 @@ const CORE_LAYERS: Layers = &[
     &["correlation"],
     &["uptime"],
     &["heartbeat", "recovery", "results", "trace", "trial"],
-    &["latency", "notification"],
+    &["latency", "notification", "pacing"],
     &["calendar", "failure_rate", "incident", "people", "selection"],
     &["audit", "hosting", "status_page"],
     &["objective"],

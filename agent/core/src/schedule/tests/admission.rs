@@ -12,6 +12,7 @@ fn staggered_assignments(count: i64, interval_ms: i64) -> Vec<AssignedMonitor<()
     let assignment = |index: i64| AssignedMonitor {
         anchor_ms: index * interval_ms / count,
         target: format!("{index}.example").into(),
+        paced_host: format!("{index}.example").into(),
         ..test_assignment(index as u128, 1, interval_ms)
     };
     (0..count).map(assignment).collect()

@@ -18,7 +18,7 @@ fn limits(in_flight: usize) -> ConcurrencyLimits {
 
 /// Creates an assignment. Monitors are spread over three hosts by `monitor % 3`.
 fn test_assignment(monitor: u128, revision: u64, interval_ms: i64) -> AssignedMonitor<()> {
-    let target = format!("{}.example", monitor % 3).into();
+    let target: Arc<str> = format!("{}.example", monitor % 3).into();
     let monitor = Uuid::from_u128(monitor);
     AssignedMonitor {
         monitor,
@@ -26,6 +26,8 @@ fn test_assignment(monitor: u128, revision: u64, interval_ms: i64) -> AssignedMo
         anchor_ms: 0,
         interval_ms,
         first_slot: 0,
+        paced_host: target.clone(),
+        cost: 1,
         target,
         check: (),
         first_due_ms: None,

@@ -6,8 +6,8 @@ use super::trial::{MINUTE, to_time_delta};
 use crate::caller::TeamEditor;
 use crate::input::Id;
 use crate::limits::{
-    MANUAL_CHECK_SEARCH_LIMIT, MAX_MANUAL_CHECKS_PER_MINUTE, REVISION_PROPAGATION_TIMEOUT,
-    TEST_RUN_GRACE_PERIOD, TEST_RUN_POLL_INTERVAL,
+    MANUAL_CHECK_SEARCH_LIMIT, MAX_MANUAL_CHECKS_PER_MINUTE, MAX_PACING_DELAY,
+    REVISION_PROPAGATION_TIMEOUT, TEST_RUN_GRACE_PERIOD, TEST_RUN_POLL_INTERVAL,
 };
 use crate::{Api, Problem, teams};
 use axum::Json;
@@ -16,13 +16,16 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::assignment;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::pacing::endpoint_key;
+use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trial::predict_verdict;
-use hyperverge_control_store::confirmations::{self, NewConfirmation};
+use hyperverge_control_store::confirmations::{self, NewConfirmation, RoundProgress};
+use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::results::{self, StoredResult};
-use hyperverge_control_store::{Tx, assignments, history, monitors};
-use hyperverge_protocol::BURST_CAPABILITY;
+use hyperverge_control_store::{Tx, assignments, history};
 use hyperverge_protocol::monitor::Kind;
+use hyperverge_protocol::pacing::check_cost;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -37,46 +40,20 @@ pub(super) async fn check(
     Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Check>, Problem> {
     let organisation = caller.organisation;
-    wait_for_propagation(&api, organisation, id).await?;
-    let mut tx = api.shared.store.begin().await?;
-    let monitor = monitors::lock(&mut tx, organisation, id)
-        .await?
-        .ok_or_else(|| Problem::not_found("monitor"))?;
-    teams::authorise(&mut tx, caller, &monitor).await?;
-    if !monitor.spec.enabled {
-        return Err(Problem::conflict("the monitor is paused; resume it first"));
-    }
-    if monitor.spec.kind == Kind::Heartbeat {
-        return Err(Problem::conflict(
-            "heartbeat monitors cannot be checked on demand; send a ping instead",
-        ));
-    }
-
-    let now = tx.now().await?;
-    enforce_rate_limit(&mut tx, organisation, now).await?;
-
-    let timeout = monitor.spec.timeout().0 + TEST_RUN_GRACE_PERIOD;
-    let request = NewConfirmation {
-        id: clock::new_id(),
-        monitor_id: id,
-        revision: monitor.revision,
-        region_id: RegionId::nil(),
-        agent_id: String::new(),
-        host: monitor.spec.connection_host(),
-        max_failures: 1,
-        requested_at: now,
-        expires_at: now + to_time_delta(timeout),
+    let start_by = api.shared.store.read().await?.now().await? + to_time_delta(MAX_PACING_DELAY);
+    let (monitor, confirmation_id, progress) = loop {
+        let (monitor, confirmation_id) = request_check(&api, caller, id, start_by).await?;
+        let progress =
+            wait_for_regions(&api, organisation, confirmation_id, response_timeout(&monitor))
+                .await?;
+        // A confirmation can replace the round before its turn. The next attempt shares its results.
+        if !progress.is_replaced() {
+            break (monitor, confirmation_id, progress);
+        }
     };
-    let confirmation_id =
-        confirmations::request_manual_check(&mut tx, organisation, &request, BURST_CAPABILITY)
-            .await?;
+
+    let mut tx = api.shared.store.read().await?;
     let regions = assignments::list_active_regions(&mut tx, organisation).await?;
-    tx.commit().await?;
-    api.shared.wake_signals.confirmations.notify_one();
-
-    let (mut tx, progress_by_region) =
-        wait_for_regions(&api, organisation, confirmation_id, timeout).await?;
-
     let latest_by_region = load_latest_results(&mut tx, organisation, id, confirmation_id).await?;
 
     let assigned_monitor = assignment::Monitor::from_spec(id, monitor.revision, &monitor.spec);
@@ -87,7 +64,7 @@ pub(super) async fn check(
     let missing_regions: Vec<_> = region_names
         .filter(|name| !latest_by_region.contains_key(name))
         .map(|name| {
-            let reason = if progress_by_region.contains_key(&name) {
+            let reason = if progress.responses.contains_key(&name) {
                 "the agent did not respond in time"
             } else {
                 "no agent is assigned in this region"
@@ -107,6 +84,57 @@ pub(super) async fn check(
     Ok(Json(types::Check { verdict, items, missing: missing_regions, preview: None }))
 }
 
+/// Starts or joins a round of checks, and returns the monitor and the round's ID.
+async fn request_check(
+    api: &Api,
+    caller: Caller,
+    id: MonitorId,
+    start_by: Timestamp,
+) -> Result<(Monitor, ConfirmationId), Problem> {
+    let organisation = caller.organisation;
+    wait_for_propagation(api, organisation, id).await?;
+    let mut tx = api.shared.store.begin().await?;
+    let monitor = monitors::lock(&mut tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("monitor"))?;
+    teams::authorise(&mut tx, caller, &monitor).await?;
+    if !monitor.spec.enabled {
+        return Err(Problem::conflict("the monitor is paused; resume it first"));
+    }
+    if monitor.spec.kind == Kind::Heartbeat {
+        return Err(Problem::conflict(
+            "heartbeat monitors cannot be checked on demand; send a ping instead",
+        ));
+    }
+
+    let now = tx.now().await?;
+    enforce_rate_limit(&mut tx, organisation, now).await?;
+
+    let request = NewConfirmation {
+        id: clock::new_id(),
+        monitor_id: id,
+        revision: monitor.revision,
+        region_id: RegionId::nil(),
+        agent_id: String::new(),
+        host: monitor.spec.connection_host(),
+        target_host: monitor.spec.target_host(),
+        cost: check_cost(&monitor.spec),
+        endpoint: endpoint_key(&monitor.spec),
+        max_failures: 1,
+        requested_at: now,
+        expires_at: now + to_time_delta(response_timeout(&monitor)),
+    };
+    let confirmation_id =
+        confirmations::request_manual_check(&mut tx, organisation, &request, start_by).await?;
+    tx.commit().await?;
+    api.shared.wake_signals.confirmations.notify_one();
+    Ok((monitor, confirmation_id))
+}
+
+fn response_timeout(monitor: &Monitor) -> Duration {
+    monitor.spec.timeout().0 + TEST_RUN_GRACE_PERIOD
+}
+
 async fn enforce_rate_limit(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -120,25 +148,26 @@ async fn enforce_rate_limit(
     Ok(())
 }
 
-/// Polls until every region has responded or the timeout expires. Returns the last read transaction
-/// and whether each region responded, keyed by region name.
+/// Polls until every region has responded, or until `timeout` has passed since the round's turn.
 async fn wait_for_regions(
     api: &Api,
     organisation: OrganisationId,
     confirmation_id: ConfirmationId,
     timeout: Duration,
-) -> Result<(Tx, BTreeMap<String, bool>), Problem> {
-    let start = clock::monotonic();
+) -> Result<RoundProgress, Problem> {
+    let mut start = clock::monotonic();
     loop {
         let mut tx = api.shared.store.read().await?;
-        let progress_by_region =
+        let progress =
             confirmations::load_round_progress(&mut tx, organisation, confirmation_id).await?;
-        if progress_by_region.values().all(|has_responded| *has_responded)
-            || start.elapsed() >= timeout
-        {
-            return Ok((tx, progress_by_region));
-        }
         drop(tx);
+
+        if progress.is_held {
+            start = clock::monotonic();
+        }
+        if !progress.is_pending || progress.is_replaced() || start.elapsed() >= timeout {
+            return Ok(progress);
+        }
         tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
     }
 }

@@ -18,7 +18,6 @@ use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultRow;
 use prost::Message;
-use std::time::{Duration, Instant};
 
 /// The content type for newline-delimited JSON.
 pub(super) const NDJSON_CONTENT_TYPE: &str = "application/x-ndjson";
@@ -42,8 +41,6 @@ pub(super) struct PendingCheck {
     pub(super) trace_url: Option<String>,
     /// Regions with no agent able to run the check.
     pub(super) missing_regions: Vec<types::MissingRegion>,
-    pub(super) started_at: Instant,
-    pub(super) timeout: Duration,
     pub(super) preview: Option<PreviewReader>,
 }
 
@@ -100,12 +97,14 @@ impl PendingCheck {
         loop {
             let mut tx = self.api.shared.store.read().await?;
             let responses = trials::list_results(&mut tx, self.organisation, self.id).await?;
+            let now = tx.now().await?;
             drop(tx);
 
             let result_count =
                 responses.iter().filter(|response| response.answer.is_some()).count();
-            let is_finished =
-                result_count == responses.len() || self.started_at.elapsed() >= self.timeout;
+            let is_finished = responses
+                .iter()
+                .all(|response| response.answer.is_some() || response.expires_at <= now);
             if is_finished || result_count > known_count {
                 let progress = CheckProgress { result_count, is_finished };
                 let mut check = build_check_response(
@@ -137,7 +136,7 @@ pub(super) fn build_check_response(
     let region_count = u32::try_from(responses.len() + missing_regions.len()).unwrap_or(u32::MAX);
     let mut outcomes = Vec::new();
     let mut items = Vec::new();
-    for TrialRegionResult { region, agent_id, answer } in responses {
+    for TrialRegionResult { region, agent_id, answer, .. } in responses {
         match answer.as_deref().map(decode_result) {
             Some(Some((outcome, row))) => {
                 outcomes.push(outcome);

@@ -8,7 +8,7 @@ use super::preview::{PreviewQuery, PreviewReader};
 use super::{references, secrets, validate_draft};
 use crate::caller::TeamEditor;
 use crate::input::{JsonBody, Params};
-use crate::limits::{MAX_TEST_RUNS_PER_MINUTE, TEST_RUN_GRACE_PERIOD};
+use crate::limits::{MAX_PACING_DELAY, MAX_TEST_RUNS_PER_MINUTE, TEST_RUN_GRACE_PERIOD};
 use crate::resource::ParsedBody;
 use crate::teams::Owned;
 use crate::{Api, Problem, teams};
@@ -29,6 +29,7 @@ use hyperverge_control_store::trials::{self, NewTrial};
 use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::TRIAL_CAPABILITY;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use hyperverge_protocol::pacing::check_cost;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -82,6 +83,7 @@ pub(super) async fn check(
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let (agents, missing_regions) = select_agents(&fleet, &spec);
     let timeout = spec.timeout().0 + TEST_RUN_GRACE_PERIOD;
+    let start_by = now + to_time_delta(MAX_PACING_DELAY);
     let id = clock::new_id();
     let spec_json = serialize_spec(&spec)?;
     let test_run = NewTrial {
@@ -89,18 +91,21 @@ pub(super) async fn check(
         id,
         requested_by: caller.user,
         requested_at: now,
-        expires_at: now + to_time_delta(timeout),
-        automated_test: None,
+        expires_at: start_by + to_time_delta(TEST_RUN_GRACE_PERIOD),
+        target_host: spec.target_host(),
+        cost: check_cost(&spec),
+        start_by,
+        response_timeout: to_time_delta(timeout),
+        test_id: None,
         wants_preview: query.preview,
         spec_json: &spec_json,
     };
     trials::delete_expired(&mut tx, organisation, now - to_time_delta(MINUTE)).await?;
     trials::enqueue(&mut tx, keys, &test_run, &agents).await?;
     tx.commit().await?;
-    api.shared.wake_signals.test_runs.notify_one();
+    api.shared.wake_signals.confirmations.notify_one();
 
     let quorum = spec.policy.quorum;
-    let started_at = clock::monotonic();
     let is_streaming = accepts_ndjson(&headers);
     let preview =
         query.preview.then(|| PreviewReader { api: api.clone(), organisation, id, include_bodies });
@@ -111,8 +116,6 @@ pub(super) async fn check(
         quorum,
         trace_url: spec.trace_url,
         missing_regions,
-        started_at,
-        timeout,
         preview,
     };
     if is_streaming {

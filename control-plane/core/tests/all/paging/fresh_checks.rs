@@ -18,6 +18,7 @@ fn released(number: u128, ended_ms: i64, failed_ms: i64, passed_ms: Option<i64>)
         started_at: NOW - ms(600_000),
         suppression_phase: SuppressionPhase::Ended(NOW - ms(ended_ms)),
         latest_results: Some(LatestResults {
+            fresh_check_at: None,
             failed_at: Some(NOW - ms(failed_ms)),
             passed_at: passed_ms.map(|age| NOW - ms(age)),
         }),
@@ -55,6 +56,17 @@ fn stored_verdict_is_used_only_if_no_result_arrives() {
     assert!(is_announced(released(1, 90_000, 100_000, None)));
     assert!(!is_announced(released(1, 90_000, 100_000, Some(80_000))));
     assert!(is_announced(released(1, 90_000, 10_000, Some(80_000))), "it failed again");
+}
+
+#[test]
+fn timeout_counts_from_paced_start_of_check() {
+    let announced = [89_000, 90_000].map(|started_ms| {
+        let mut candidate = released(1, 120_000, 130_000, None);
+        candidate.latest_results.as_mut().expect("results").fresh_check_at =
+            Some(NOW - ms(started_ms));
+        is_announced(candidate)
+    });
+    assert_eq!(announced, [false, true]);
 }
 
 #[test]

@@ -174,6 +174,9 @@ impl Fleet {
                 predecessor_through: None,
                 able_at: None,
                 first_due_ms: None,
+                check_revision: None,
+                takeover_slot: None,
+                is_spread: true,
                 refusal: None,
             };
             assignments::assign(&mut tx, self.organisation, &[assignment]).await.unwrap();

@@ -105,6 +105,10 @@ impl OnCallLog {
         });
     }
 
+    pub(in crate::reference) fn request_times(&self) -> impl Iterator<Item = i64> {
+        self.monitors.iter().flat_map(|monitor| &monitor.requests).map(|request| request.started_at)
+    }
+
     pub(in crate::reference) fn record_event(
         &mut self,
         ctx: &CheckContext<'_>,

@@ -1,7 +1,7 @@
 //! `POST /tests`: checks many monitors on demand, for use as a deployment gate. Results are not
 //! recorded.
 //!
-//! Each monitor is a separate test run. Agents limit concurrent test runs, so the rest are queued
+//! Each monitor is a separate test run. Runs are paced per host, and agents limit concurrent runs
 //! (see `store/src/trials/orders.rs`).
 
 mod advice;
@@ -13,7 +13,10 @@ use super::trial::{MINUTE, authorise, select_agents, to_time_delta};
 use super::{secrets, validate_draft};
 use crate::caller::TeamEditor;
 use crate::input::JsonBody;
-use crate::limits::{MAX_TESTED_MONITORS_PER_MINUTE, TEST_QUEUE_TIMEOUT, TEST_RUN_GRACE_PERIOD};
+use crate::limits::{
+    MAX_PACING_DELAY, MAX_STREAMED_TEST_DELAY, MAX_TESTED_MONITORS_PER_MINUTE, TEST_QUEUE_TIMEOUT,
+    TEST_RUN_GRACE_PERIOD,
+};
 use crate::v1::secrets::resolve_ephemeral_secrets;
 use crate::{Api, Problem};
 use axum::Json;
@@ -33,6 +36,7 @@ use hyperverge_control_store::trials::{self, NewTrial};
 use hyperverge_control_store::{Tx, assignments};
 use hyperverge_protocol::egress::{UrlPrefix, parse_url};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, split_url_credentials};
+use hyperverge_protocol::pacing::check_cost;
 use hyperverge_protocol::redaction::MASK;
 use progress::{PendingMonitor, TestProgress};
 use selection::{SelectedMonitor, select_monitors};
@@ -41,7 +45,7 @@ use selection::{SelectedMonitor, select_monitors};
 /// incidents or uptime.
 ///
 /// With `Accept: application/x-ndjson`, the response is streamed, and each line lists the monitors
-/// that finished since the previous line. Without streaming, the test must finish within 30
+/// that finished since the previous line. Without streaming, the test must finish within 57
 /// seconds.
 #[utoipa::path(post, path = "/tests", tag = "monitors", operation_id = "test_monitors",
     request_body = NewTest,
@@ -57,6 +61,8 @@ pub(super) async fn test(
     let base_url = base_url.map_err(|error| Problem::invalid_field("base_url", error))?;
     let organisation = caller.organisation;
     let test_id = clock::new_id();
+    let is_streaming = accepts_ndjson(&headers);
+    let max_delay = if is_streaming { MAX_STREAMED_TEST_DELAY } else { MAX_PACING_DELAY };
     let inline_secrets =
         resolve_ephemeral_secrets(&api, caller, std::mem::take(&mut request.secrets)).await?;
 
@@ -80,16 +86,18 @@ pub(super) async fn test(
         };
 
         let (agents, missing_regions) = select_agents(&fleet, &spec);
+        let timeout = spec.max_check_duration() + TEST_RUN_GRACE_PERIOD;
         let test_run = NewTrial {
             organisation_id: organisation,
             id: clock::new_id(),
             requested_by: caller.user,
             requested_at: now,
             expires_at: now + to_time_delta(TEST_QUEUE_TIMEOUT),
-            automated_test: Some((
-                test_id,
-                to_time_delta(spec.max_check_duration() + TEST_RUN_GRACE_PERIOD),
-            )),
+            target_host: spec.target_host(),
+            cost: check_cost(&spec),
+            start_by: now + to_time_delta(max_delay),
+            response_timeout: to_time_delta(timeout),
+            test_id: Some(test_id),
             wants_preview: false,
             spec_json: &serde_json::to_string(&spec).map_err(Problem::internal)?,
         };
@@ -103,7 +111,7 @@ pub(super) async fn test(
         });
     }
     tx.commit().await?;
-    api.shared.wake_signals.test_runs.notify_one();
+    api.shared.wake_signals.confirmations.notify_one();
 
     let progress = TestProgress {
         api: api.clone(),
@@ -113,7 +121,7 @@ pub(super) async fn test(
         finished_monitors,
         pending_monitors,
     };
-    Ok(if accepts_ndjson(&headers) {
+    Ok(if is_streaming {
         ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response()
     } else {
         Json(progress.wait_for_all().await?).into_response()

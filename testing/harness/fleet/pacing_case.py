@@ -1,0 +1,98 @@
+"""An installation with default settings, whose monitors check nginx with a rate limit."""
+
+import time
+from dataclasses import dataclass
+
+from harness.addresses import free_address, listens
+from harness.clock import wait_for
+
+from .case import DEADLINE
+from .shell import ShellCase
+
+REGIONS = ("eu", "us", "ap")
+
+
+@dataclass(frozen=True)
+class Request:
+    at: float
+    status: int
+    monitor: str
+    region: str
+    authorization: str
+
+
+class PacingCase(ShellCase):
+    def start(self, burst: int = 30) -> None:
+        del self.plane.settings["correlator.group_wait"]
+        self.prepare()
+        self.address = free_address(self.host)
+        self.start_nginx(burst)
+        secret = {"name": "key", "hosts": [f"http://{self.address}"], "value": "first-value"}
+        self.api.create("secrets", secret)
+
+    def start_nginx(self, burst: int) -> None:
+        """Allows 10 requests per second, and returns HTTP 503 while the file `broken` exists."""
+        kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+        temp_paths = "".join(f"{kind}_temp_path {self.folder};" for kind in kinds)
+        config = self.folder / "nginx.conf"
+        config.write_text(f"""
+            daemon off; master_process off; pid {self.folder}/nginx.pid; events {{}}
+            http {{
+                {temp_paths}
+                log_format checks '$msec $status $http_x_hyperverge_check $http_authorization';
+                access_log {self.folder}/requests.txt checks;
+                limit_req_zone $server_port zone=api:1m rate=10r/s;
+                limit_req_status 429;
+                server {{
+                    listen {self.address};
+                    if (-f {self.folder}/broken) {{ return 503; }}
+                    location / {{ limit_req zone=api burst={burst} nodelay; proxy_pass http://{self.target}; }}
+                }}
+            }}""")
+        self.nginx = self.site.spawn(["nginx", "-e", "stderr", "-c", str(config)], "nginx.log")
+        wait_for("nginx", lambda: listens(self.address), DEADLINE)
+
+    def import_monitors(self, count: int, **fields: object) -> None:
+        self.apply_monitors(count, **fields)
+        self.wait_for_checks(0)
+        wait_for("the monitors to be up", lambda: self.verdicts() == {"up"}, DEADLINE)
+
+    def apply_monitors(self, count: int, **fields: object) -> None:
+        shared = {"kind": "Monitor", "http": {"auth": {"bearer": "{{secret.key}}"}}, **fields}
+        resources = [{**shared, "name": f"api-{n}", "target": f"http://{self.address}/{n}"} for n in range(count)]
+        self.api.call("POST", "apply", {"source": "api", "resources": resources})
+        self.ids = [monitor["id"] for monitor in self.api.items("monitors")]
+
+    def edit_all(self, **change: object) -> None:
+        self.api.call("PATCH", "monitors", {"select": {"ids": self.ids}, "change": change})
+
+    def verdicts(self) -> set[str]:
+        return {monitor["state"]["verdict"] for monitor in self.api.items("monitors")}
+
+    def requests(self, since: float = 0) -> list[Request]:
+        requests = []
+        for line in (self.folder / "requests.txt").read_text().split("\n")[:-1]:
+            at, status, check, authorization = line.split(" ", 3)
+            monitor, region, _slot = check.split("/")
+            requests.append(Request(float(at), int(status), monitor, region, authorization))
+        return [request for request in requests if request.at >= since]
+
+    def wait_for_checks(self, since: float | None = None) -> None:
+        """Waits until every region has checked every monitor since the given time, or from now on."""
+        start = time.time() if since is None else since
+
+        def is_complete() -> bool:
+            checked = {(request.monitor, request.region) for request in self.requests(start)}
+            return len(checked) >= len(self.ids) * len(self.site.agents)
+
+        wait_for("a check of each monitor", is_complete, DEADLINE)
+
+    def peak(self, seconds: float, since: float = 0) -> int:
+        """Returns the most requests that arrived within `seconds`."""
+        times = [request.at for request in self.requests(since)]
+        return max(sum(start <= at < start + seconds for at in times) for start in times)
+
+    def assert_undisturbed(self, step: str) -> None:
+        self.assertEqual([request for request in self.requests() if request.status != 200], [], step)
+        self.assertEqual(self.notifications, [], step)
+        print(f"{step}: {len(self.requests())} requests so far, at most {self.peak(1)} in a second", flush=True)
