@@ -66,8 +66,10 @@ impl FirstChecks {
 
         // Older agents only follow the anchor. A later plan moves it to the monitor's phase.
         let interval = timing.slots.interval_ms;
-        let slots = Slots::new(Timestamp::UNIX_EPOCH + due_at.rem_euclid(interval), interval);
-        Timing { first_slot: slots.first_after(due_at) - 1, slots, is_spread: false, ..timing }
+        let slots = Slots::new(Timestamp::UNIX_EPOCH + due_at.rem_euclid(interval), interval)
+            .align_to_tick(1);
+        let first_slot = slots.first_after(due_at - TimeDelta::MILLISECOND);
+        Timing { first_slot, slots, is_spread: false, ..timing }
     }
 
     fn take_turn_before(&mut self, monitor: &Monitor, limit: Timestamp) -> Option<Timestamp> {

@@ -22,7 +22,7 @@ pub(crate) fn agent(n: u128, region: u128, health: Health, is_capable: bool) -> 
     let capabilities = if is_capable {
         [CAPABILITY, FIRST_CHECK_CAPABILITY].map(str::to_owned).into()
     } else {
-        BTreeSet::new()
+        [FIRST_CHECK_CAPABILITY.to_owned()].into()
     };
     Agent {
         id: format!("agent-{n}"),

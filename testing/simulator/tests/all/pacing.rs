@@ -45,7 +45,9 @@ fn edits(first: &str, second: &str) -> String {
 #[test]
 fn routine_events_stay_within_rate_limit() {
     let agent_fault = |kind| {
-        format!(r#"faults = [{{ kind = "{kind}", at = "3m", for = "50s", agents = ["*"] }}]"#)
+        format!(
+            r#"faults = [{{ kind = "{kind}", at = "3m", for = "50s", agents = ["eu-1", "us-1", "ap-1"] }}]"#
+        )
     };
     let cases = [
         edits("enabled = false", "enabled = true"),
@@ -65,8 +67,10 @@ fn relabelling_changes_neither_requests_nor_verdicts() {
     let events = edits(r#"labels = { tier = "1" }"#, r#"labels = { tier = "2" }"#);
     let [(times, report), (usual_times, usual_report)] =
         [&events, ""].map(|events| run(60, events, 1));
-    assert_eq!(times.len(), usual_times.len());
-    assert!(times.iter().zip(usual_times).all(|(at, usual_at)| (at - usual_at).abs() < 100));
+    // Clock estimates differ slightly, so a request at the very end can fall outside either run.
+    assert!(times.len().abs_diff(usual_times.len()) <= 1);
+    let mut pairs = times.into_iter().zip(usual_times);
+    assert_eq!(pairs.find(|(at, usual_at)| (at - usual_at).abs() >= 100), None);
     assert_eq!(report.verdicts.len(), usual_report.verdicts.len());
 }
 

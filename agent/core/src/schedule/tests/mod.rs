@@ -145,13 +145,12 @@ fn overload_is_shared_fairly_between_monitors() {
 
 #[test]
 fn checks_are_rate_limited_after_suspend() {
+    let on_own_host = |id| AssignedMonitor {
+        paced_host: format!("{id}.example").into(),
+        ..test_assignment(id, 1, 60_000)
+    };
     let mut schedule = Schedule::new(limits(1_000), ResumeState::default());
-    schedule.set_assignments(
-        (0..500).map(|id| test_assignment(id, 1, 60_000)).collect(),
-        0,
-        i64::MAX,
-        time_at(0),
-    );
+    schedule.set_assignments((0..500).map(on_own_host).collect(), 0, i64::MAX, time_at(0));
     run_for(&mut schedule, 0, 100);
 
     schedule.handle_timeout(time_at(10 * 60_000 + 30_000));

@@ -105,7 +105,7 @@ impl PendingRename {
 
         let old_dependencies = spec.depends_on.clone();
         replace_name(&mut spec.depends_on, &self.old_name, &self.new_name);
-        let revision = restored::next_revision(ctx.tx, &dependent).await?;
+        let revision = restored::next_revision(ctx.tx, dependent).await?;
         monitors::replace(ctx.tx, keys, organisation, id, revision, &spec, ctx.now).await?;
 
         let changes = Diff::between(

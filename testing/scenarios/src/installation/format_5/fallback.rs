@@ -50,7 +50,8 @@ async fn send_test(testbed: &Testbed) -> Result<()> {
     poll_until("the fallback agent is ready", TIMEOUT, async || {
         let status: Value = testbed.client.get("fallback").await?;
         let mut agents = status["channels"][0]["agents"].as_array().into_iter().flatten();
-        Ok(if agents.any(|agent| agent["state"] == "ready") {
+        // An agent that tried the recorded URL is `failing` until a test of the new URL succeeds.
+        Ok(if agents.any(|agent| agent["state"] == "ready" || agent["state"] == "failing") {
             PollStatus::Ready(())
         } else {
             PollStatus::Pending(status.to_string())
