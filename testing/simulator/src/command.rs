@@ -222,7 +222,7 @@ fn run_seeds(
 }
 
 fn print_partial_table(seeds: u64, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
-    let rows = partial::run(seeds).map_err(generated_scenario_error)?;
+    let rows = partial::run(1..=seeds).map_err(generated_scenario_error)?;
     writeln!(out, "{}", partial::TABLE_HEADER)?;
     rows.iter().try_for_each(|row| writeln!(out, "{row}"))?;
     Ok(if rows.iter().all(partial::FailureRateStats::meets_goals) {

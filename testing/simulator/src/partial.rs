@@ -5,6 +5,7 @@ use crate::command::simulate;
 use crate::report::Report;
 use crate::scenario::{Scenario, ScenarioError, read};
 use std::fmt;
+use std::ops::RangeInclusive;
 
 /// Pairs of a failure percentage and the goal for its median alert delay, in milliseconds.
 const GOALS: [(u32, i64); 4] = [(10, 660_000), (20, 360_000), (33, 240_000), (50, 120_000)];
@@ -81,13 +82,13 @@ impl fmt::Display for FailureRateStats {
 pub const TABLE_HEADER: &str = "| requests that fail | somebody hears of it | median delay | goal | \
     a false all-clear, or more than two alerts |\n|---|---|---|---|---|";
 
-/// Simulates each failure percentage with seeds 1 to `seeds`.
+/// Simulates each failure percentage with each of `seeds`.
 ///
 /// Each run uses three regions, a 30-second interval, the default policy and a two-hour fault.
-pub fn run(seeds: u64) -> Result<Vec<FailureRateStats>, ScenarioError> {
+pub fn run(seeds: RangeInclusive<u64>) -> Result<Vec<FailureRateStats>, ScenarioError> {
     let row = |(percent, goal_ms)| {
         let mut row = FailureRateStats { percent, goal_ms, ..FailureRateStats::default() };
-        for seed in 1..=seeds {
+        for seed in seeds.clone() {
             row.add(&simulate(&build_scenario(percent, seed)?, seed));
         }
         Ok(row)
