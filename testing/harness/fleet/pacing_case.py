@@ -62,6 +62,7 @@ class PacingCase(ShellCase):
         resources = [{**shared, "name": f"api-{n}", "target": f"http://{self.address}/{n}"} for n in range(count)]
         self.api.call("POST", "apply", {"source": "api", "resources": resources})
         self.ids = [monitor["id"] for monitor in self.api.items("monitors")]
+        self.assertEqual(len(self.ids), count)
 
     def edit_all(self, **change: object) -> None:
         self.api.call("PATCH", "monitors", {"select": {"ids": self.ids}, "change": change})

@@ -111,7 +111,7 @@ class Pacing(PacingCase):
         self.assert_undisturbed("gate without streaming")
 
     def test_long_flows(self):
-        steps = [{"name": f"step-{n}", "url": f"/{n}"} for n in range(3)]
+        steps = [{"name": f"step-{n}", "path": f"/{n}"} for n in range(3)]
         self.start_monitors(20, type="flow", flow={"steps": steps}, http={})
         self.assert_undisturbed("import of flows")
 
