@@ -4,7 +4,13 @@ import http from "k6/http";
 
 const base = `${(__ENV.HYPERVERGE_URL ?? "").trim().replace(/\/+$/, "")}/api/v1`;
 const token = (__ENV.HYPERVERGE_TOKEN ?? "").trim();
-const PAGES = ["monitors", "incidents?state=unresolved", "monitors/{id}", "monitors/{id}/regions", "monitors/{id}/results"];
+const PAGES = [
+  "monitors",
+  "incidents?state=unresolved",
+  "monitors/{id}",
+  "monitors/{id}/regions",
+  "monitors/{id}/results",
+];
 // How often the console polls for dashboard updates.
 const PAUSE_SECONDS = 2;
 
@@ -14,7 +20,9 @@ const GONE = 410;
 http.setResponseCallback(http.expectedStatuses(200, GONE));
 
 // k6 only prints per-page timings for metrics with a threshold, so these thresholds always pass.
-const EACH_PAGE = Object.fromEntries(["board", ...PAGES].map((page) => [`http_req_duration{name:${page}}`, ["min>=0"]]));
+const EACH_PAGE = Object.fromEntries(
+  ["board", ...PAGES].map((page) => [`http_req_duration{name:${page}}`, ["min>=0"]]),
+);
 
 export const options = {
   vus: 50,
@@ -27,8 +35,12 @@ export const options = {
  * @param {string} name groups the requests in the results of k6
  */
 function get(path, name = path) {
-  const answer = http.get(`${base}/${path}`, { headers: { authorization: `Bearer ${token}` }, tags: { name } });
-  if (![200, GONE].includes(answer.status)) fail(`GET ${path} answers ${answer.status}: ${answer.body ?? answer.error}`);
+  const answer = http.get(`${base}/${path}`, {
+    headers: { authorization: `Bearer ${token}` },
+    tags: { name },
+  });
+  if (![200, GONE].includes(answer.status))
+    fail(`GET ${path} answers ${answer.status}: ${answer.body ?? answer.error}`);
   return answer;
 }
 

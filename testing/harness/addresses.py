@@ -15,7 +15,11 @@ def free_address(host: str) -> str:
     """A `host:port` that is free for TCP and UDP."""
     for _ in range(PORT_ATTEMPTS):
         port = secrets.choice(FIXED_PORTS)
-        with suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        with (
+            suppress(OSError),
+            socket.socket() as tcp,
+            socket.socket(type=socket.SOCK_DGRAM) as udp,
+        ):
             tcp.bind((host, port))
             udp.bind((host, port))
             return f"{host}:{port}"

@@ -54,7 +54,11 @@ class Alerting:
         folder = installation.folder
         file = folder / "alertmanager.yml"
         file.write_text("route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n")
-        options = [f"--config.file={file}", f"--storage.path={folder}/alertmanager", "--cluster.listen-address="]
+        options = [
+            f"--config.file={file}",
+            f"--storage.path={folder}/alertmanager",
+            "--cluster.listen-address=",
+        ]
         options += [f"--web.listen-address={self.manager.address}", "--log.level=error"]
         self.process = installation.spawn(["prometheus-alertmanager", *options], "alertmanager.log")
         wait_for("Alertmanager", lambda: self.manager.accepts("/-/ready"), START_DEADLINE)
@@ -85,7 +89,10 @@ class Alerting:
         sent = json.loads(body)
         match path, sent.get("event_action"):
             case ["v2", "enqueue"], "trigger":
-                self.trigger(("pagerduty", team, sent["dedup_key"]), sent["payload"]["severity"] == "critical")
+                self.trigger(
+                    ("pagerduty", team, sent["dedup_key"]),
+                    sent["payload"]["severity"] == "critical",
+                )
             case ["v2", "enqueue"], "resolve":
                 self.resolve(("pagerduty", team, sent["dedup_key"]))
             case ["v2", "alerts"], None:
@@ -102,7 +109,10 @@ class Alerting:
         while self.process.poll() is None and not INTERRUPTED.wait(ALERTMANAGER_POLL):
             with suppress(OSError, HTTPException, Broken):
                 labels = [alert["labels"] for alert in self.manager.call("GET", "/api/v2/alerts")]
-                firing = {("alertmanager", one.get("owner", ""), one["incident"]): one["severity"] for one in labels}
+                firing = {
+                    ("alertmanager", one.get("owner", ""), one["incident"]): one["severity"]
+                    for one in labels
+                }
                 for alert in self.open_alerts():
                     key = (alert.service, alert.team, alert.key)
                     if alert.service == "alertmanager" and key not in firing:

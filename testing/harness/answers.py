@@ -28,7 +28,9 @@ class History:
         return History(span, {state: time[state] for state in STATES}, time["uptime"])
 
     def text(self, origin: float) -> str:
-        seconds = ", ".join(f"{state} {figure:.1f}" for state, figure in self.seconds.items() if figure)
+        seconds = ", ".join(
+            f"{state} {figure:.1f}" for state, figure in self.seconds.items() if figure
+        )
         return f"{self.span.text(origin)}: {seconds or 'nothing'}"
 
 
@@ -49,7 +51,9 @@ class Incident:
             id=item["id"],
             monitor=item["subject"]["id"],
             # An unconfirmed outage is stored as `unknown`, and notified as `down`.
-            verdict="down" if (item["verdict"], item["scope"]) == ("unknown", "local") else item["verdict"],
+            verdict="down"
+            if (item["verdict"], item["scope"]) == ("unknown", "local")
+            else item["verdict"],
             span=outage_span(item),
             is_resolved=item["state"] == "resolved",
             has_recovered_at=bool(item.get("recovered_at")),
@@ -60,7 +64,9 @@ class Incident:
     def text(self, origin: float) -> str:
         state = "resolved" if self.is_resolved else "open"
         grouped = ", in a group" if self.group else ""
-        return f"{self.span.text(origin)}: {self.verdict}, {state}{grouped}, {self.id}: {self.summary}"
+        return (
+            f"{self.span.text(origin)}: {self.verdict}, {state}{grouped}, {self.id}: {self.summary}"
+        )
 
 
 @dataclass(frozen=True)
@@ -92,13 +98,19 @@ class Notification:
             span=outage_span(data),
             opening_included=bool(data.get("opening_included")),
             group=group.get("id"),
-            members=frozenset(one["name"] for one in group.get("details", ()) if not one.get("is_context")),
+            members=frozenset(
+                one["name"] for one in group.get("details", ()) if not one.get("is_context")
+            ),
             summary=data["summary"],
-            is_all_clear=data["end"]["kind"] == "recovered" if data.get("end") else " is up again" in data["summary"],
+            is_all_clear=data["end"]["kind"] == "recovered"
+            if data.get("end")
+            else " is up again" in data["summary"],
         )
 
     def text(self, origin: float) -> str:
-        remarks = (" with its opening" if self.opening_included else "") + (" of a group" if self.group else "")
+        remarks = (" with its opening" if self.opening_included else "") + (
+            " of a group" if self.group else ""
+        )
         return f"at {self.arrived_at - origin:.1f} {self.type}{remarks}, {self.span.text(origin)}: {self.summary}"
 
 
@@ -116,7 +128,11 @@ class Page:
 
     @staticmethod
     def parse(body: Any) -> "Page":
-        parts = {one["name"]: Part(one["state"], one["uptime"]) for group in body["groups"] for one in group["parts"]}
+        parts = {
+            one["name"]: Part(one["state"], one["uptime"])
+            for group in body["groups"]
+            for one in group["parts"]
+        }
         return Page(from_text(body["at"]), body["headline"], parts)
 
 
@@ -140,16 +156,29 @@ class ReportedMonitor:
     @staticmethod
     def parse(row: Any, report: Any, span: Span) -> "ReportedMonitor":
         outages = [
-            Span(from_text(one["started_at"]), from_text(one["ended_at"]) if one["ended_at"] else inf)
+            Span(
+                from_text(one["started_at"]), from_text(one["ended_at"]) if one["ended_at"] else inf
+            )
             for one in report["outages"]
             if one["monitor"] == row["name"]
         ]
-        bad = next((one["budget"]["bad_seconds"] for one in report["objectives"] if one["title"] == row["id"]), None)
-        return ReportedMonitor(History.parse(row["figures"]["time"], span), bool(row["deleted_at"]), outages, bad)
+        bad = next(
+            (
+                one["budget"]["bad_seconds"]
+                for one in report["objectives"]
+                if one["title"] == row["id"]
+            ),
+            None,
+        )
+        return ReportedMonitor(
+            History.parse(row["figures"]["time"], span), bool(row["deleted_at"]), outages, bad
+        )
 
     def text(self, origin: float) -> str:
         outages = ", ".join(one.text(origin) for one in self.outages)
-        return f"{self.time.text(origin)}; outages: {outages or 'none'}; bad time: {self.bad_seconds}"
+        return (
+            f"{self.time.text(origin)}; outages: {outages or 'none'}; bad time: {self.bad_seconds}"
+        )
 
 
 @dataclass(frozen=True)

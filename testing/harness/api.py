@@ -20,7 +20,9 @@ class Api:
         self.address = address
         self.token = ""
 
-    def exchange(self, method: str, path: str, body: Mapping[str, object] | None = None) -> tuple[int, bytes]:
+    def exchange(
+        self, method: str, path: str, body: Mapping[str, object] | None = None
+    ) -> tuple[int, bytes]:
         headers = {"authorization": f"Bearer {self.token}"} if self.token else {}
         if body is not None:
             headers["content-type"] = "application/json"
@@ -40,7 +42,9 @@ class Api:
 
     def call(self, method: str, path: str, body: Mapping[str, object] | None = None) -> Any:
         """The answer as JSON. A path without a leading slash is below `/api/v1`."""
-        status, text = self.exchange(method, path if path.startswith("/") else f"/api/v1/{path}", body)
+        status, text = self.exchange(
+            method, path if path.startswith("/") else f"/api/v1/{path}", body
+        )
         if status >= 300:
             raise Broken(f"{method} {path} {body or ''} answers {status}: {text.decode()}")
         return json.loads(text) if text else None
@@ -71,17 +75,23 @@ class Api:
             filters["cursor"] = page["next_cursor"]
 
     def history(self, monitor: str, span: Span) -> History:
-        query = urlencode({"monitor": monitor, "days": 1, "from": to_text(span.start), "to": to_text(span.end)})
+        query = urlencode(
+            {"monitor": monitor, "days": 1, "from": to_text(span.start), "to": to_text(span.end)}
+        )
         return History.parse(self.call("GET", f"history?{query}")["items"][0]["time"], span)
 
     def report(self, names: list[str], span: Span) -> dict[str, ReportedMonitor]:
         """The monitors of a report, by id."""
-        query = urlencode({"monitor": ",".join(names), "from": to_text(span.start), "to": to_text(span.end)})
+        query = urlencode(
+            {"monitor": ",".join(names), "from": to_text(span.start), "to": to_text(span.end)}
+        )
         report = self.call("GET", f"reports?{query}")
         return {row["id"]: ReportedMonitor.parse(row, report, span) for row in report["monitors"]}
 
     def incidents(self, span: Span) -> list[Incident]:
-        found = self.items("incidents", subject="monitor", since=to_text(span.start), until=to_text(span.end))
+        found = self.items(
+            "incidents", subject="monitor", since=to_text(span.start), until=to_text(span.end)
+        )
         return sorted(map(Incident.parse, found), key=lambda incident: incident.span.start)
 
     def timeline(self, incident: str) -> list[str]:

@@ -45,17 +45,27 @@ class Collector:
         }
         # rotel is linked to libpython, which pyenv and conda install outside the loader's search path.
         rotel = ["env", f"LD_LIBRARY_PATH={sysconfig.get_config_var('LIBDIR')}", str(ROTEL)]
-        installation.spawn([*rotel, "start", *(f"--{name}={value}" for name, value in options.items())], "rotel.log")
+        installation.spawn(
+            [*rotel, "start", *(f"--{name}={value}" for name, value in options.items())],
+            "rotel.log",
+        )
         wait_for("rotel", lambda: listens(address), START_DEADLINE)
 
     async def receive(self, _headers: Mapping[str, str], body: bytes) -> int:
         body = gzip.decompress(body)
         self.bodies.append(body)
         for group in ExportTraceServiceRequest.FromString(body).resource_spans:
-            service = next(one.value.string_value for one in group.resource.attributes if one.key == "service.name")
+            service = next(
+                one.value.string_value
+                for one in group.resource.attributes
+                if one.key == "service.name"
+            )
             for span in (span for scope in group.scope_spans for span in scope.spans):
                 ids = span.trace_id.hex(), span.span_id.hex(), span.parent_span_id.hex()
-                attributes = {one.key: one.value.string_value or one.value.int_value for one in span.attributes}
+                attributes = {
+                    one.key: one.value.string_value or one.value.int_value
+                    for one in span.attributes
+                }
                 is_error = span.status.code == span.status.STATUS_CODE_ERROR
                 self.spans.append(Span(service, span.name, *ids, is_error, attributes))
         return 200
@@ -64,11 +74,19 @@ class Collector:
         """Waits for the first span with these fields."""
 
         def matches() -> list[Span]:
-            return [span for span in self.spans if all(getattr(span, name) == fields[name] for name in fields)]
+            return [
+                span
+                for span in self.spans
+                if all(getattr(span, name) == fields[name] for name in fields)
+            ]
 
         wait_for(f"a span with {fields}", lambda: bool(matches()), START_DEADLINE)
         return matches()[0]
 
     def ancestry(self, span: Span) -> list[Span]:
         """The way from the root of its trace to `span`."""
-        return [*self.ancestry(self.find(trace=span.trace, id=span.parent)), span] if span.parent else [span]
+        return (
+            [*self.ancestry(self.find(trace=span.trace, id=span.parent)), span]
+            if span.parent
+            else [span]
+        )

@@ -36,10 +36,17 @@ class Servers:
 
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             with suppress(OSError, asyncio.IncompleteReadError):
-                first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
-                headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+                first, *lines = (
+                    (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
+                )
+                headers = {
+                    name.lower(): value.strip()
+                    for name, _, value in (line.partition(":") for line in lines)
+                }
                 headers[PATH] = first.split(" ")[1]
-                status = await handler(headers, await reader.readexactly(int(headers.get("content-length", 0))))
+                status = await handler(
+                    headers, await reader.readexactly(int(headers.get("content-length", 0)))
+                )
                 head = f"HTTP/1.1 {status} Status\r\nContent-Length: {len(body)}\r\nConnection: close\r\n\r\n"
                 writer.write(head.encode() + body)
             writer.close()
@@ -52,7 +59,9 @@ def receiver(notifications: dict[str, Notification]) -> Handler:
     """Keeps each notification once, by its id, because delivery may repeat it."""
 
     async def handle(headers: Mapping[str, str], body: bytes) -> int:
-        notifications.setdefault(headers["webhook-id"], Notification.parse(json.loads(body), time.time()))
+        notifications.setdefault(
+            headers["webhook-id"], Notification.parse(json.loads(body), time.time())
+        )
         return 200
 
     return handle

@@ -1,8 +1,8 @@
 """An installation on loopback: control planes, agents, and a webhook that is the default channel.
 
-    with new_installation(programs) as installation:
-        installation.connect_agent("east")
-        installation.api.create("monitors", {"name": "shop", "target": url})
+with new_installation(programs) as installation:
+    installation.connect_agent("east")
+    installation.api.create("monitors", {"name": "shop", "target": url})
 """
 
 import secrets
@@ -26,14 +26,22 @@ from .mailbox import Mailbox
 from .programs import Agent, Config, ControlPlane
 
 # Shorter than the defaults, so that a notification comes within seconds.
-SHORT_WAITS: Config = {"correlator.group_wait": duration(GROUP_WAIT), "liveness.grace": duration(LIVENESS_GRACE)}
+SHORT_WAITS: Config = {
+    "correlator.group_wait": duration(GROUP_WAIT),
+    "liveness.grace": duration(LIVENESS_GRACE),
+}
 
 
 class Installation:
     """`open` starts the control plane, and `close` ends every process. Logs and state are in `folder`."""
 
     def __init__(
-        self, programs: Path, folder: Path, settings: Config, host: str | None = None, receive: Handler | None = None
+        self,
+        programs: Path,
+        folder: Path,
+        settings: Config,
+        host: str | None = None,
+        receive: Handler | None = None,
     ) -> None:
         """With `receive`, the webhook passes its requests there instead of filling `notifications`."""
         self.programs, self.folder = programs.resolve(), folder
@@ -71,11 +79,18 @@ class Installation:
         """Registers the owner, and creates the channel `hook`."""
         self.api.register()
         self.api.log_in()
-        self.api.create("channels", {"name": "hook", "kind": "webhook", "config": {"url": f"http://{self.webhook}/"}})
+        self.api.create(
+            "channels",
+            {"name": "hook", "kind": "webhook", "config": {"url": f"http://{self.webhook}/"}},
+        )
 
     def new_control_plane(self, address: str, settings: Config | None = None) -> ControlPlane:
         """A replica with the same address for HTTP and QUIC. It does not run yet."""
-        own = {"server.listen": address, "server.public_url": f"http://{address}", "link.listen": address}
+        own = {
+            "server.listen": address,
+            "server.public_url": f"http://{address}",
+            "link.listen": address,
+        }
         config = self.folder / f"control-plane-{split(address)[1]}.toml"
         merged = {**own, "link.advertise": [address], **self.settings, **(settings or {})}
         control_plane = ControlPlane(self.programs / "hyperverge-control-plane", config, merged)
@@ -91,9 +106,21 @@ class Installation:
     def new_agent(self, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
         """It is not enrolled, and does not run yet."""
         number = next(self.agent_numbers)
-        state, listen = self.folder / f"agent-{number}", free_address(f"{self.network}.0.{2 + number % 250}")
-        usual = {"state_dir": str(state), "server.listen": listen, "egress.allow": self.settings["egress.allow"]}
-        agent = Agent(self.programs / "hyperverge-agent", state.with_suffix(".toml"), {**usual, **(settings or {})}, prefix)
+        state, listen = (
+            self.folder / f"agent-{number}",
+            free_address(f"{self.network}.0.{2 + number % 250}"),
+        )
+        usual = {
+            "state_dir": str(state),
+            "server.listen": listen,
+            "egress.allow": self.settings["egress.allow"],
+        }
+        agent = Agent(
+            self.programs / "hyperverge-agent",
+            state.with_suffix(".toml"),
+            {**usual, **(settings or {})},
+            prefix,
+        )
         self.cleanup.callback(agent.stop, kill=True)
         return agent
 
@@ -111,10 +138,16 @@ class Installation:
         agent = self.new_agent(settings, prefix)
         agent.enrol(token)
         agent.start()
-        wait_for("the agent to connect", lambda: self.shown(agent).get("last_heartbeat_at"), START_DEADLINE)
+        wait_for(
+            "the agent to connect",
+            lambda: self.shown(agent).get("last_heartbeat_at"),
+            START_DEADLINE,
+        )
         return agent
 
-    def connect_agent(self, region: str, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
+    def connect_agent(
+        self, region: str, settings: Config | None = None, prefix: Sequence[str] = ()
+    ) -> Agent:
         agent = self.agents[region] = self.join(self.token(region), settings, prefix)
         return agent
 
@@ -149,11 +182,17 @@ class Installation:
 
 
 @contextmanager
-def new_installation(programs: Path, postgres: str | None = None, settings: Config = SHORT_WAITS) -> Iterator[Installation]:
+def new_installation(
+    programs: Path, postgres: str | None = None, settings: Config = SHORT_WAITS
+) -> Iterator[Installation]:
     """An open installation in a temporary folder. It uses a scratch database on `postgres`, or else SQLite."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-")))
-        database = {"database.url": stack.enter_context(scratch_database(postgres))} if postgres else {}
-        installation = stack.enter_context(closing(Installation(programs, folder, {**settings, **database})))
+        database = (
+            {"database.url": stack.enter_context(scratch_database(postgres))} if postgres else {}
+        )
+        installation = stack.enter_context(
+            closing(Installation(programs, folder, {**settings, **database}))
+        )
         installation.open()
         yield installation

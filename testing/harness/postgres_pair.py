@@ -20,7 +20,12 @@ from .limits import START_DEADLINE, STOP_DEADLINE
 
 WITH_POSTGRES = Path(__file__).parents[2] / "scripts" / "with-postgres"
 # A promoted server also waits for a standby, so every commit is on two servers. Only processes crash, which needs no fsync.
-SETTINGS = ("synchronous_standby_names=*", "wal_keep_size=256MB", "fsync=off", "max_connections=300")
+SETTINGS = (
+    "synchronous_standby_names=*",
+    "wal_keep_size=256MB",
+    "fsync=off",
+    "max_connections=300",
+)
 
 
 def url_of(*addresses: str) -> str:
@@ -40,7 +45,14 @@ class PostgresPair:
     def open(self) -> None:
         if self.user:
             shutil.chown(self.folder, self.user)
-        self.create(self.primary, "initdb", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C")
+        self.create(
+            self.primary,
+            "initdb",
+            "--username=postgres",
+            "--auth=trust",
+            "--encoding=UTF8",
+            "--locale=C",
+        )
         self.add_standby()
 
     def close(self) -> None:
@@ -65,7 +77,14 @@ class PostgresPair:
 
     def add_standby(self) -> None:
         source, state = url_of(self.primary), "SELECT sync_state FROM pg_stat_replication"
-        self.create(self.standby, "pg_basebackup", "--write-recovery-conf", "--checkpoint=fast", "--dbname", source)
+        self.create(
+            self.standby,
+            "pg_basebackup",
+            "--write-recovery-conf",
+            "--checkpoint=fast",
+            "--dbname",
+            source,
+        )
         wait_for("a synchronous standby", lambda: query(source, state) == "sync", START_DEADLINE)
 
     def create(self, address: str, program: str, *options: str) -> None:
@@ -77,18 +96,25 @@ class PostgresPair:
     def start(self, address: str) -> None:
         host, _, port = address.partition(":")
         place = ("-h", host, "-p", port)
-        self.servers[address] = self.spawn("postgres", "-D", address, *place, "-k", "", *(f"--{one}" for one in SETTINGS))
+        self.servers[address] = self.spawn(
+            "postgres", "-D", address, *place, "-k", "", *(f"--{one}" for one in SETTINGS)
+        )
         wait_for("PostgreSQL", lambda: self.spawn("pg_isready", *place).wait() == 0, START_DEADLINE)
 
     def spawn(self, program: str, *arguments: str) -> "subprocess.Popen[bytes]":
         with (self.folder / "log").open("ab") as log:
             command = [str(self.programs / program), *arguments]
-            return subprocess.Popen(command, stdout=log, stderr=log, cwd=self.folder, user=self.user, env={})
+            return subprocess.Popen(
+                command, stdout=log, stderr=log, cwd=self.folder, user=self.user, env={}
+            )
 
 
 @contextmanager
 def postgres_pair() -> Iterator[PostgresPair]:
-    with tempfile.TemporaryDirectory(prefix="hyperverge-pair-") as folder, closing(PostgresPair(Path(folder))) as pair:
+    with (
+        tempfile.TemporaryDirectory(prefix="hyperverge-pair-") as folder,
+        closing(PostgresPair(Path(folder))) as pair,
+    ):
         pair.open()
         yield pair
 

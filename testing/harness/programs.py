@@ -26,7 +26,9 @@ class Program:
 
     verb: str
 
-    def __init__(self, path: Path, config: Path, settings: Config, prefix: Sequence[str] = ()) -> None:
+    def __init__(
+        self, path: Path, config: Path, settings: Config, prefix: Sequence[str] = ()
+    ) -> None:
         self.path, self.config, self.prefix = path, config, prefix
         self.log = config.with_suffix(".log")
         self.process: subprocess.Popen[bytes] | None = None
@@ -36,27 +38,43 @@ class Program:
     def configure(self, settings: Config) -> None:
         """Adds or replaces settings. A running program reads them at its next start."""
         self.settings.update(settings)
-        self.config.write_text("".join(f"{key} = {json.dumps(value)}\n" for key, value in self.settings.items()))
+        self.config.write_text(
+            "".join(f"{key} = {json.dumps(value)}\n" for key, value in self.settings.items())
+        )
 
     def command(self, *arguments: str | Path) -> list[str]:
         return [*self.prefix, str(self.path), *map(str, arguments), "--config", str(self.config)]
 
-    def call(self, *arguments: str | Path, seconds: float = START_DEADLINE) -> subprocess.CompletedProcess[str]:
+    def call(
+        self, *arguments: str | Path, seconds: float = START_DEADLINE
+    ) -> subprocess.CompletedProcess[str]:
         """Runs a command to its end, whatever its exit code."""
         command, stdin = self.command(*arguments), subprocess.DEVNULL
-        return subprocess.run(command, stdin=stdin, capture_output=True, text=True, env=environment(), check=False, timeout=seconds)
+        return subprocess.run(
+            command,
+            stdin=stdin,
+            capture_output=True,
+            text=True,
+            env=environment(),
+            check=False,
+            timeout=seconds,
+        )
 
     def run(self, *arguments: str | Path, code: int = 0, seconds: float = START_DEADLINE) -> str:
         """Runs a command that must exit with `code`, and returns all its output."""
         done = self.call(*arguments, seconds=seconds)
         if done.returncode != code:
-            raise Broken(f"{self.path.name} {arguments[0]} exits with {done.returncode}, not {code}: {done.stdout}{done.stderr}")
+            raise Broken(
+                f"{self.path.name} {arguments[0]} exits with {done.returncode}, not {code}: {done.stdout}{done.stderr}"
+            )
         return done.stdout + done.stderr
 
     def start(self, *options: str) -> None:
         with self.log.open("ab") as log:
             command = self.command(self.verb, *options)
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment())
+            self.process = subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment()
+            )
 
     def stop(self, kill: bool) -> int | None:
         """Returns the exit code, if the program was started."""

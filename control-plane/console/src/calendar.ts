@@ -14,7 +14,14 @@ export interface CalendarFields {
 }
 
 const OPTIONS: Intl.DateTimeFormatOptions = {
-  year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "short",
+  year: "numeric",
+  month: "short",
+  day: "numeric",
+  hour: "2-digit",
+  minute: "2-digit",
+  second: "2-digit",
+  hourCycle: "h23",
+  timeZoneName: "short",
 };
 /** Each locale only knows the zone abbreviations of its own part of the world. */
 const ZONE_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
@@ -22,20 +29,40 @@ const ZONE_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
 /** Keyed by locale and time zone, because creating a formatter is slow. */
 const formatters = new Map<string, Intl.DateTimeFormat>();
 
-function formatParts(at: Instant, locale: string, timeZone: string | undefined): Partial<Record<Intl.DateTimeFormatPartTypes, string>> {
+function formatParts(
+  at: Instant,
+  locale: string,
+  timeZone: string | undefined,
+): Partial<Record<Intl.DateTimeFormatPartTypes, string>> {
   const key = `${locale} ${timeZone}`;
-  const formatter = formatters.get(key) ?? new Intl.DateTimeFormat(locale, { ...OPTIONS, timeZone });
+  const formatter =
+    formatters.get(key) ?? new Intl.DateTimeFormat(locale, { ...OPTIONS, timeZone });
   formatters.set(key, formatter);
 
   const instant = new Date(at);
   if (Number.isNaN(instant.getTime())) return {};
-  return Object.fromEntries(formatter.formatToParts(instant).map(({ type, value }) => [type, value]));
+  return Object.fromEntries(
+    formatter.formatToParts(instant).map(({ type, value }) => [type, value]),
+  );
 }
 
 /** Uses the browser's time zone if `timeZone` is undefined. */
 export function calendarFields(at: Instant, timeZone: string | undefined): CalendarFields {
-  const { year = "", month = "", day = "", hour = "", minute = "", second = "" } = formatParts(at, "en-US", timeZone);
-  return { year, day: `${day} ${month}`, date: `${day} ${month} ${year}`, time: `${hour}:${minute}`, timeWithSeconds: `${hour}:${minute}:${second}` };
+  const {
+    year = "",
+    month = "",
+    day = "",
+    hour = "",
+    minute = "",
+    second = "",
+  } = formatParts(at, "en-US", timeZone);
+  return {
+    year,
+    day: `${day} ${month}`,
+    date: `${day} ${month} ${year}`,
+    time: `${hour}:${minute}`,
+    timeWithSeconds: `${hour}:${minute}:${second}`,
+  };
 }
 
 /** Returns a name such as `CET`, or an offset such as `GMT+9` if the browser knows no abbreviation. */

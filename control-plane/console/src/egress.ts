@@ -1,7 +1,10 @@
 // Validates blocked destinations before they are shown in shell commands.
 
-const isV4 = (text: string): boolean => /^((0|[1-9]\d{0,2})(\.(?!$)|$)){4}$/.test(text) && text.split(".").every((part) => Number(part) <= 255);
-const isV6 = (text: string): boolean => /^[0-9a-f:.]+$/i.test(text) && URL.canParse(`http://[${text}]/`);
+const isV4 = (text: string): boolean =>
+  /^((0|[1-9]\d{0,2})(\.(?!$)|$)){4}$/.test(text) &&
+  text.split(".").every((part) => Number(part) <= 255);
+const isV6 = (text: string): boolean =>
+  /^[0-9a-f:.]+$/i.test(text) && URL.canParse(`http://[${text}]/`);
 
 /** Whether the text is an IP address, or a network such as `10.0.0.0/8`. */
 export function isNetwork(text: string): boolean {
@@ -11,5 +14,7 @@ export function isNetwork(text: string): boolean {
 
 /** Returns the destination if it is an IP address, a network or a plain host name. */
 export function safeDestination(destination: string | null | undefined): string | undefined {
-  return destination && (isNetwork(destination) || /^\w[\w.-]*$/.test(destination)) ? destination : undefined;
+  return destination && (isNetwork(destination) || /^\w[\w.-]*$/.test(destination))
+    ? destination
+    : undefined;
 }

@@ -9,25 +9,47 @@ const NAMED = 2;
 /** What the API has in place of a region for a job. No region can have this name. */
 const JOB = "the job";
 
-const SUBJECT: Record<string, string> = { secret: "Refresh failed", latency: "Slower than usual", objective: "High burn rate" };
+const SUBJECT: Record<string, string> = {
+  secret: "Refresh failed",
+  latency: "Slower than usual",
+  objective: "High burn rate",
+};
 
-const CAUSE_LABELS: Record<string, string> = { parent: "dependency", host: "host", address: "IP address", network: "network", region: "region", failure: "error" };
+const CAUSE_LABELS: Record<string, string> = {
+  parent: "dependency",
+  host: "host",
+  address: "IP address",
+  network: "network",
+  region: "region",
+  failure: "error",
+};
 
 const SUPPRESSED = "Notifications suppressed";
 
-const END: Record<string, string> = { no_longer_watched: "No longer monitored", superseded: "Superseded" };
+const END: Record<string, string> = {
+  no_longer_watched: "No longer monitored",
+  superseded: "Superseded",
+};
 
 /** Only a recovery is green. Below the quorum, and between the failures of a flapping monitor, the incident is still open. */
-export function incidentState({ resolved_at, verdict, end, flapping }: Pick<Incident, "resolved_at" | "verdict" | "end" | "flapping">): State {
+export function incidentState({
+  resolved_at,
+  verdict,
+  end,
+  flapping,
+}: Pick<Incident, "resolved_at" | "verdict" | "end" | "flapping">): State {
   if (resolved_at) return end?.reason ? "unknown" : "up";
   return verdict === "up" || flapping?.resolves_at ? "degraded" : verdict;
 }
 
-export const isOfJob = ({ regions }: Pick<Incident, "regions">): boolean => regions.some(({ region }) => region === JOB);
+export const isOfJob = ({ regions }: Pick<Incident, "regions">): boolean =>
+  regions.some(({ region }) => region === JOB);
 
 /** Names the regions in the worst state: `Down in ap-south`. Null if no region is down or degraded. */
 export function worstRegions(regions: { region: string; state: string }[]): string | null {
-  const worst = (["down", "degraded"] as const).find((state) => regions.some((one) => one.state === state));
+  const worst = (["down", "degraded"] as const).find((state) =>
+    regions.some((one) => one.state === state),
+  );
   if (!worst) return null;
   const names = regions.filter((one) => one.state === worst).map((one) => one.region);
   if (names.includes(JOB)) return STATE[worst];
@@ -38,27 +60,39 @@ export function worstRegions(regions: { region: string; state: string }[]): stri
 export function incidentBadge(incident: Incident): string {
   if (incident.resolved_at) return END[incident.end?.kind ?? ""] ?? "Resolved";
   if (incident.flapping?.resolves_at) return "Flapping";
-  if (incident.cause === "certificate_days" && incident.verdict !== "down") return "Certificate expires soon";
-  return SUBJECT[incident.subject.kind] ?? worstRegions(incident.regions) ?? STATE[incidentState(incident)];
+  if (incident.cause === "certificate_days" && incident.verdict !== "down")
+    return "Certificate expires soon";
+  return (
+    SUBJECT[incident.subject.kind] ??
+    worstRegions(incident.regions) ??
+    STATE[incidentState(incident)]
+  );
 }
 
 /** Returns the incident's group, if other incidents have the same cause. */
-export const sharedCause = ({ group }: Incident): GroupReference | undefined => (group && (group.incident_count ?? 0) > 1 ? group : undefined);
+export const sharedCause = ({ group }: Incident): GroupReference | undefined =>
+  group && (group.incident_count ?? 0) > 1 ? group : undefined;
 
 /** The same for all incidents with one cause. */
 export const causeKey = (incident: Incident): string => incident.group?.id ?? incident.id;
 
 /** A group links to its primary incident, where it can be acknowledged and silenced as a whole. */
-export const causePath = (incident: Incident): string => `/incidents/${sharedCause(incident)?.lead ?? incident.id}`;
+export const causePath = (incident: Incident): string =>
+  `/incidents/${sharedCause(incident)?.lead ?? incident.id}`;
 
 export const failingRegions = ({ regions }: Pick<Incident, "regions">): string[] =>
-  regions.filter(({ region, state }) => region !== JOB && (state === "down" || state === "degraded")).map(({ region }) => region);
+  regions
+    .filter(({ region, state }) => region !== JOB && (state === "down" || state === "degraded"))
+    .map(({ region }) => region);
 
 function describeMissingAlert(incident: Incident): string {
   if (incident.resolved_at) return "No alert sent";
   const failing = failingRegions(incident).length;
-  const isBelowQuorum = incident.scope === "local" && failing > 0 && failing < incident.regions.length;
-  return isBelowQuorum ? `No alert sent: only ${failing} of ${incident.regions.length} regions ${failing === 1 ? "is" : "are"} failing` : "No alert sent yet";
+  const isBelowQuorum =
+    incident.scope === "local" && failing > 0 && failing < incident.regions.length;
+  return isBelowQuorum
+    ? `No alert sent: only ${failing} of ${incident.regions.length} regions ${failing === 1 ? "is" : "are"} failing`
+    : "No alert sent yet";
 }
 
 /** Whether an incident was alerted and acknowledged. `heldUntil` is the end of its monitor's silence or maintenance. */
@@ -70,11 +104,15 @@ export function notificationState(incident: Incident, heldUntil?: string | null)
   return notes;
 }
 
-export function groupNotificationState({ notified, unresolved_count: open = 0, acknowledged_count: acknowledged = 0 }: GroupReference, isSuppressed = false): string[] {
+export function groupNotificationState(
+  { notified, unresolved_count: open = 0, acknowledged_count: acknowledged = 0 }: GroupReference,
+  isSuppressed = false,
+): string[] {
   if (open === 0) return [notified ? "Alert sent" : "No alert sent"];
 
   const notes = [notified ? "Alert sent" : "No alert sent yet"];
-  if (acknowledged > 0) notes.push(acknowledged >= open ? "Acknowledged" : `${acknowledged} of ${open} acknowledged`);
+  if (acknowledged > 0)
+    notes.push(acknowledged >= open ? "Acknowledged" : `${acknowledged} of ${open} acknowledged`);
   else if (notified) notes.push("Not acknowledged");
   if (isSuppressed) notes.push(SUPPRESSED);
   return notes;
@@ -88,13 +126,21 @@ export function groupTitle({ state, summary, cause, incident_count = 0 }: GroupR
 }
 
 /** The reports of a job from its last success before the incident to the incident's end. Both lists have the newest first. */
-export function reportsDuring({ started_at, resolved_at }: Pick<Incident, "started_at" | "resolved_at">, reports: JobReport[]): JobReport[] {
-  const notLater = reports.filter(({ at }) => !resolved_at || Date.parse(at) <= Date.parse(resolved_at));
-  const success = notLater.findIndex(({ at, kind }) => kind === "success" && Date.parse(at) < Date.parse(started_at));
+export function reportsDuring(
+  { started_at, resolved_at }: Pick<Incident, "started_at" | "resolved_at">,
+  reports: JobReport[],
+): JobReport[] {
+  const notLater = reports.filter(
+    ({ at }) => !resolved_at || Date.parse(at) <= Date.parse(resolved_at),
+  );
+  const success = notLater.findIndex(
+    ({ at, kind }) => kind === "success" && Date.parse(at) < Date.parse(started_at),
+  );
   return success < 0 ? notLater : notLater.slice(0, success + 1);
 }
 
-export const acknowledger = ({ acknowledged_by: by }: Incident): string => by?.name ?? by?.email ?? "a deleted user";
+export const acknowledger = ({ acknowledged_by: by }: Incident): string =>
+  by?.name ?? by?.email ?? "a deleted user";
 
 /** Removes `clause` if it is the whole text, or its first or last clause. Any other wording stays intact. */
 function withoutClause(text: string, clause: string): string {
@@ -107,7 +153,12 @@ function withoutClause(text: string, clause: string): string {
 }
 
 /** The reasons of a decision as sentences, without the count of the regions, which its glyphs show. */
-export function otherReasons({ reasons, vote }: Pick<ExplainedDecision, "reasons" | "vote">): string[] {
-  const rest = reasons.map((why) => (vote ? withoutClause(why, vote.arithmetic) : why).replaceAll("`", ""));
+export function otherReasons({
+  reasons,
+  vote,
+}: Pick<ExplainedDecision, "reasons" | "vote">): string[] {
+  const rest = reasons.map((why) =>
+    (vote ? withoutClause(why, vote.arithmetic) : why).replaceAll("`", ""),
+  );
   return rest.filter((why) => why !== "").map(sentence);
 }

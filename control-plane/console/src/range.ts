@@ -17,7 +17,8 @@ export type Range = Preset | Period;
 const SHORTEST_MS = 5000;
 
 /** Reads milliseconds or an RFC 3339 time. NaN for anything else. */
-const instant = (text: string | null): number => new Date(/^\d+$/.test(text ?? "") ? Number(text) : (text ?? "")).getTime();
+const instant = (text: string | null): number =>
+  new Date(/^\d+$/.test(text ?? "") ? Number(text) : (text ?? "")).getTime();
 
 export function rangeOf(query: URLSearchParams, usual: Preset): Range {
   const [from, to] = [instant(query.get("from")), instant(query.get("to"))];
@@ -25,10 +26,12 @@ export function rangeOf(query: URLSearchParams, usual: Preset): Range {
   return PRESETS.find((preset) => preset === query.get("range")?.trim().toLowerCase()) ?? usual;
 }
 
-export const periodOf = (range: Range, now: number): Period => (typeof range === "string" ? { from: now - milliseconds(range), to: now } : range);
+export const periodOf = (range: Range, now: number): Period =>
+  typeof range === "string" ? { from: now - milliseconds(range), to: now } : range;
 
 /** The parameters of the address for a range. */
-export const rangeQuery = (range: Range): Record<string, string> => (typeof range === "string" ? { range } : { from: String(range.from), to: String(range.to) });
+export const rangeQuery = (range: Range): Record<string, string> =>
+  typeof range === "string" ? { range } : { from: String(range.from), to: String(range.to) };
 
 /** A period of this length around a time. It ends now at the latest. */
 export function around(middle: number, length: number, now: number): Period {
@@ -38,4 +41,5 @@ export function around(middle: number, length: number, now: number): Period {
 }
 
 /** The period between two times, in either order. */
-export const between = (one: number, other: number, now: number): Period => around((one + other) / 2, Math.abs(other - one), now);
+export const between = (one: number, other: number, now: number): Period =>
+  around((one + other) / 2, Math.abs(other - one), now);

@@ -55,6 +55,10 @@ const ACRONYMS = /\b(dns|tls|starttls|http|icmp|ttl|ntp|smtp|imap|ssh|udp)\b/g;
 
 /** `connect_refused` as people say it. */
 export const reason = (word: string | null | undefined): string =>
-  word ? (REASONS[word]?.[0] ?? word.replaceAll("_", " ").replace(ACRONYMS, (letters) => letters.toUpperCase())) : "";
+  word
+    ? (REASONS[word]?.[0] ??
+      word.replaceAll("_", " ").replace(ACRONYMS, (letters) => letters.toUpperCase()))
+    : "";
 
-export const briefReason = (word: string | null | undefined): string => REASONS[word ?? ""]?.[1] ?? reason(word);
+export const briefReason = (word: string | null | undefined): string =>
+  REASONS[word ?? ""]?.[1] ?? reason(word);

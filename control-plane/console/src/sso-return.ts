@@ -8,7 +8,10 @@ export function rememberPage(): void {
   // A retry after a failed sign-in keeps the page from the first attempt.
   if (query.value.has("refused")) return;
   // An invitation is used up by signing in.
-  sessionStorage.setItem(STORAGE_KEY, path.value === "/join" ? "/" : path.value + location.search + location.hash);
+  sessionStorage.setItem(
+    STORAGE_KEY,
+    path.value === "/join" ? "/" : path.value + location.search + location.hash,
+  );
 }
 
 signedIn.subscribe((isSignedIn) => {

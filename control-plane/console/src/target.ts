@@ -12,19 +12,24 @@ let following = new AbortController();
 export const fieldName = (id: string): string => /^field-(.+)/.exec(id)?.[1] ?? "";
 
 function show(id: string): void {
-  const field = fieldName(id) ? document.querySelector<HTMLElement>(`#content [data-field="${CSS.escape(fieldName(id))}"]`) : null;
+  const field = fieldName(id)
+    ? document.querySelector<HTMLElement>(`#content [data-field="${CSS.escape(fieldName(id))}"]`)
+    : null;
   const element = field ?? document.querySelector<HTMLElement>(`#content #${CSS.escape(id)}`);
   if (!element) return;
   element.dataset.target = "";
   element.tabIndex = -1;
-  (field?.querySelector<HTMLElement>("input, textarea, select, button") ?? element).focus({ preventScroll: true });
+  (field?.querySelector<HTMLElement>("input, textarea, select, button") ?? element).focus({
+    preventScroll: true,
+  });
   element.scrollIntoView({ block: element.matches("h2, h3, h4") ? "start" : "center" });
 }
 
 /** Follows the element until the person scrolls, points or types. An empty `id` only removes the mark. */
 export function showTarget(id: string): void {
   following.abort();
-  for (const marked of document.querySelectorAll("[data-target]")) marked.removeAttribute("data-target");
+  for (const marked of document.querySelectorAll("[data-target]"))
+    marked.removeAttribute("data-target");
   if (!id) return;
   const mine = new AbortController();
   following = mine;
@@ -38,6 +43,7 @@ export function showTarget(id: string): void {
     sizes.disconnect();
   });
   const stop = (): void => mine.abort();
-  for (const name of OWN_MOVES) window.addEventListener(name, stop, { capture: true, passive: true, signal: mine.signal });
+  for (const name of OWN_MOVES)
+    window.addEventListener(name, stop, { capture: true, passive: true, signal: mine.signal });
   window.setTimeout(stop, FOLLOW_MS);
 }

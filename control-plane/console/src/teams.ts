@@ -5,15 +5,18 @@ import type { Channel, Me } from "./api/types";
 export type Team = string | null | undefined;
 type Member = Pick<Me, "role" | "teams">;
 
-export const isTeamEditor = (user: Member | undefined): boolean => user?.role === "viewer" && Boolean(user.teams?.length);
+export const isTeamEditor = (user: Member | undefined): boolean =>
+  user?.role === "viewer" && Boolean(user.teams?.length);
 
 export const canEdit = (user: Member | undefined, team: Team): boolean =>
   user !== undefined && (user.role !== "viewer" || Boolean(team && user.teams?.includes(team)));
 
 /** A default channel receives every team's alerts, so it belongs to the organisation. */
-export const channelTeam = (channel: Pick<Channel, "default" | "team"> | undefined): Team => (channel?.default ? undefined : channel?.team);
+export const channelTeam = (channel: Pick<Channel, "default" | "team"> | undefined): Team =>
+  channel?.default ? undefined : channel?.team;
 
-export const describeRole = (user: Member): string => (isTeamEditor(user) ? `team editor for ${user.teams?.join(", ")}` : user.role);
+export const describeRole = (user: Member): string =>
+  isTeamEditor(user) ? `team editor for ${user.teams?.join(", ")}` : user.role;
 
 /** The path of the field that specifies the team, for each kind of resource in a configuration file. */
 const TEAM_FIELDS: Record<string, string[]> = {
@@ -32,4 +35,4 @@ function withDefault(value: unknown, [key, ...rest]: string[], team: string): un
 
 /** Assigns an imported resource to `team`, unless it specifies a team. */
 export const assignTeam = <T extends Record<string, unknown>>(resource: T, team: Team): T =>
-  (team ? (withDefault(resource, TEAM_FIELDS[String(resource.kind)] ?? [], team) as T) : resource);
+  team ? (withDefault(resource, TEAM_FIELDS[String(resource.kind)] ?? [], team) as T) : resource;

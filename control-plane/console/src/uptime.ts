@@ -16,7 +16,13 @@ export interface Asked extends Standing {
 }
 
 /** Whether the monitor has had the same verdict since then. */
-export const fits = (asked: Asked, monitor: Standing): boolean => asked.verdict === monitor.verdict && asked.since === monitor.since;
+export const fits = (asked: Asked, monitor: Standing): boolean =>
+  asked.verdict === monitor.verdict && asked.since === monitor.since;
 
-export const isDue = (asked: Asked | undefined, monitor: Standing, now: number, isFailing = false): boolean =>
+export const isDue = (
+  asked: Asked | undefined,
+  monitor: Standing,
+  now: number,
+  isFailing = false,
+): boolean =>
   !asked || !fits(asked, monitor) || now - asked.at > (isFailing ? FAILING_FRESH_MS : FRESH_MS);

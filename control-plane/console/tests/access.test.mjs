@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { asksForPassword, mayChange, mayRotate, mayTakeOver } = (await runnerImport("./src/access.ts")).module;
+const { asksForPassword, mayChange, mayRotate, mayTakeOver } = (
+  await runnerImport("./src/access.ts")
+).module;
 
 test("only an owner changes an owner", () => {
   const owner = { id: "2", role: "owner" };
@@ -45,7 +47,12 @@ test("sign-in asks for a password where passwords are allowed or the methods are
 });
 
 test("editors and admins rotate an entered value, and nobody one from a source", () => {
-  for (const [role, may] of [["viewer", false], ["editor", true], ["admin", true], ["owner", true]]) {
+  for (const [role, may] of [
+    ["viewer", false],
+    ["editor", true],
+    ["admin", true],
+    ["owner", true],
+  ]) {
     assert.equal(mayRotate({ role }, { source: null }), may, role);
     assert.equal(mayRotate({ role }, { source: "aws:shop" }), false, role);
   }

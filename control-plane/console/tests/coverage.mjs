@@ -2,7 +2,8 @@
 import ts from "typescript";
 
 /** The API takes these back from its own answers. Nobody writes them. */
-const RETURNED = /^(Ignored in requests|The resource's ID\. Optional in requests|The expected revision)/;
+const RETURNED =
+  /^(Ignored in requests|The resource's ID\. Optional in requests|The expected revision)/;
 
 export function nodesOf(file, text) {
   const found = [];
@@ -25,13 +26,23 @@ export function callsIn(nodes) {
 /** The keys that a file writes, and the names of its controls. Reading a field, or a comment, does not count. */
 export function fieldsIn(nodes) {
   return nodes.flatMap((node) => {
-    if (ts.isPropertyAssignment(node) || ts.isShorthandPropertyAssignment(node)) return [node.name.text];
-    return ts.isJsxAttribute(node) && node.name.text === "name" ? node.initializer.getText().split(/\W+/) : [];
+    if (ts.isPropertyAssignment(node) || ts.isShorthandPropertyAssignment(node))
+      return [node.name.text];
+    return ts.isJsxAttribute(node) && node.name.text === "name"
+      ? node.initializer.getText().split(/\W+/)
+      : [];
   });
 }
 
-export const operationsOf = ({ paths }) => new Map(Object.entries(paths).flatMap(([path, methods]) =>
-  Object.entries(methods).map(([method, operation]) => [`${method.toUpperCase()} ${path.replace("/api/v1", "")}`, operation])));
+export const operationsOf = ({ paths }) =>
+  new Map(
+    Object.entries(paths).flatMap(([path, methods]) =>
+      Object.entries(methods).map(([method, operation]) => [
+        `${method.toUpperCase()} ${path.replace("/api/v1", "")}`,
+        operation,
+      ]),
+    ),
+  );
 
 /** The fields of the `called` operations that have neither a control nor a reason. `written` gives the fields of a file. */
 export function uncoveredFields(document, called, controls, written) {
@@ -39,21 +50,30 @@ export function uncoveredFields(document, called, controls, written) {
   const walk = (schema, name, control) => {
     if (schema.$ref) {
       const next = schema.$ref.split("/").at(-1);
-      if (!controls[next]?.reason) walk(document.components.schemas[next], next, { in: control.in, ...controls[next] });
+      if (!controls[next]?.reason)
+        walk(document.components.schemas[next], next, { in: control.in, ...controls[next] });
       return;
     }
-    for (const part of [schema.oneOf, schema.anyOf, schema.allOf, schema.items, schema.additionalProperties].flat()) {
+    for (const part of [
+      schema.oneOf,
+      schema.anyOf,
+      schema.allOf,
+      schema.items,
+      schema.additionalProperties,
+    ].flat()) {
       if (part) walk(part, name, control);
     }
     for (const [field, part] of Object.entries(schema.properties ?? {})) {
       if (RETURNED.test(part.description ?? "") || control.without?.[field]) continue;
-      if (!control.in.some((file) => written(file).includes(field))) missing.add(`${name}.${field}`);
+      if (!control.in.some((file) => written(file).includes(field)))
+        missing.add(`${name}.${field}`);
       walk(part, name, control);
     }
   };
   for (const [name, operation] of operationsOf(document)) {
     if (!called.has(name)) continue;
-    for (const { schema } of Object.values(operation.requestBody?.content ?? {})) walk(schema, name, { in: called.get(name) });
+    for (const { schema } of Object.values(operation.requestBody?.content ?? {}))
+      walk(schema, name, { in: called.get(name) });
   }
   return [...missing];
 }

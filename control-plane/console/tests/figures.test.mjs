@@ -18,14 +18,22 @@ test("an incident lasts until it recovered, else until it was resolved, else unt
 });
 
 test("only an uptime of 1 is 100%", () => {
-  assert.deepEqual([1, 0.999999, 1 - Number.EPSILON, 0.57].map(percent), ["100%", "99.99%", "99.99%", "57.00%"]);
+  assert.deepEqual([1, 0.999999, 1 - Number.EPSILON, 0.57].map(percent), [
+    "100%",
+    "99.99%",
+    "99.99%",
+    "57.00%",
+  ]);
 });
 
 test("uptime is hidden and loaded again after a verdict changes", () => {
   const up = { verdict: "up", since: at(0) };
   const asked = { ...up, at: 1000 };
   assert.deepEqual([fits(asked, up), isDue(asked, up, 2000)], [true, false]);
-  for (const changed of [{ ...up, verdict: "down" }, { ...up, since: at(1) }]) {
+  for (const changed of [
+    { ...up, verdict: "down" },
+    { ...up, since: at(1) },
+  ]) {
     assert.deepEqual([fits(asked, changed), isDue(asked, changed, 2000)], [false, true]);
   }
 });
@@ -38,11 +46,17 @@ test("old or missing uptime is loaded", () => {
 
 test("uptime is loaded sooner while a region fails", () => {
   const up = { verdict: "up", since: at(0) };
-  assert.deepEqual([false, true].map((isFailing) => isDue({ ...up, at: 0 }, up, 30_000, isFailing)), [false, true]);
+  assert.deepEqual(
+    [false, true].map((isFailing) => isDue({ ...up, at: 0 }, up, 30_000, isFailing)),
+    [false, true],
+  );
 });
 
 test("the question before a deletion lists the references", () => {
   assert.doesNotMatch(deletionQuestion("shop", []), /still used by/);
-  const question = deletionQuestion("shop", [{ kind: "status-page", name: "store" }, { kind: "monitor", name: "cart" }]);
+  const question = deletionQuestion("shop", [
+    { kind: "status-page", name: "store" },
+    { kind: "monitor", name: "cart" },
+  ]);
   assert.match(question, /status page "store"\nmonitor "cart" \(remove this dependency first/);
 });

@@ -20,12 +20,16 @@ test("a target gets its scheme or port, and a whole one stays", () => {
     ["tls", "HTTPS://a.test:8443/x", "a.test:8443"],
     ["dns", "https://a.test/", "a.test"],
     ["heartbeat", "https://a.test/", "https://a.test/"],
-  ]) assert.deepEqual([wholeTarget(kind, typed), wholeTarget(kind, whole)], [whole, whole]);
+  ])
+    assert.deepEqual([wholeTarget(kind, typed), wholeTarget(kind, whole)], [whole, whole]);
 });
 
 test("a name follows the title, or the host alone", () => {
   assert.equal(suggestedName({ title: "Käse (EU) – Home" }), "kase-eu-home");
-  assert.equal(suggestedName({ title: "магазин", target: "https://me:secret@a.test/hook/secret" }), "a-test-hook");
+  assert.equal(
+    suggestedName({ title: "магазин", target: "https://me:secret@a.test/hook/secret" }),
+    "a-test-hook",
+  );
   assert.equal(suggestedName({ target: "https://me:se/cr#et@a.test/hook" }), "a-test-hook");
 });
 
@@ -42,21 +46,34 @@ test("line ends and backslashes of a dialogue survive an edit", () => {
 });
 
 test("hidden values make no assertion", () => {
-  const assertions = bodyValues('{"token": "***", "***": 1, "in": [{"a-b": null}]}').map(({ assertion }) => assertion);
+  const assertions = bodyValues('{"token": "***", "***": 1, "in": [{"a-b": null}]}').map(
+    ({ assertion }) => assertion,
+  );
   assert.deepEqual(assertions, [undefined, undefined, 'response.json()["in"][0]["a-b"] == null']);
-  assert.equal(factValues({ dns: { answers: ['"a, b"'] } })[0].assertion, '"\\"a, b\\"" in dns.answers');
+  assert.equal(
+    factValues({ dns: { answers: ['"a, b"'] } })[0].assertion,
+    '"\\"a, b\\"" in dns.answers',
+  );
 });
 
 test("a taken name gets the next free number, within the limit", () => {
   const long = "a".repeat(63);
   const taken = new Set(["a", "a-2", long]);
-  assert.deepEqual(["b", "a", long].map((name) => freeName(name, taken)), ["b", "a-3", `${long.slice(2)}-2`]);
+  assert.deepEqual(
+    ["b", "a", long].map((name) => freeName(name, taken)),
+    ["b", "a-3", `${long.slice(2)}-2`],
+  );
 });
 
 test("a connection string fills in kind, host and login", () => {
-  assert.deepEqual(readConnection({ kind: "http", target: "postgres://u:p%40w@a.test:5433/db" }).spec, {
-    kind: "postgres", target: "a.test:5433", login: { username: "u", password: "p@w", database: "db", security: "starttls" },
-  });
+  assert.deepEqual(
+    readConnection({ kind: "http", target: "postgres://u:p%40w@a.test:5433/db" }).spec,
+    {
+      kind: "postgres",
+      target: "a.test:5433",
+      login: { username: "u", password: "p@w", database: "db", security: "starttls" },
+    },
+  );
 });
 
 test("a connection string never weakens TLS", () => {
@@ -66,23 +83,55 @@ test("a connection string never weakens TLS", () => {
     ["redis://a.test/0", undefined, undefined],
     ["rediss://a.test", undefined, "tls"],
     ["redis://a.test", "starttls", "tls"],
-  ]) assert.equal(readConnection({ target, login: { security: before } }).spec.login?.security, after, target);
-  assert.equal(readConnection({ target: "postgres://a.test?sslmode=verify-full", tls: { verify: false } }).spec.tls.verify, undefined);
-  assert.match(readConnection({ target: "postgres://a.test?sslrootcert=ca.pem" }).problem, /sslrootcert/);
+  ])
+    assert.equal(
+      readConnection({ target, login: { security: before } }).spec.login?.security,
+      after,
+      target,
+    );
+  assert.equal(
+    readConnection({ target: "postgres://a.test?sslmode=verify-full", tls: { verify: false } }).spec
+      .tls.verify,
+    undefined,
+  );
+  assert.match(
+    readConnection({ target: "postgres://a.test?sslrootcert=ca.pem" }).problem,
+    /sslrootcert/,
+  );
 });
 
 test("a password that breaks its connection string is refused", () => {
-  for (const password of ["1#x", "1/x", "1?x", "%"]) assert.match(readConnection({ target: `redis://u:${password}@a.test` }).problem, /percent-encode/);
+  for (const password of ["1#x", "1/x", "1?x", "%"])
+    assert.match(
+      readConnection({ target: `redis://u:${password}@a.test` }).problem,
+      /percent-encode/,
+    );
 });
 
 test("a bare label gets the value yes", () => {
-  assert.deepEqual(["production", "team:web", "team:"].map(wholeLabel), ["production:yes", "team:web", "team:"]);
+  assert.deepEqual(["production", "team:web", "team:"].map(wholeLabel), [
+    "production:yes",
+    "team:web",
+    "team:",
+  ]);
 });
 
 test("a new interval skips jobs, and lowers only timeouts that exceed it", () => {
-  assert.deepEqual(withoutJobs(["a", "b", "c"], new Map([["a", { kind: "http" }], ["b", { kind: "heartbeat" }]])), ["a"]);
+  assert.deepEqual(
+    withoutJobs(
+      ["a", "b", "c"],
+      new Map([
+        ["a", { kind: "http" }],
+        ["b", { kind: "heartbeat" }],
+      ]),
+    ),
+    ["a"],
+  );
   const rules = ["must not exceed the interval (30s)", "must be at least 1s"];
-  assert.deepEqual(rules.map((rule) => hasLongTimeout({ errors: [{ field: "timeout", rule }] })), [true, false]);
+  assert.deepEqual(
+    rules.map((rule) => hasLongTimeout({ errors: [{ field: "timeout", rule }] })),
+    [true, false],
+  );
 });
 
 test("suggested names describe what is monitored and leave out tokens", () => {

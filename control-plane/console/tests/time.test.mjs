@@ -11,7 +11,10 @@ const { incidentQuery, isRangeReversed } = (await runnerImport("./src/incidents/
 const queryOf = (search, isUtc = false) => incidentQuery(new URLSearchParams(search), isUtc);
 
 test("elapsed times have at most two units, and settings are exact", () => {
-  assert.deepEqual([-1, 45.9, 725, 3605, 12_030, 187_260].map((seconds) => span(seconds * 1000)), ["0s", "45s", "12m 5s", "1h", "3h 20m", "2d 4h"]);
+  assert.deepEqual(
+    [-1, 45.9, 725, 3605, 12_030, 187_260].map((seconds) => span(seconds * 1000)),
+    ["0s", "45s", "12m 5s", "1h", "3h 20m", "2d 4h"],
+  );
   assert.deepEqual(["3605s", "500ms"].map(duration), ["1h 5s", "500ms"]);
 });
 
@@ -21,8 +24,16 @@ test("times are local and name their zone", () => {
 });
 
 test("a time on another day includes its date", () => {
-  const times = ["2027-01-02T08:59:30Z", "2027-01-02T06:00:30Z", "2027-01-01T20:00:00Z", "2026-12-31T20:00:00Z"];
-  assert.deepEqual(times.map((at) => stamp(at, Date.parse("2027-01-02T09:00:00Z"))), ["09:59:30", "07:00", "1 Jan, 21:00", "31 Dec 2026, 21:00"]);
+  const times = [
+    "2027-01-02T08:59:30Z",
+    "2027-01-02T06:00:30Z",
+    "2027-01-01T20:00:00Z",
+    "2026-12-31T20:00:00Z",
+  ];
+  assert.deepEqual(
+    times.map((at) => stamp(at, Date.parse("2027-01-02T09:00:00Z"))),
+    ["09:59:30", "07:00", "1 Jan, 21:00", "31 Dec 2026, 21:00"],
+  );
 });
 
 test("a date range covers whole days, even across a daylight saving change", () => {
@@ -32,6 +43,12 @@ test("a date range covers whole days, even across a daylight saving change", () 
 });
 
 test("invalid dates are ignored, and a reversed range is detected", () => {
-  for (const date of ["soon", "2027-13-45", "0002-01-01"]) assert.equal(queryOf(`from=${date}`).since, undefined);
-  assert.deepEqual(["from=2027-01-02&to=2027-01-01", "from=2027-01-01&to=2027-01-01"].map((search) => isRangeReversed(queryOf(search))), [true, false]);
+  for (const date of ["soon", "2027-13-45", "0002-01-01"])
+    assert.equal(queryOf(`from=${date}`).since, undefined);
+  assert.deepEqual(
+    ["from=2027-01-02&to=2027-01-01", "from=2027-01-01&to=2027-01-01"].map((search) =>
+      isRangeReversed(queryOf(search)),
+    ),
+    [true, false],
+  );
 });

@@ -13,7 +13,16 @@ PLANE = "StatefulSet/hv-control-plane"
 
 
 def helm_template(values, chart=CHART):
-    command = [os.environ.get("HELM", "helm"), "template", "hv", chart, "--kube-version", "1.35", "--values", "-"]
+    command = [
+        os.environ.get("HELM", "helm"),
+        "template",
+        "hv",
+        chart,
+        "--kube-version",
+        "1.35",
+        "--values",
+        "-",
+    ]
     return subprocess.run(command, input=values, text=True, capture_output=True, check=False)
 
 
@@ -21,7 +30,11 @@ def render(values, chart=CHART):
     """The objects by `Kind/name`."""
     done = helm_template(values, chart)
     assert done.returncode == 0, f"{values}\n{done.stderr}"
-    return {f"{item['kind']}/{item['metadata']['name']}": item for item in yaml.safe_load_all(done.stdout) if item}
+    return {
+        f"{item['kind']}/{item['metadata']['name']}": item
+        for item in yaml.safe_load_all(done.stdout)
+        if item
+    }
 
 
 def pod(workload):
@@ -33,8 +46,12 @@ def containers(workload):
 
 
 def env(container):
-    variables = {entry["name"]: entry.get("valueFrom", entry.get("value")) for entry in container["env"]}
-    assert len(variables) == len(container["env"]), "Kubernetes can refuse a variable that is set twice"
+    variables = {
+        entry["name"]: entry.get("valueFrom", entry.get("value")) for entry in container["env"]
+    }
+    assert len(variables) == len(container["env"]), (
+        "Kubernetes can refuse a variable that is set twice"
+    )
     return variables
 
 

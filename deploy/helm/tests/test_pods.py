@@ -14,14 +14,22 @@ def with_agents(values="", eu="", us=""):
 
 class Pods(unittest.TestCase):
     def test_agents_install_alone(self):
-        objects = with_agents("controlPlane: { enabled: false, replicas: 2, ingress: { enabled: true } }")
-        self.assertEqual(objects.keys(), {EU, US, "PodDisruptionBudget/hv-agent-us", "NetworkPolicy/hv-agents"})
+        objects = with_agents(
+            "controlPlane: { enabled: false, replicas: 2, ingress: { enabled: true } }"
+        )
+        self.assertEqual(
+            objects.keys(), {EU, US, "PodDisruptionBudget/hv-agent-us", "NetworkPolicy/hv-agents"}
+        )
 
     def test_ephemeral_agents_need_no_volume_and_start_before_others_stop(self):
         agents = with_agents()[US]
         self.assertEqual(agents["spec"]["replicas"], 3)
-        self.assertEqual(pod(agents)["volumes"], [{"name": "state", "emptyDir": {"sizeLimit": "1Gi"}}])
-        self.assertEqual(agents["spec"]["strategy"]["rollingUpdate"], {"maxSurge": 1, "maxUnavailable": 0})
+        self.assertEqual(
+            pod(agents)["volumes"], [{"name": "state", "emptyDir": {"sizeLimit": "1Gi"}}]
+        )
+        self.assertEqual(
+            agents["spec"]["strategy"]["rollingUpdate"], {"maxSurge": 1, "maxUnavailable": 0}
+        )
         enroll, agent = containers(agents)
         self.assertEqual(env(enroll)["TOKEN"], {"secretKeyRef": {"name": "us", "key": "token"}})
         self.assertNotIn("TOKEN", env(agent))
@@ -41,7 +49,9 @@ class Pods(unittest.TestCase):
         before, after = with_agents(values), with_agents(values, eu="imageTag: new")
         self.assertEqual([name for name in before if before[name] != after[name]], [EU])
         for name, tag in ((PLANE, "new"), (EU, "new"), (US, "old")):
-            self.assertEqual({container["image"].split(":")[1] for container in containers(after[name])}, {tag})
+            self.assertEqual(
+                {container["image"].split(":")[1] for container in containers(after[name])}, {tag}
+            )
 
     def test_environment_reaches_enrolment_and_agent(self):
         values = "agent: { env: { A: 2097152, B: b, C: c }, envSecrets: [proxy] }"
@@ -53,7 +63,9 @@ class Pods(unittest.TestCase):
                 self.assertEqual(container["envFrom"], [{"secretRef": {"name": "proxy"}}])
 
     def test_control_plane_reads_existing_secrets(self):
-        objects = render("controlPlane: { envSecrets: [sso], env: { A: { secretKeyRef: { name: a, key: b } } } }")
+        objects = render(
+            "controlPlane: { envSecrets: [sso], env: { A: { secretKeyRef: { name: a, key: b } } } }"
+        )
         (container,) = containers(objects[PLANE])
         self.assertEqual(container["envFrom"], [{"secretRef": {"name": "sso"}}])
         self.assertEqual(env(container)["A"], {"secretKeyRef": {"name": "a", "key": "b"}})
@@ -65,8 +77,12 @@ class Pods(unittest.TestCase):
             for name in (PLANE, EU, US):
                 self.assertIn({"name": "authorities", kind: source}, pod(objects[name])["volumes"])
                 for container in containers(objects[name]):
-                    mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
-                    self.assertEqual(env(container)["HYPERVERGE_TLS__CA_FILE"], mounts["authorities"] + "/ca.crt")
+                    mounts = {
+                        mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]
+                    }
+                    self.assertEqual(
+                        env(container)["HYPERVERGE_TLS__CA_FILE"], mounts["authorities"] + "/ca.crt"
+                    )
 
     def test_tolerations_have_defaults_that_an_agent_can_clear(self):
         values = "controlPlane: { tolerations: [{ key: a }] }\nagent: { tolerations: [{ key: b }] }"
@@ -77,15 +93,21 @@ class Pods(unittest.TestCase):
     def test_replicas_prefer_different_nodes(self):
         objects = with_agents()
         for name in (PLANE, US):
-            (rule,) = pod(objects[name])["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
-            self.assertEqual(rule["podAffinityTerm"]["labelSelector"], objects[name]["spec"]["selector"])
+            (rule,) = pod(objects[name])["affinity"]["podAntiAffinity"][
+                "preferredDuringSchedulingIgnoredDuringExecution"
+            ]
+            self.assertEqual(
+                rule["podAffinityTerm"]["labelSelector"], objects[name]["spec"]["selector"]
+            )
 
     def test_anti_affinity_is_required_removed_or_replaced(self):
         own = "controlPlane: { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [] } } }"
         objects = with_agents(own, eu="antiAffinity: none", us="antiAffinity: required")
         self.assertNotIn("affinity", pod(objects[EU]))
         self.assertEqual(list(pod(objects[PLANE])["affinity"]["podAntiAffinity"].values()), [[]])
-        (term,) = pod(objects[US])["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+        (term,) = pod(objects[US])["affinity"]["podAntiAffinity"][
+            "requiredDuringSchedulingIgnoredDuringExecution"
+        ]
         self.assertEqual(term["topologyKey"], "kubernetes.io/hostname")
         self.assertEqual(objects[US]["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], 1)
 

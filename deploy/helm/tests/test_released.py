@@ -44,8 +44,19 @@ def kept(item):
     spec = {key: value for key, value in item["spec"].items() if key != "template"}
     placement = [pod(item).get(key) for key in ("nodeSelector", "imagePullSecrets", "volumes")]
     # This one corrects an ingress that let /metrics through.
-    variables = {name: value for name, value in env(main).items() if name != "HYPERVERGE_SERVER__PROXIED_METRICS"}
-    return spec, placement, variables, main["image"].rsplit(":")[0], main["resources"], main.get("ports")
+    variables = {
+        name: value
+        for name, value in env(main).items()
+        if name != "HYPERVERGE_SERVER__PROXIED_METRICS"
+    }
+    return (
+        spec,
+        placement,
+        variables,
+        main["image"].rsplit(":")[0],
+        main["resources"],
+        main.get("ports"),
+    )
 
 
 class Released(unittest.TestCase):

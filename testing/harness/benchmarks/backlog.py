@@ -52,7 +52,13 @@ class Witness:
         self.installation = installation
         self.server = socket.create_server((next(installation.target_hosts), 0), backlog=4096)
         target = "{}:{}".format(*self.server.getsockname())
-        monitor = {"name": f"witness-{number}", "kind": "tcp", "target": target, "interval": "2s", "timeout": "1s"}
+        monitor = {
+            "name": f"witness-{number}",
+            "kind": "tcp",
+            "target": target,
+            "interval": "2s",
+            "timeout": "1s",
+        }
         self.id = installation.api.create("monitors", monitor)
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -69,7 +75,11 @@ class Witness:
         self.server.shutdown(socket.SHUT_RDWR)
         self.server.close()
         start, notified = time.time(), self.installation.notifications
-        wait_for("an alert", lambda: any(one.monitor == self.id for one in list(notified.values())), DEADLINE)
+        wait_for(
+            "an alert",
+            lambda: any(one.monitor == self.id for one in list(notified.values())),
+            DEADLINE,
+        )
         return time.time() - start
 
 
@@ -78,7 +88,10 @@ def stored(installation: Installation) -> float:
 
 
 def oldest_heartbeat(installation: Installation) -> float:
-    return min(datetime.fromisoformat(one["last_heartbeat_at"]).timestamp() for one in installation.api.items("agents"))
+    return min(
+        datetime.fromisoformat(one["last_heartbeat_at"]).timestamp()
+        for one in installation.api.items("agents")
+    )
 
 
 def measure(installation: Installation, monitors: int, interval: int) -> bool:
@@ -87,14 +100,21 @@ def measure(installation: Installation, monitors: int, interval: int) -> bool:
     targets, rate = listen(installation), monitors * len(REGIONS) / interval
     witnesses = [Witness(installation, number) for number in range(WITNESSES)]
     shared = {"kind": "Monitor", "type": "tcp", "interval": f"{interval}s", "timeout": "1s"}
-    resources = [{**shared, "name": f"m-{n}", "target": targets[n % HOSTS]} for n in range(monitors)]
+    resources = [
+        {**shared, "name": f"m-{n}", "target": targets[n % HOSTS]} for n in range(monitors)
+    ]
     for first in range(0, monitors, APPLIED_AT_ONCE):
-        installation.api.call("POST", "apply", {"source": "load", "resources": resources[first:][:APPLIED_AT_ONCE]})
+        installation.api.call(
+            "POST", "apply", {"source": "load", "resources": resources[first:][:APPLIED_AT_ONCE]}
+        )
     sleep(2 * interval + 20)
     before = cpu_seconds(), stored(installation)
     usual = min(witnesses.pop().delay() for _ in range(3))
     cost = (cpu_seconds() - before[0]) / (stored(installation) - before[1])
-    print(f"at rest: {cost * 1e6:.0f} µs of processor time for a result, an alert after {usual:.1f} s", flush=True)
+    print(
+        f"at rest: {cost * 1e6:.0f} µs of processor time for a result, an alert after {usual:.1f} s",
+        flush=True,
+    )
 
     with installation.control_plane_absent(kill=False):
         left = time.time()
@@ -104,9 +124,14 @@ def measure(installation: Installation, monitors: int, interval: int) -> bool:
     # Agents try to connect less often after a long absence. That is no delay by the backlog.
     wait_for("the agents to connect", lambda: oldest_heartbeat(installation) > left, DEADLINE)
     connected = time.time()
-    while witnesses and stored(installation) < 0.98 * rate * (RESULTS * interval + time.time() - returned):
+    while witnesses and stored(installation) < 0.98 * rate * (
+        RESULTS * interval + time.time() - returned
+    ):
         delays.append(witnesses.pop().delay())
-        print(f"an alert after {delays[-1]:.1f} s, at {stored(installation):.0f} stored results", flush=True)
+        print(
+            f"an alert after {delays[-1]:.1f} s, at {stored(installation):.0f} stored results",
+            flush=True,
+        )
     took, results = time.time() - connected, stored(installation)
     print(f"{results:.0f} results in {took:.0f} s, {cpu_seconds() / results * 1e6:.0f} µs for each")
     delays += [witnesses.pop().delay() for _ in range(min(3, len(witnesses)))]
@@ -115,8 +140,12 @@ def measure(installation: Installation, monitors: int, interval: int) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.backlog", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.benchmarks.backlog", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=Path, help="the folder with the control plane and the agent"
+    )
     parser.add_argument("--monitors", type=int, default=10_000 - WITNESSES)
     parser.add_argument("--interval", type=int, default=60, help="seconds")
     options = parser.parse_args()

@@ -35,10 +35,16 @@ ORDER = record(
     created_at={"type": "string"},
     total={"type": "number", "minimum": 0},
     is_gift={"type": "boolean"},
-    customer=record(name={"type": "string", "maxLength": 100}, email={"type": "string", "pattern": "^[^@]+@[^@]+$"}),
+    customer=record(
+        name={"type": "string", "maxLength": 100},
+        email={"type": "string", "pattern": "^[^@]+@[^@]+$"},
+    ),
     tags={"type": "array", "items": {"type": "string"}},
 )
-SCHEMA = {**record(orders={"type": "array", "items": {"$ref": "#/$defs/order"}}), "$defs": {"order": ORDER}}
+SCHEMA = {
+    **record(orders={"type": "array", "items": {"$ref": "#/$defs/order"}}),
+    "$defs": {"order": ORDER},
+}
 ORDERS = [
     {
         "id": 100_000 + number,
@@ -92,7 +98,11 @@ def apply_monitors(api: Api, target: Target, count: int) -> None:
         for n in range(count)
     ]
     for start in range(0, len(resources), APPLY_BATCH):
-        result = api.call("POST", "apply", {"source": "orders", "resources": resources[start : start + APPLY_BATCH]})
+        result = api.call(
+            "POST",
+            "apply",
+            {"source": "orders", "resources": resources[start : start + APPLY_BATCH]},
+        )
         assert result["applied"], "a monitor is refused"
 
 
@@ -110,7 +120,9 @@ def start_checks(installation: Installation, target: Target, count: int) -> None
     apply_monitors(installation.api, target, count)
     for agent in installation.agents.values():
         agent.start()
-    wait_for("a check of every monitor", lambda: len(target.paths) == count * len(GOALS), START_DEADLINE)
+    wait_for(
+        "a check of every monitor", lambda: len(target.paths) == count * len(GOALS), START_DEADLINE
+    )
     installation.control_plane.stop(kill=True)
 
 
@@ -119,7 +131,10 @@ def measure(installation: Installation, monitors: int, seconds: int) -> bool:
     target = Target(installation.servers, next(installation.target_hosts))
 
     def sample() -> dict[str, tuple[float, int]]:
-        return {form: (agent.cpu_seconds(), target.checks[form]) for form, agent in installation.agents.items()}
+        return {
+            form: (agent.cpu_seconds(), target.checks[form])
+            for form, agent in installation.agents.items()
+        }
 
     start_checks(installation, target, monitors)
     sleep(WARM_UP)
@@ -136,14 +151,24 @@ def measure(installation: Installation, monitors: int, seconds: int) -> bool:
     print(f"The answer has {len(ANSWER)} bytes.")
     for form, cost in costs.items():
         ratio = cost / costs["plain"]
-        print(f"{form}: {checks[form]} checks of {cost * 1e6:.0f} µs, {ratio:.2f} times (goal: {GOALS[form]})")
+        print(
+            f"{form}: {checks[form]} checks of {cost * 1e6:.0f} µs, {ratio:.2f} times (goal: {GOALS[form]})"
+        )
     return all(costs[form] <= goal * costs["plain"] for form, goal in GOALS.items())
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.check_cost", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the control plane and a release build of the agent")
-    parser.add_argument("--monitors", type=int, default=200, help="for each agent, checked every second")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.benchmarks.check_cost", description=__doc__
+    )
+    parser.add_argument(
+        "programs",
+        type=Path,
+        help="the folder with the control plane and a release build of the agent",
+    )
+    parser.add_argument(
+        "--monitors", type=int, default=200, help="for each agent, checked every second"
+    )
     parser.add_argument("--seconds", type=int, default=30)
     options = parser.parse_args()
     with new_installation(options.programs) as installation:

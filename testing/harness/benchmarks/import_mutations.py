@@ -16,11 +16,15 @@ WALL_SECONDS = 300
 MAX_TEXT_CHARS = 200_000
 
 LISTS = [
-    ("ID,Type,Status,Friendly Name,URL/IP,Keyword Type,Keyword Value,Port,Interval\n"
-     '1,Keyword,Up,"A, b",https://a.example/?q=1,exists,Error,,5\n2,Port,Paused,c,2001:db8::1,,,25,60\n3,Heartbeat,Up,d,,,,,\n'),
+    (
+        "ID,Type,Status,Friendly Name,URL/IP,Keyword Type,Keyword Value,Port,Interval\n"
+        '1,Keyword,Up,"A, b",https://a.example/?q=1,exists,Error,,5\n2,Port,Paused,c,2001:db8::1,,,25,60\n3,Heartbeat,Up,d,,,,,\n'
+    ),
     "type,name,url,interval,expectedValue,jsonPath,matchMethod\nhttp,a,http://a.example,60000,^b,c[0].d,regex\nping,e,nas,15000,,,\n",
-    ("sep=;\nOur sites\nHost;Port;Path;Interval (min);timeout_ms;Expected status;Method;Headers;Active;Tags;Proxy\n"
-     "a.example;8.080;/up;1,5;8 000;200 OK, 3xx;HEAD;A: b;yes;c=d|e;\n"),
+    (
+        "sep=;\nOur sites\nHost;Port;Path;Interval (min);timeout_ms;Expected status;Method;Headers;Active;Tags;Proxy\n"
+        "a.example;8.080;/up;1,5;8 000;200 OK, 3xx;HEAD;A: b;yes;c=d|e;\n"
+    ),
     "# Ours\nshop=https://u:p@a.example/x?a=1\n- [Blog](https://b.example)\ntcp://c.example:25 Mail\nd.example\n",
     '{"monitors": [{"friendly_name": "a", "url": "a.example", "type": 2, "keyword_type": 1, "keyword_value": "b", "tags": ["c"]}]}',
 ]
@@ -30,13 +34,32 @@ pm.test("a", function () { pm.response.to.have.status(200); pm.expect(body.items
 body.items.forEach(item => pm.expect(item).to.have.property("id", 1 + 2)); pm.response.to.have.jsonSchema({type: "object"});
 tests["b"] = !responseBody.has("c") || responseTime < 200;"""
 BODIES = [
-    {"mode": "raw", "raw": '{"id": "{{$guid}}" /* a */, "n": {{$randomInt}}}', "options": {"raw": {"language": "json"}}},
-    {"mode": "formdata", "formdata": [{"key": "a", "value": "{{base}}", "contentType": "text/plain"}]},
+    {
+        "mode": "raw",
+        "raw": '{"id": "{{$guid}}" /* a */, "n": {{$randomInt}}}',
+        "options": {"raw": {"language": "json"}},
+    },
+    {
+        "mode": "formdata",
+        "formdata": [{"key": "a", "value": "{{base}}", "contentType": "text/plain"}],
+    },
     {"mode": "graphql", "graphql": {"query": "query A { a }", "variables": '{"a": 1}'}},
 ]
 TOKENS = [
-    *"\"'`,;|\t\n\r\\/()[]{}.!=#:%-0é🧀\0\ufeff", "://", "{{", "}}", "{{base}}", "{{host}}", "${", "1e308", "if (a) ", "=>", "&& a", ".not",
-    "body = [body, body];", "id = id + id;",
+    *"\"'`,;|\t\n\r\\/()[]{}.!=#:%-0é🧀\0\ufeff",
+    "://",
+    "{{",
+    "}}",
+    "{{base}}",
+    "{{host}}",
+    "${",
+    "1e308",
+    "if (a) ",
+    "=>",
+    "&& a",
+    ".not",
+    "body = [body, body];",
+    "id = id + id;",
 ]
 
 
@@ -44,8 +67,12 @@ def mutate_text(draw: random.Random, text: str) -> str:
     for _ in range(draw.choice([1, 1, 2, 6])):
         start = draw.randint(0, len(text))
         end = start + draw.choice([0, 0, 1, 5, 40])
-        piece = draw.choice(["", draw.choice(TOKENS), text[start:end], text[draw.randint(0, len(text)):][:20]])
-        text = (text[:start] + piece * draw.choice([1, 1, 1, 1, 2, 40, 3000]) + text[end:])[:MAX_TEXT_CHARS]
+        piece = draw.choice(
+            ["", draw.choice(TOKENS), text[start:end], text[draw.randint(0, len(text)) :][:20]]
+        )
+        text = (text[:start] + piece * draw.choice([1, 1, 1, 1, 2, 40, 3000]) + text[end:])[
+            :MAX_TEXT_CHARS
+        ]
     return text
 
 
@@ -53,7 +80,9 @@ def mutate_json(draw: random.Random, value: object) -> object:
     if draw.random() < 0.004:
         return draw.choice([None, -1, True, "", [], {}, [value]])
     if isinstance(value, dict):
-        return {key: mutate_json(draw, child) for key, child in value.items() if draw.random() > 0.005}
+        return {
+            key: mutate_json(draw, child) for key, child in value.items() if draw.random() > 0.005
+        }
     if isinstance(value, list):
         return [mutate_json(draw, child) for child in value * (20 if draw.random() < 0.01 else 1)]
     if isinstance(value, str) and draw.random() < 0.02 + len(value) / 1000:
@@ -62,32 +91,67 @@ def mutate_json(draw: random.Random, value: object) -> object:
 
 
 def mutated_list(draw: random.Random) -> bytes:
-    return mutate_text(draw, draw.choice(LISTS)).encode(draw.choice(["utf-8", "utf-8-sig", "utf-16", "cp1252"]), "replace")
+    return mutate_text(draw, draw.choice(LISTS)).encode(
+        draw.choice(["utf-8", "utf-8-sig", "utf-16", "cp1252"]), "replace"
+    )
 
 
 def mutated_collection(draw: random.Random) -> bytes:
     events = [
         {"listen": "test", "script": {"exec": SCRIPT.splitlines()}},
-        {"listen": "prerequest", "script": {"exec": "pm.variables.set('page', 'a' + pm.environment.get('host'))"}},
+        {
+            "listen": "prerequest",
+            "script": {"exec": "pm.variables.set('page', 'a' + pm.environment.get('host'))"},
+        },
     ]
-    login = {"method": "POST", "url": "{{base}}/login", "body": draw.choice(BODIES), "header": "Cookie: a=b\nCookie: c=d"}
-    url = {"host": ["{{base}}"], "path": [":id"], "variable": [{"key": "id", "value": "1"}], "query": [{"key": "a", "value": "{{page}}"}]}
+    login = {
+        "method": "POST",
+        "url": "{{base}}/login",
+        "body": draw.choice(BODIES),
+        "header": "Cookie: a=b\nCookie: c=d",
+    }
+    url = {
+        "host": ["{{base}}"],
+        "path": [":id"],
+        "variable": [{"key": "id", "value": "1"}],
+        "query": [{"key": "a", "value": "{{page}}"}],
+    }
     scheme = draw.choice(["apikey", "basic", "bearer", "oauth2"])
-    credentials = [{"key": key, "value": "{{token}}"} for key in ("token", "accessToken", "value", "password")]
+    credentials = [
+        {"key": key, "value": "{{token}}"} for key in ("token", "accessToken", "value", "password")
+    ]
     read = {"name": "Read", "request": {"url": url}, "event": events}
     collection = {
         "info": {"name": "Shop"},
-        "variable": [{"key": "base", "value": "https://{{host}}"}, {"key": "host", "value": "a.example"}],
-        "item": [{"name": "Sign in", "request": login, "event": events}, {"item": [read], "auth": {"type": scheme, scheme: credentials}}],
+        "variable": [
+            {"key": "base", "value": "https://{{host}}"},
+            {"key": "host", "value": "a.example"},
+        ],
+        "item": [
+            {"name": "Sign in", "request": login, "event": events},
+            {"item": [read], "auth": {"type": scheme, scheme: credentials}},
+        ],
     }
     return json.dumps(mutate_json(draw, collection)).encode()
 
 
-GENERATORS: dict[str, Callable[[random.Random], bytes]] = {"postman": mutated_collection, "urls": mutated_list}
+GENERATORS: dict[str, Callable[[random.Random], bytes]] = {
+    "postman": mutated_collection,
+    "urls": mutated_list,
+}
 
 
 def run_import(program: str, importer: str, path: Path) -> str:
-    command = ["prlimit", f"--as={MEMORY_BYTES}", f"--cpu={CPU_SECONDS}", "--core=0", program, "import", importer, str(path)]
+    command = [
+        "prlimit",
+        f"--as={MEMORY_BYTES}",
+        f"--cpu={CPU_SECONDS}",
+        "--core=0",
+        program,
+        "import",
+        importer,
+        str(path),
+    ]
     try:
         result = subprocess.run(command, capture_output=True, check=False, timeout=WALL_SECONDS)
     except subprocess.TimeoutExpired:
@@ -114,7 +178,12 @@ def main() -> int:
     program, seconds, directory = sys.argv[1:]
     Path(directory).mkdir(parents=True, exist_ok=True)
     with ThreadPoolExecutor() as pool:
-        results = list(pool.map(lambda importer: fuzz(program, importer, float(seconds), Path(directory)), GENERATORS))
+        results = list(
+            pool.map(
+                lambda importer: fuzz(program, importer, float(seconds), Path(directory)),
+                GENERATORS,
+            )
+        )
     return int(not all(results))
 
 

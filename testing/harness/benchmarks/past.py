@@ -65,7 +65,10 @@ def draw_plan(monitors: int, regions: tuple[str, ...], days: int) -> Plan:
     """Of 50 monitors, the first has an outage, and the second a slow region."""
     chance, plan = Random(48), Plan(f"{days}d")
     for number in range(monitors):
-        usual = {region: [ms * chance.uniform(0.3, 3) for ms in (2, 18, 39, 60, 0.4)] for region in regions}
+        usual = {
+            region: [ms * chance.uniform(0.3, 3) for ms in (2, 18, 39, 60, 0.4)]
+            for region in regions
+        }
         slow = [2_500.0 if place == 2 else ms for place, ms in enumerate(usual[regions[0]])]
         outage = Episode("20h", "40m") if number % 50 == 0 else None
         slowdown = Slowdown(regions[0], Episode("15h", "2h"), slow) if number % 50 == 1 else None
@@ -74,7 +77,9 @@ def draw_plan(monitors: int, regions: tuple[str, ...], days: int) -> Plan:
 
 
 @contextmanager
-def idle_installation(programs: Path, postgres: str | None, regions: tuple[str, ...]) -> Iterator[Installation]:
+def idle_installation(
+    programs: Path, postgres: str | None, regions: tuple[str, ...]
+) -> Iterator[Installation]:
     """An installation whose agents are enrolled, but do not run."""
     with new_installation(programs, postgres) as installation:
         for region in regions:
@@ -88,9 +93,14 @@ def create_monitors(installation: Installation, plan: Plan, interval: int) -> No
 
     target = installation.servers.listen(next(installation.target_hosts), answer)
     shared = {"kind": "Monitor", "interval": f"{interval}s", "labels": {"past": "generated"}}
-    resources = [{**shared, "name": one.name, "target": f"http://{target}/{one.name}"} for one in plan.monitors]
+    resources = [
+        {**shared, "name": one.name, "target": f"http://{target}/{one.name}"}
+        for one in plan.monitors
+    ]
     for first in range(0, len(resources), APPLIED_AT_ONCE):
-        installation.api.call("POST", "apply", {"source": "past", "resources": resources[first:][:APPLIED_AT_ONCE]})
+        installation.api.call(
+            "POST", "apply", {"source": "past", "resources": resources[first:][:APPLIED_AT_ONCE]}
+        )
 
 
 def generate(installation: Installation, plan: Plan, *options: str) -> None:
@@ -107,5 +117,7 @@ def generate_logged(installation: Installation, plan: Plan) -> Checks:
     checks: Checks = defaultdict(list)
     with file.open() as lines:
         for monitor, region, at, status, microseconds in csv.reader(lines):
-            checks[monitor, region].append(Check(int(at) / 1e3, status == "200", int(microseconds) / 1e3))
+            checks[monitor, region].append(
+                Check(int(at) / 1e3, status == "200", int(microseconds) / 1e3)
+            )
     return checks

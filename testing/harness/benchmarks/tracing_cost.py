@@ -38,7 +38,11 @@ class Usage:
     checks: float
 
     def since(self, before: "Usage") -> "Usage":
-        return Usage(self.control_plane - before.control_plane, self.agent - before.agent, self.checks - before.checks)
+        return Usage(
+            self.control_plane - before.control_plane,
+            self.agent - before.agent,
+            self.checks - before.checks,
+        )
 
 
 class Side:
@@ -57,7 +61,10 @@ class Side:
 
     def apply(self, monitors: int, trace: bool) -> None:
         shared = {"kind": "Monitor", "interval": f"{INTERVAL}s", "trace": trace}
-        resources = [shared | {"name": f"m-{n}", "target": f"http://{self.target}/{n}"} for n in range(monitors)]
+        resources = [
+            shared | {"name": f"m-{n}", "target": f"http://{self.target}/{n}"}
+            for n in range(monitors)
+        ]
         assert self.api.call("POST", "apply", {"source": "cost", "resources": resources})["applied"]
 
     async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
@@ -66,21 +73,37 @@ class Side:
         return 200
 
     def usage(self) -> Usage:
-        return Usage(self.control_plane.cpu_seconds(), self.agent.cpu_seconds(), self.api.metric(STORED))
+        return Usage(
+            self.control_plane.cpu_seconds(), self.agent.cpu_seconds(), self.api.metric(STORED)
+        )
 
 
-def measure(programs: Path, monitors: int, seconds: int, ratio: float, is_traced_first: bool) -> tuple[Usage, Usage]:
+def measure(
+    programs: Path, monitors: int, seconds: int, ratio: float, is_traced_first: bool
+) -> tuple[Usage, Usage]:
     """The usage without tracing, and with it."""
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-collector-")))
+        folder = Path(
+            stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-collector-"))
+        )
         collector = Collector(stack.enter_context(closing(Installation(programs, folder, {}))))
-        sampler = {"OTEL_TRACES_SAMPLER": "parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG": str(ratio)}
+        sampler = {
+            "OTEL_TRACES_SAMPLER": "parentbased_traceidratio",
+            "OTEL_TRACES_SAMPLER_ARG": str(ratio),
+        }
         export = sampler | {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url}
-        order = [Side(stack, programs, export if exports else {}) for exports in (is_traced_first, not is_traced_first)]
+        order = [
+            Side(stack, programs, export if exports else {})
+            for exports in (is_traced_first, not is_traced_first)
+        ]
         plain, traced = order[::-1] if is_traced_first else order
         for side in order:
             side.apply(monitors, trace=side is traced)
-        wait_for("a check of every monitor", lambda: len(plain.paths) == len(traced.paths) == monitors, START_DEADLINE)
+        wait_for(
+            "a check of every monitor",
+            lambda: len(plain.paths) == len(traced.paths) == monitors,
+            START_DEADLINE,
+        )
         sleep(WARM_UP)
         before, end = (plain.usage(), traced.usage()), time.time() + seconds
         while time.time() < end:
@@ -91,29 +114,49 @@ def measure(programs: Path, monitors: int, seconds: int, ratio: float, is_traced
         used = plain.usage().since(before[0]), traced.usage().since(before[1])
         exported = sum(span.name == "check" for span in collector.spans)
         print(f"{exported} of {traced.headers} checks were exported")
-        assert not plain.headers and exported > ratio * used[1].checks / 2, "the sides do not differ as they should"
-        assert min(one.checks for one in used) >= 0.9 * monitors * seconds / INTERVAL, f"checks are missing: {used}"
+        assert not plain.headers and exported > ratio * used[1].checks / 2, (
+            "the sides do not differ as they should"
+        )
+        assert min(one.checks for one in used) >= 0.9 * monitors * seconds / INTERVAL, (
+            f"checks are missing: {used}"
+        )
         return used
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.tracing_cost", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
-    parser.add_argument("--monitors", type=int, default=1_000, help=f"of each installation, every {INTERVAL} s")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.benchmarks.tracing_cost", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=Path, help="the folder with the control plane and the agent"
+    )
+    parser.add_argument(
+        "--monitors", type=int, default=1_000, help=f"of each installation, every {INTERVAL} s"
+    )
     parser.add_argument("--seconds", type=int, default=75, help="of each half")
-    parser.add_argument("--ratio", type=float, default=0.01, help="the share of traces that are exported")
+    parser.add_argument(
+        "--ratio", type=float, default=0.01, help="the share of traces that are exported"
+    )
     options = parser.parse_args()
-    halves = [measure(options.programs, options.monitors, options.seconds, options.ratio, first) for first in (False, True)]
+    halves = [
+        measure(options.programs, options.monitors, options.seconds, options.ratio, first)
+        for first in (False, True)
+    ]
 
     def report(*programs: str) -> float:
         # Both sides have the same schedule. Their counts differ only by a batch that is under way.
-        times = [[sum(getattr(side, program) for program in programs) for side in half] for half in halves]
+        times = [
+            [sum(getattr(side, program) for program in programs) for side in half]
+            for half in halves
+        ]
         factor = geometric_mean(traced / plain for plain, traced in times)
         each = "; ".join(f"{plain:.3f} s without, {traced:.3f} s with" for plain, traced in times)
         print(f"{' + '.join(programs)}: {factor - 1:+.1%} ({each})")
         return factor
 
-    print(f"Stored checks: {[int(side.checks) for half in halves for side in half]}. Goal: at most {GOAL - 1:+.0%}")
+    print(
+        f"Stored checks: {[int(side.checks) for half in halves for side in half]}. Goal: at most {GOAL - 1:+.0%}"
+    )
     report("control_plane")
     report("agent")
     return 0 if report("control_plane", "agent") <= GOAL else 1

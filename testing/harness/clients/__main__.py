@@ -82,7 +82,9 @@ def check_typescript(workspace: Workspace) -> None:
     workspace.run_example("typescript", "tsx", "example.ts")
 
     pipe = subprocess.PIPE
-    with subprocess.Popen(["tsx", "driver.ts"], cwd=directory, env=workspace.env, stdin=pipe, stdout=pipe, text=True) as driver:
+    with subprocess.Popen(
+        ["tsx", "driver.ts"], cwd=directory, env=workspace.env, stdin=pipe, stdout=pipe, text=True
+    ) as driver:
         client = TypeScriptClient(driver)
         workspace.run_round_trips(client)
     (directory / "recorded.ts").write_text("\n".join(dict.fromkeys(client.type_checks)))
@@ -93,11 +95,21 @@ def check_go(workspace: Workspace) -> None:
     shutil.copy(ROOT / "deploy/openapi-generator/go.yaml", workspace.directory)
     workspace.generate("go-client")
     # GOPATH mode takes the client's only dependency from the Debian package.
-    env = {**os.environ, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOTOOLCHAIN": "local", "CGO_ENABLED": "0"}
+    env = {
+        **os.environ,
+        "GO111MODULE": "off",
+        "GOPATH": "/usr/share/gocode",
+        "GOTOOLCHAIN": "local",
+        "CGO_ENABLED": "0",
+    }
     run(workspace.directory / "go-client", "go", "build", ".", env=env)
 
 
-CHECKS: dict[str, Callable[[Workspace], None]] = {"python": check_python, "typescript": check_typescript, "go": check_go}
+CHECKS: dict[str, Callable[[Workspace], None]] = {
+    "python": check_python,
+    "typescript": check_typescript,
+    "go": check_go,
+}
 
 
 def check(language: str, binaries: Path, directory: Path) -> None:
@@ -111,14 +123,20 @@ def check(language: str, binaries: Path, directory: Path) -> None:
         installation.sign_in()
         document = installation.api.call("GET", "openapi.json")
         (directory / "openapi.json").write_text(json.dumps(document))
-        env = {**os.environ, "HYPERVERGE_URL": f"http://{installation.address}", "HYPERVERGE_TOKEN": installation.api.token}
+        env = {
+            **os.environ,
+            "HYPERVERGE_URL": f"http://{installation.address}",
+            "HYPERVERGE_TOKEN": installation.api.token,
+        }
         CHECKS[language](Workspace(directory, installation, document, env))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binaries", type=Path)
-    parser.add_argument("output", type=Path, help="the directory for the generated clients and the logs")
+    parser.add_argument(
+        "output", type=Path, help="the directory for the generated clients and the logs"
+    )
     parser.add_argument("languages", nargs="+", choices=CHECKS)
     arguments = parser.parse_args()
 

@@ -31,15 +31,23 @@ def create_dependencies(api: Api) -> None:
     api.create("regions", {"name": "east"})
     api.create("regions", {"name": "west"})
     api.create("monitors", {"name": "shop", "target": URL, "labels": LABELS})
-    api.create("channels", {"name": "manager", "kind": "email", "config": {"to": ["manager@example.com"]}})
-    api.create("status-pages", {"name": "main", "title": "Main", "parts": [{"name": "Shop", "monitors": ["shop"]}]})
+    api.create(
+        "channels", {"name": "manager", "kind": "email", "config": {"to": ["manager@example.com"]}}
+    )
+    api.create(
+        "status-pages",
+        {"name": "main", "title": "Main", "parts": [{"name": "Shop", "monitors": ["shop"]}]},
+    )
 
 
 def channel_cases(receiver: str) -> list[Case]:
     url = {"url": f"{receiver}/api/webhooks/123/0123456789abcdef0123"}
     server = {"url": receiver}
     configs: list[tuple[str, Json]] = [
-        *((kind, url) for kind in ("webhook", "slack_webhook", "teams", "google_chat", "mattermost")),
+        *(
+            (kind, url)
+            for kind in ("webhook", "slack_webhook", "teams", "google_chat", "mattermost")
+        ),
         ("email", {"to": ["ann@example.com", "bob@example.com"]}),
         ("discord", {**url, "forum": True}),
         ("ntfy", {"url": f"{receiver}/topic", "token": "example"}),
@@ -51,13 +59,35 @@ def channel_cases(receiver: str) -> list[Case]:
         ("alertmanager", {**server, "username": "ann", "password": "example password"}),
         ("pushover", {**server, "token": "a" * 30, "user": "u" * 30}),
         ("custom", {**url, "body": {"text": "{{headline}}"}}),
-        ("custom", {**url, "method": "PUT", "headers": {"x-key": "k" * 200}, "body": {"level": 8}, "resolved_body": {"level": 2}}),
-        ("twilio", {
-            **server, "account_sid": "AC" + "0" * 32, "api_key": "SK" + "0" * 32, "token": "example", "call": True,
-            "from": "+12025550100", "to": ["+12025550101"],
-        }),
+        (
+            "custom",
+            {
+                **url,
+                "method": "PUT",
+                "headers": {"x-key": "k" * 200},
+                "body": {"level": 8},
+                "resolved_body": {"level": 2},
+            },
+        ),
+        (
+            "twilio",
+            {
+                **server,
+                "account_sid": "AC" + "0" * 32,
+                "api_key": "SK" + "0" * 32,
+                "token": "example",
+                "call": True,
+                "from": "+12025550100",
+                "to": ["+12025550101"],
+            },
+        ),
     ]
-    shared = {"default": False, "enabled": False, "time_zone": ZONE, "templates": {"title": "{{headline}}", "text": "{{summary}}"}}
+    shared = {
+        "default": False,
+        "enabled": False,
+        "time_zone": ZONE,
+        "templates": {"title": "{{headline}}", "text": "{{summary}}"},
+    }
 
     cases = []
     for index, (kind, config) in enumerate(configs):
@@ -75,9 +105,18 @@ def channel_cases(receiver: str) -> list[Case]:
 
 def alerting_cases() -> list[Case]:
     route = {
-        "name": "payments", "channels": ["hook"], "escalate": [{"after": "15m", "channels": ["manager"]}],
-        "match": {"labels": LABELS, "scope": ["global"], "severity": ["critical"], "subject": ["monitor"]},
-        "hours": [{"from": "09:00", "until": "17:00", "on": ["monday", "friday"], "time_zone": ZONE}],
+        "name": "payments",
+        "channels": ["hook"],
+        "escalate": [{"after": "15m", "channels": ["manager"]}],
+        "match": {
+            "labels": LABELS,
+            "scope": ["global"],
+            "severity": ["critical"],
+            "subject": ["monitor"],
+        },
+        "hours": [
+            {"from": "09:00", "until": "17:00", "on": ["monday", "friday"], "time_zone": ZONE}
+        ],
     }
     period = {"matchers": SELECTION, "starts_at": in_hours(24), "ends_at": in_hours(26)}
     schedules = {
@@ -86,10 +125,22 @@ def alerting_cases() -> list[Case]:
         "monthly": {"monthly": ["first sunday", 15], "time_zone": ZONE},
     }
     return [
-        Case("routes", route, [{"match": {"severity": ["warning"]}}, {"match": {"labels": {"tier": None}}}, {"hours": None}]),
+        Case(
+            "routes",
+            route,
+            [
+                {"match": {"severity": ["warning"]}},
+                {"match": {"labels": {"tier": None}}},
+                {"hours": None},
+            ],
+        ),
         Case("silences", {"comment": "Known issue", **period}, [{"comment": "Fix under way"}]),
         *(
-            Case("maintenance-windows", {"name": name, "repeats": repeats, **period}, [{"name": f"{name} upgrade"}])
+            Case(
+                "maintenance-windows",
+                {"name": name, "repeats": repeats, **period},
+                [{"name": f"{name} upgrade"}],
+            )
             for name, repeats in schedules.items()
         ),
     ]
@@ -97,36 +148,82 @@ def alerting_cases() -> list[Case]:
 
 def reporting_cases() -> list[Case]:
     shared = {"name": "payments", "title": "Payments", "time_zone": ZONE, **SELECTION}
-    objective = {"target": 99.95, "window": "month", "latency": "500ms", "alerts": False, "count_maintenance": True, "notify": ["hook"]}
+    objective = {
+        "target": 99.95,
+        "window": "month",
+        "latency": "500ms",
+        "alerts": False,
+        "count_maintenance": True,
+        "notify": ["hook"],
+    }
     schedule = {"to": ["ann@example.com"], "every": "week", "group_by": "team", "public": True}
     page = {
-        "name": "shop", "title": "Shop", "colour": "#336699", "logo": LOGO, "host": "status.example.com", "published": True,
-        "password": "example page password", "networks": ["192.0.2.0/24"], "embed_in": ["https://example.com"], "maintenance": "named",
-        "links": [{"title": "Help", "url": URL}], "response_times": [{"region": "east", "label": "East"}], "outage_delay": "5m",
-        "parts": [{"name": "Support", "state": "disrupted"}], "groups": [{"name": "Web", "parts": [{"name": "Shop", "monitors": ["shop"]}]}],
+        "name": "shop",
+        "title": "Shop",
+        "colour": "#336699",
+        "logo": LOGO,
+        "host": "status.example.com",
+        "published": True,
+        "password": "example page password",
+        "networks": ["192.0.2.0/24"],
+        "embed_in": ["https://example.com"],
+        "maintenance": "named",
+        "links": [{"title": "Help", "url": URL}],
+        "response_times": [{"region": "east", "label": "East"}],
+        "outage_delay": "5m",
+        "parts": [{"name": "Support", "state": "disrupted"}],
+        "groups": [{"name": "Web", "parts": [{"name": "Shop", "monitors": ["shop"]}]}],
     }
     post = {"page": "main", "title": "Checkout", "parts": ["Shop"]}
     update = {"at": in_hours(-1), "text": "First line\nSecond line"}
-    incident = {"kind": "incident", "starts_at": in_hours(-2), "updates": [{**update, "state": "found"}]}
-    maintenance = {"kind": "maintenance", "starts_at": in_hours(24), "ends_at": in_hours(26), "updates": [{**update, "state": "planned"}]}
+    incident = {
+        "kind": "incident",
+        "starts_at": in_hours(-2),
+        "updates": [{**update, "state": "found"}],
+    }
+    maintenance = {
+        "kind": "maintenance",
+        "starts_at": in_hours(24),
+        "ends_at": in_hours(26),
+        "updates": [{**update, "state": "planned"}],
+    }
     now = datetime.now(UTC).isoformat(timespec="milliseconds")
     return [
         Case("objectives", {**shared, **objective}, [{"target": 99.5}, {"labels": {"tier": "2"}}]),
         Case("report-schedules", {**shared, **schedule}, [{"title": None}]),
-        Case("corrections", {"kind": "exclude", "reason": "Drill", "starts_at": in_hours(-2), "ends_at": now, **SELECTION}),
+        Case(
+            "corrections",
+            {
+                "kind": "exclude",
+                "reason": "Drill",
+                "starts_at": in_hours(-2),
+                "ends_at": now,
+                **SELECTION,
+            },
+        ),
         Case("status-pages", page, [{"title": "Shop status"}, {"colour": None}]),
-        *(Case("status-posts", {**post, **details}, [{"title": "Payments"}]) for details in (incident, maintenance)),
+        *(
+            Case("status-posts", {**post, **details}, [{"title": "Payments"}])
+            for details in (incident, maintenance)
+        ),
     ]
 
 
 def all_cases(receiver: str) -> list[Case]:
     """`receiver` is the base URL for every channel."""
     return [
-        *(Case("monitors", body, [{"title": "Renamed"}, *NESTED_PATCHES.get(body["name"], [])]) for body in MONITORS),
+        *(
+            Case("monitors", body, [{"title": "Renamed"}, *NESTED_PATCHES.get(body["name"], [])])
+            for body in MONITORS
+        ),
         *channel_cases(receiver),
         *alerting_cases(),
         *reporting_cases(),
-        Case("secrets", {"name": "key", "hosts": ["a.example.com", "b.example.com"], "value": "example"}, [{"hosts": ["a.example.com"]}]),
+        Case(
+            "secrets",
+            {"name": "key", "hosts": ["a.example.com", "b.example.com"], "value": "example"},
+            [{"hosts": ["a.example.com"]}],
+        ),
         Case("regions", {"name": "office", "private": True}, [{"name": "warehouse"}]),
         Case("api-tokens", {"name": "pipeline", "role": "editor", "expires_at": in_hours(48)}),
         Case("enrollment-tokens", {"region": "east", "uses": 3, "ephemeral": True}),
@@ -136,9 +233,17 @@ def all_cases(receiver: str) -> list[Case]:
 def require_coverage(cases: list[Case], document: Json) -> None:
     """Fails if the document has a resource, monitor kind or channel kind without a case."""
     paths, schemas = document["paths"], document["components"]["schemas"]
-    required = {path.removeprefix("/api/v1/") for path in paths if "post" in paths[path] and "delete" in paths.get(f"{path}/{{id}}", {})}
+    required = {
+        path.removeprefix("/api/v1/")
+        for path in paths
+        if "post" in paths[path] and "delete" in paths.get(f"{path}/{{id}}", {})
+    }
     required |= {f"monitors {kind}" for kind in schemas["Kind"]["enum"]}
     required |= {f"channels {kind}" for kind in schemas["ChannelKind"]["enum"]}
-    covered = {name for case in cases for name in (case.collection, f"{case.collection} {case.body.get('kind')}")}
+    covered = {
+        name
+        for case in cases
+        for name in (case.collection, f"{case.collection} {case.body.get('kind')}")
+    }
     if missing := required - covered - {"people"}:
         raise Broken(f"add a case for: {', '.join(sorted(missing))}")

@@ -28,7 +28,9 @@ class Client(Protocol):
 
 
 def run(directory: Path, *command: str, env: dict[str, str] | None = None) -> str:
-    result = subprocess.run(command, cwd=directory, env=env, capture_output=True, text=True, check=False)
+    result = subprocess.run(
+        command, cwd=directory, env=env, capture_output=True, text=True, check=False
+    )
     if result.returncode != 0:
         raise Broken(f"{' '.join(command)} failed:\n{result.stdout[-6000:]}{result.stderr[-6000:]}")
     return result.stdout

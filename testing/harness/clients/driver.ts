@@ -8,7 +8,9 @@ interface Call {
   /** Checked separately: see typescript_client.py. */
   options: never;
 }
-type Operation = (options: never) => Promise<{ data?: unknown; error?: unknown; response?: Response }>;
+type Operation = (
+  options: never,
+) => Promise<{ data?: unknown; error?: unknown; response?: Response }>;
 
 client.setConfig({ baseUrl: process.env.HYPERVERGE_URL, auth: process.env.HYPERVERGE_TOKEN });
 

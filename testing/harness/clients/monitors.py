@@ -10,92 +10,243 @@ AUTH: Json = {
     "basic": LOGIN,
     "digest": LOGIN,
     "bearer": "example-token",
-    "oauth2": {"token_url": f"{URL}/token", "client_id": "id", "client_secret": "example", "scopes": ["read"], "audience": "shop"},
+    "oauth2": {
+        "token_url": f"{URL}/token",
+        "client_id": "id",
+        "client_secret": "example",
+        "scopes": ["read"],
+        "audience": "shop",
+    },
     "aws_sigv4": {
-        "access_key_id": "EXAMPLE", "secret_access_key": "example", "session_token": "session", "region": "eu-west-1", "service": "s3",
+        "access_key_id": "EXAMPLE",
+        "secret_access_key": "example",
+        "session_token": "session",
+        "region": "eu-west-1",
+        "service": "s3",
     },
 }
 HTTP: Json = {
-    "interval": "30s", "timeout": "8s", "regions": ["east", "west"], "depends_on": ["shop"], "enabled": False, "agree": ["certificate"],
-    "trace": True, "trace_url": "https://traces.example.com/{trace_id}",
-    "assert": ["response.status < 400"], "measure": {"items": "response.json().count"},
+    "interval": "30s",
+    "timeout": "8s",
+    "regions": ["east", "west"],
+    "depends_on": ["shop"],
+    "enabled": False,
+    "agree": ["certificate"],
+    "trace": True,
+    "trace_url": "https://traces.example.com/{trace_id}",
+    "assert": ["response.status < 400"],
+    "measure": {"items": "response.json().count"},
     "network": {"family": "ipv4", "addresses": ["192.0.2.1", "192.0.2.2"], "each_address": True},
     "http": {
-        "method": "POST", "headers": {"x-api-key": "example", "accept": "text/plain"}, "body": '{"password": "example"}',
-        "body_limit": 4096, "compression": True, "identify": False, "node_header": "x-served-by", "placeholders": True,
-        "redirects": 2, "redirects_within": URL, "verify": False, "version": "2",
+        "method": "POST",
+        "headers": {"x-api-key": "example", "accept": "text/plain"},
+        "body": '{"password": "example"}',
+        "body_limit": 4096,
+        "compression": True,
+        "identify": False,
+        "node_header": "x-served-by",
+        "placeholders": True,
+        "redirects": 2,
+        "redirects_within": URL,
+        "verify": False,
+        "version": "2",
     },
     "expect": {
-        "status": ["200-204", 304], "body": "ok", "body_regex": "o+k", "body_without": "error", "headers": {"server": "shop"},
-        "latency": "3s", "first_byte": "2s", "certificate_days": 5, "chain_days": 4, "schema": SCHEMA,
+        "status": ["200-204", 304],
+        "body": "ok",
+        "body_regex": "o+k",
+        "body_without": "error",
+        "headers": {"server": "shop"},
+        "latency": "3s",
+        "first_byte": "2s",
+        "certificate_days": 5,
+        "chain_days": 4,
+        "schema": SCHEMA,
     },
-    "warn": {"latency": "1s", "first_byte": "500ms", "certificate_days": 20, "chain_days": 10, "headers": {"age": "0"}, "schema": SCHEMA},
+    "warn": {
+        "latency": "1s",
+        "first_byte": "500ms",
+        "certificate_days": 20,
+        "chain_days": 10,
+        "headers": {"age": "0"},
+        "schema": SCHEMA,
+    },
     "policy": {
-        "confirm": False, "fail_after": 4, "recover_after": 3, "quorum": {"count": 1}, "notify_after": "2m", "stale_after": "10m",
-        "failure_rate": {"degraded": "10%", "down": "60%"}, "flap": {"changes": 6, "within": "20m", "settle": "5m"},
+        "confirm": False,
+        "fail_after": 4,
+        "recover_after": 3,
+        "quorum": {"count": 1},
+        "notify_after": "2m",
+        "stale_after": "10m",
+        "failure_rate": {"degraded": "10%", "down": "60%"},
+        "flap": {"changes": 6, "within": "20m", "settle": "5m"},
     },
 }
 FLOW_STEPS: list[Json] = [
     {
-        "name": "create", "path": "/orders", "method": "POST", "headers": {"x-api-key": "example"}, "body": "{}", "status": ["201"],
-        "auth": {"basic": LOGIN}, "take": {"id": "response.json().id"}, "assert": ["response.status == 201"], "warn": {"schema": SCHEMA},
+        "name": "create",
+        "path": "/orders",
+        "method": "POST",
+        "headers": {"x-api-key": "example"},
+        "body": "{}",
+        "status": ["201"],
+        "auth": {"basic": LOGIN},
+        "take": {"id": "response.json().id"},
+        "assert": ["response.status == 201"],
+        "warn": {"schema": SCHEMA},
     },
-    {"name": "wait", "path": "", "url": "https://jobs.example.com/{{id}}", "until": "response.json().done", "every": "2s"},
+    {
+        "name": "wait",
+        "path": "",
+        "url": "https://jobs.example.com/{{id}}",
+        "until": "response.json().done",
+        "every": "2s",
+    },
     {"name": "delete", "path": "/orders/{{id}}", "method": "DELETE", "cleanup": True},
 ]
-TCP_STEPS = [{"expect_regex": "^220"}, {"send": "STARTTLS\r\n"}, {"expect": "220"}, "starttls", {"send_hex": "0d0a"}, {"expect_hex": "35"}]
+TCP_STEPS = [
+    {"expect_regex": "^220"},
+    {"send": "STARTTLS\r\n"},
+    {"expect": "220"},
+    "starttls",
+    {"send_hex": "0d0a"},
+    {"expect_hex": "35"},
+]
 
 
 def monitor(name: str, target: str, **options: object) -> Json:
     """The first word of the name is the monitor's kind."""
-    shared = {"title": "Café", "labels": {"team": "payments", "tier": "1"}, "notify": ["hook"], "runbook": f"{URL}/runbook"}
+    shared = {
+        "title": "Café",
+        "labels": {"team": "payments", "tier": "1"},
+        "notify": ["hook"],
+        "runbook": f"{URL}/runbook",
+    }
     return {"name": name, "kind": name.split("-")[0], "target": target, **shared, **options}
 
 
 MONITORS = [
     monitor("http", URL, **HTTP),
-    *(monitor(f"http-{scheme.replace('_', '-')}", URL, http={"auth": {scheme: value}}) for scheme, value in AUTH.items()),
-    monitor("http-graphql", URL, http={"graphql": {"query": "query A { shop }", "operation_name": "A", "variables": {"id": 1, "token": "example"}}}, expect={"status": 201}),
+    *(
+        monitor(f"http-{scheme.replace('_', '-')}", URL, http={"auth": {scheme: value}})
+        for scheme, value in AUTH.items()
+    ),
     monitor(
-        "http-stream", URL, interval=45, timeout=5, expect={"status": "3xx"}, policy={"quorum": "all", "failure_rate": False},
-        http={"stream": True, "redirects": 0, "proxy": "http://user:example@proxy.example.com:3128"},
+        "http-graphql",
+        URL,
+        http={
+            "graphql": {
+                "query": "query A { shop }",
+                "operation_name": "A",
+                "variables": {"id": 1, "token": "example"},
+            }
+        },
+        expect={"status": 201},
+    ),
+    monitor(
+        "http-stream",
+        URL,
+        interval=45,
+        timeout=5,
+        expect={"status": "3xx"},
+        policy={"quorum": "all", "failure_rate": False},
+        http={
+            "stream": True,
+            "redirects": 0,
+            "proxy": "http://user:example@proxy.example.com:3128",
+        },
     ),
     monitor("flow", "https://shop.example.com", flow={"steps": FLOW_STEPS}),
-    monitor("websocket", f"wss://{HOST}/prices", websocket={"send": "subscribe", "expect": "EUR", "headers": {"cookie": "a=b"}}),
-    monitor("grpc", f"{HOST}:443", grpc={"tls": True, "service": "shop.Checkout", "metadata": {"x-api-key": "example"}}),
+    monitor(
+        "websocket",
+        f"wss://{HOST}/prices",
+        websocket={"send": "subscribe", "expect": "EUR", "headers": {"cookie": "a=b"}},
+    ),
+    monitor(
+        "grpc",
+        f"{HOST}:443",
+        grpc={"tls": True, "service": "shop.Checkout", "metadata": {"x-api-key": "example"}},
+    ),
     monitor("tcp", f"{HOST}:25", tcp={"steps": TCP_STEPS}),
     monitor("tcp-inverted", f"{HOST}:443", tcp={"tls": True}, invert=True),
     monitor("udp", f"{HOST}:7", udp={"send": "ping", "expect": "pong"}),
     monitor("udp-hex", f"{HOST}:7", udp={"send_hex": "ff", "expect_hex": "00", "retransmit": True}),
     monitor(
-        "tls", f"{HOST}:587", expect={"certificate_share": "10%", "chain_share": "5%"}, warn={"certificate_share": "20%", "chain_share": "15%"},
-        tls={"starttls": "smtp", "alpn": ["smtp"], "min_version": "1.3", "pins": ["ab" * 32], "server_name": "example.com", "verify": False},
+        "tls",
+        f"{HOST}:587",
+        expect={"certificate_share": "10%", "chain_share": "5%"},
+        warn={"certificate_share": "20%", "chain_share": "15%"},
+        tls={
+            "starttls": "smtp",
+            "alpn": ["smtp"],
+            "min_version": "1.3",
+            "pins": ["ab" * 32],
+            "server_name": "example.com",
+            "verify": False,
+        },
     ),
     monitor(
-        "icmp", HOST, expect={"loss": 40, "jitter": "50ms"}, warn={"loss": 0, "jitter": "10ms"},
+        "icmp",
+        HOST,
+        expect={"loss": 40, "jitter": "50ms"},
+        warn={"loss": 0, "jitter": "10ms"},
         icmp={"packets": 5, "size": 100, "spacing": "300ms", "ttl": 30, "dont_fragment": True},
     ),
     monitor(
-        "dns", HOST, dns={"record": "MX", "server": "192.0.2.53", "transport": "tcp", "recursion": False}, warn={"ttl": "5m"},
+        "dns",
+        HOST,
+        dns={"record": "MX", "server": "192.0.2.53", "transport": "tcp", "recursion": False},
+        warn={"ttl": "5m"},
         expect={
-            "answers": ["10 mail.example.com."], "answers_only": True, "authoritative": False, "authority": ["ns.example.com."],
-            "rcode": ["NOERROR", "NXDOMAIN"], "ttl": "1m",
+            "answers": ["10 mail.example.com."],
+            "answers_only": True,
+            "authoritative": False,
+            "authority": ["ns.example.com."],
+            "rcode": ["NOERROR", "NXDOMAIN"],
+            "ttl": "1m",
         },
     ),
-    monitor("domain", "example.com", interval="12h", domain={"expect_days": 0, "warn_days": 60, "server": "https://rdap.example.com/"}),
-    monitor("ntp", HOST, ntp={"expect": {"offset": "1s", "stratum": 4}, "warn": {"offset": "100ms", "stratum": 2}}),
-    monitor("ssh", HOST, ssh={"host_keys": ["SHA256:" + "A" * 43]}),
-    *(monitor(kind, HOST, login={**LOGIN, "security": "tls"}) for kind in ("smtp", "imap", "redis")),
-    *(monitor(kind, HOST, login={**LOGIN, "security": "starttls", "database": "orders"}) for kind in ("postgres", "mysql")),
     monitor(
-        "heartbeat", "Nightly backup",
-        heartbeat={"cron": "0 3 * * *", "time_zone": "Europe/London", "grace": "20m", "warn_after": "10m", "max_run": "2h"},
+        "domain",
+        "example.com",
+        interval="12h",
+        domain={"expect_days": 0, "warn_days": 60, "server": "https://rdap.example.com/"},
+    ),
+    monitor(
+        "ntp",
+        HOST,
+        ntp={"expect": {"offset": "1s", "stratum": 4}, "warn": {"offset": "100ms", "stratum": 2}},
+    ),
+    monitor("ssh", HOST, ssh={"host_keys": ["SHA256:" + "A" * 43]}),
+    *(
+        monitor(kind, HOST, login={**LOGIN, "security": "tls"})
+        for kind in ("smtp", "imap", "redis")
+    ),
+    *(
+        monitor(kind, HOST, login={**LOGIN, "security": "starttls", "database": "orders"})
+        for kind in ("postgres", "mysql")
+    ),
+    monitor(
+        "heartbeat",
+        "Nightly backup",
+        heartbeat={
+            "cron": "0 3 * * *",
+            "time_zone": "Europe/London",
+            "grace": "20m",
+            "warn_after": "10m",
+            "max_run": "2h",
+        },
     ),
 ]
 
 # Additional patches, by monitor name. A client that sends defaults would reset the neighbouring fields.
 NESTED_PATCHES: dict[str, list[Json]] = {
-    "http": [{"http": {"redirects": 3}}, {"policy": {"flap": {"changes": 8}}}, {"expect": {"body": None}}, {"labels": {"tier": None}}],
+    "http": [
+        {"http": {"redirects": 3}},
+        {"policy": {"flap": {"changes": 8}}},
+        {"expect": {"body": None}},
+        {"labels": {"tier": None}},
+    ],
     "http-oauth2": [{"http": {"auth": {"oauth2": {"audience": "billing"}}}}],
     "dns": [{"expect": {"ttl": "2m"}}],
     "icmp": [{"icmp": {"size": 200}}],

@@ -13,18 +13,28 @@ class PythonClient:
     def __init__(self, directory: Path, url: str, token: str) -> None:
         sys.path.insert(0, str(directory))
         self.package = importlib.import_module("hyperverge")
-        self.client = self.package.ApiClient(self.package.Configuration(host=url, access_token=token))
-        self.apis = [getattr(self.package, name)(self.client) for name in dir(self.package) if name.endswith("Api")]
+        self.client = self.package.ApiClient(
+            self.package.Configuration(host=url, access_token=token)
+        )
+        self.apis = [
+            getattr(self.package, name)(self.client)
+            for name in dir(self.package)
+            if name.endswith("Api")
+        ]
 
     def send(self, call: Call) -> tuple[int, Any]:
         api = next(api for api in self.apis if hasattr(api, call.operation))
         method = getattr(api, f"{call.operation}_with_http_info")
         arguments: list[object] = [call.id] if call.id else []
         if call.body is not None:
-            annotation = list(inspect.signature(method).parameters.values())[len(arguments)].annotation
+            annotation = list(inspect.signature(method).parameters.values())[
+                len(arguments)
+            ].annotation
             model = getattr(annotation, "__origin__", annotation)
             # `model_validate` is equivalent to nested constructor calls.
-            arguments.append(model.model_validate(call.body) if call.is_partial else model.from_dict(call.body))
+            arguments.append(
+                model.model_validate(call.body) if call.is_partial else model.from_dict(call.body)
+            )
 
         try:
             response = method(*arguments, **({"merge": True} if call.merge else {}))
@@ -34,6 +44,9 @@ class PythonClient:
 
     def to_json(self, model: Any) -> Json:
         """Adds the read-only attributes, which `to_dict` omits. `revision` must not be one of them."""
-        attributes = {field.alias or name: getattr(model, name) for name, field in type(model).model_fields.items()}
+        attributes = {
+            field.alias or name: getattr(model, name)
+            for name, field in type(model).model_fields.items()
+        }
         attributes.pop("revision", None)
         return dict(self.client.sanitize_for_serialization(attributes | model.to_dict()))

@@ -31,8 +31,14 @@ class TypeScriptClient:
 
         if call.read_by:
             # The guide tells users to cast these two fields.
-            cast = " & { kind: api.ChannelKind; config: api.ChannelConfig }" if call.read_by == "get_channel" else ""
-            self.type_checks.append(f'(read: api.{pascal_case(call.read_by)}Response{cast}): api.{name}Data["body"] => read;')
+            cast = (
+                " & { kind: api.ChannelKind; config: api.ChannelConfig }"
+                if call.read_by == "get_channel"
+                else ""
+            )
+            self.type_checks.append(
+                f'(read: api.{pascal_case(call.read_by)}Response{cast}): api.{name}Data["body"] => read;'
+            )
         elif call.body is not None:
             self.type_checks.append(f'({json.dumps(call.body)}) satisfies api.{name}Data["body"];')
         if status in (200, 201):

@@ -46,8 +46,15 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m harness.contracts", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the three programs")
     parser.add_argument("tools", type=Path, help="the folder with venv, newman and gitea")
-    parser.add_argument("--collections", type=Path, help="a folder of Postman collections to convert")
-    parser.add_argument("--only", action="append", choices=[*PARTS, "collections"], help="a part to run; can be repeated")
+    parser.add_argument(
+        "--collections", type=Path, help="a folder of Postman collections to convert"
+    )
+    parser.add_argument(
+        "--only",
+        action="append",
+        choices=[*PARTS, "collections"],
+        help="a part to run; can be repeated",
+    )
     options = parser.parse_args()
     programs, tools = options.programs.resolve(), options.tools.resolve()
     if "collections" in (options.only or []) and not options.collections:

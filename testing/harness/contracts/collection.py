@@ -78,19 +78,31 @@ def tests(*statements: str) -> list[str]:
 
 def item(name: str, path: str, script: list[str], **request: object) -> Item:
     event = {"listen": "test", "script": {"exec": script}}
-    return {"name": name, "request": {"method": "GET", "url": "{{baseUrl}}" + path, **request}, "event": [event]}
+    return {
+        "name": name,
+        "request": {"method": "GET", "url": "{{baseUrl}}" + path, **request},
+        "event": [event],
+    }
 
 
 def answers() -> list[Item]:
-    read, status = "const order = pm.response.json()", 'tests["status"] = responseCode.code === 200;'
+    read, status = (
+        "const order = pm.response.json()",
+        'tests["status"] = responseCode.code === 200;',
+    )
     return [
-        *(item(f"order{it}", "/order", tests(OK, f"{read}; pm.expect(order{it}")) for it in EXPECTATIONS.splitlines()),
+        *(
+            item(f"order{it}", "/order", tests(OK, f"{read}; pm.expect(order{it}"))
+            for it in EXPECTATIONS.splitlines()
+        ),
         *(item(it, "/order", tests(OK, it)) for it in STATEMENTS.splitlines()),
         *(item(it, "/order", tests(it)) for it in STATUSES.splitlines()),
         *(item(it, "/order", [status, f'tests["test"] = {it};']) for it in LEGACY.splitlines()),
         item("not found", "/nothing", tests("pm.response.to.have.status(404)")),
         item("redirect", "/moved", tests(OK)),
-        item("time", "/timed", tests(OK, f"pm.expect(pm.response.responseTime).to.be.below({LIMIT})")),
+        item(
+            "time", "/timed", tests(OK, f"pm.expect(pm.response.responseTime).to.be.below({LIMIT})")
+        ),
         item("legacy time", "/timed", [status, f'tests["time"] = responseTime < {LIMIT};']),
     ]
 
@@ -101,13 +113,22 @@ def credentials() -> list[Item]:
         "basic": ("basic", auth("basic", username=USER, password=PASSWORD)),
         "digest": ("digest", auth("digest", username=USER, password=PASSWORD)),
         "key in a header": ("header", auth("apikey", key="X-Api-Key", value="{{key}}")),
-        "key in the query": ("query", auth("apikey", key="key", value="{{key}}", **{"in": "query"})),
+        "key in the query": (
+            "query",
+            auth("apikey", key="key", value="{{key}}", **{"in": "query"}),
+        ),
         # Newman sends the stored token, and the monitor asks for a new one.
-        "oauth2": ("bearer", auth("oauth2", accessToken=TOKEN, accessTokenUrl="{{baseUrl}}/token", **client)),
+        "oauth2": (
+            "bearer",
+            auth("oauth2", accessToken=TOKEN, accessTokenUrl="{{baseUrl}}/token", **client),
+        ),
         "inherited bearer": ("bearer", None),
         "no credentials": ("none", {"type": "noauth"}),
     }
-    return [item(name, f"/private/{path}", tests(OK), auth=given) for name, (path, given) in kinds.items()]
+    return [
+        item(name, f"/private/{path}", tests(OK), auth=given)
+        for name, (path, given) in kinds.items()
+    ]
 
 
 def raw(text: str, language: str) -> Item:
@@ -120,14 +141,34 @@ def requests() -> list[Item]:
         return item(name, "/echo", script, method=method, **request)
 
     form, sent = pairs(a="{{product}}", b="1&2=3+4"), '{a: "Green tea", b: "1&2=3+4"}'
-    graphql = {"query": "query ($a: ID) { order(id: $a) { id } }", "variables": '{"a": "{{product}}"}'}
-    url = {"host": ["{{baseUrl}}"], "path": ["echo", ":id"], "variable": pairs(id="42"), "query": pairs(q="{{product}}")}
+    graphql = {
+        "query": "query ($a: ID) { order(id: $a) { id } }",
+        "variables": '{"a": "{{product}}"}',
+    }
+    url = {
+        "host": ["{{baseUrl}}"],
+        "path": ["echo", ":id"],
+        "variable": pairs(id="42"),
+        "query": pairs(q="{{product}}"),
+    }
     return [
-        echo("JSON", "POST", "data.body", '{a: "Green tea", b: [1]}', body=raw('{"a": "{{product}}", "b": [1]}', "json")),
+        echo(
+            "JSON",
+            "POST",
+            "data.body",
+            '{a: "Green tea", b: [1]}',
+            body=raw('{"a": "{{product}}", "b": [1]}', "json"),
+        ),
         echo("text", "PUT", "data.body", '"Zoë costs ${5}"', body=raw("Zoë costs ${5}", "text")),
         echo("form", "PATCH", "data.body", sent, body={"mode": "urlencoded", "urlencoded": form}),
         echo("multipart", "POST", "data.body", sent, body={"mode": "formdata", "formdata": form}),
-        echo("GraphQL", "POST", "data.body.variables.a", '"Green tea"', body={"mode": "graphql", "graphql": graphql}),
+        echo(
+            "GraphQL",
+            "POST",
+            "data.body.variables.a",
+            '"Green tea"',
+            body={"mode": "graphql", "graphql": graphql},
+        ),
         echo("path variable", "GET", "rest", '["42"]', url=url),
         echo("query", "GET", "query", '{q: "Green tea"}', url=url),
     ]
@@ -135,12 +176,22 @@ def requests() -> list[Item]:
 
 def chain() -> list[Item]:
     own, notes = auth("bearer", token="{{session}}"), "/private/bearer/notes"
-    keep_id = ['pm.collectionVariables.set("noteId", pm.response.json().id);', *tests("pm.response.to.have.status(201)")]
+    keep_id = [
+        'pm.collectionVariables.set("noteId", pm.response.json().id);',
+        *tests("pm.response.to.have.status(201)"),
+    ]
     same_id = 'pm.expect(pm.response.json().id).to.eql(pm.collectionVariables.get("noteId"))'
     same_text = 'pm.expect(pm.response.json().note.text).to.eql("hello")'
     return [
-        item("sign in", "/token", [*tests(OK), 'pm.environment.set("session", pm.response.json().access_token);'], method="POST"),
-        item("create", notes, keep_id, method="POST", auth=own, body=raw('{"text": "hello"}', "json")),
+        item(
+            "sign in",
+            "/token",
+            [*tests(OK), 'pm.environment.set("session", pm.response.json().access_token);'],
+            method="POST",
+        ),
+        item(
+            "create", notes, keep_id, method="POST", auth=own, body=raw('{"text": "hello"}', "json")
+        ),
         item("read", notes + "/{{noteId}}", tests(OK, same_id, same_text), auth=own),
         item("delete", notes + "/{{noteId}}", tests(OK), method="DELETE", auth=own),
     ]
@@ -149,13 +200,24 @@ def chain() -> list[Item]:
 def monitors() -> dict[str, list[Item]]:
     """The requests that each monitor must stand for, by a key that begins their names."""
     groups = [*([one] for one in answers() + credentials() + requests()), chain()]
-    return {f"r{at:03}": [{**one, "name": f"r{at:03} {one['name']}"} for one in group] for at, group in enumerate(groups)}
+    return {
+        f"r{at:03}": [{**one, "name": f"r{at:03} {one['name']}"} for one in group]
+        for at, group in enumerate(groups)
+    }
 
 
 def collection() -> Item:
-    info = {"name": "tea", "schema": "https://schema.getpostman.com/json/collection/v2.1.0/collection.json"}
+    info = {
+        "name": "tea",
+        "schema": "https://schema.getpostman.com/json/collection/v2.1.0/collection.json",
+    }
     items = [one for group in monitors().values() for one in group]
-    return {"info": info, "item": items, "auth": auth("bearer", token="{{key}}"), "variable": pairs(product="Rum", key=TOKEN)}
+    return {
+        "info": info,
+        "item": items,
+        "auth": auth("bearer", token="{{key}}"),
+        "variable": pairs(product="Rum", key=TOKEN),
+    }
 
 
 def environment(address: str) -> Item:

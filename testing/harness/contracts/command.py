@@ -29,7 +29,9 @@ class Command:
     folder: Path
     variables: dict[str, str] = field(default_factory=dict)
 
-    def run(self, *arguments: str | Path, codes: Sequence[int] = (0,)) -> subprocess.CompletedProcess[str]:
+    def run(
+        self, *arguments: str | Path, codes: Sequence[int] = (0,)
+    ) -> subprocess.CompletedProcess[str]:
         done = subprocess.run(
             [self.programs / "hyperverge", *arguments],
             cwd=self.folder,
@@ -42,17 +44,25 @@ class Command:
         )
         if done.returncode not in codes:
             words = " ".join(map(str, arguments))
-            raise Broken(f"`hyperverge {words}` exits with {done.returncode}:\n{done.stdout}{done.stderr}")
+            raise Broken(
+                f"`hyperverge {words}` exits with {done.returncode}:\n{done.stdout}{done.stderr}"
+            )
         return done
 
     def test(self, *arguments: str | Path) -> dict[str, Result]:
         """The results of the gate, by the name of the monitor."""
         results = {}
-        for item in json.loads(self.run("test", "--json", *arguments, codes=(0, GATE_FAILED)).stdout)["items"]:
+        for item in json.loads(
+            self.run("test", "--json", *arguments, codes=(0, GATE_FAILED)).stdout
+        )["items"]:
             if check := item.get("check"):
-                results[item["name"]] = Result(check["verdict"], " ".join(it.get("message") or "" for it in check["items"]))
+                results[item["name"]] = Result(
+                    check["verdict"], " ".join(it.get("message") or "" for it in check["items"])
+                )
             else:
-                results[item["name"]] = Result("refused" if item.get("errors") else "skipped", json.dumps(item))
+                results[item["name"]] = Result(
+                    "refused" if item.get("errors") else "skipped", json.dumps(item)
+                )
         return results
 
 
@@ -69,8 +79,14 @@ class Site:
         """Starts the Python of the frameworks, and waits until it listens at `address`."""
         settings = (f"{name}={value}" for name, value in variables.items())
         log = f"server-{split(address)[1]}.log"
-        process = self.installation.spawn(["env", *settings, self.tools / "venv/bin/python", *arguments], log)
-        wait_for(f"a server at {address}", lambda: listens(address) or process.poll() is not None, START_DEADLINE)
+        process = self.installation.spawn(
+            ["env", *settings, self.tools / "venv/bin/python", *arguments], log
+        )
+        wait_for(
+            f"a server at {address}",
+            lambda: listens(address) or process.poll() is not None,
+            START_DEADLINE,
+        )
         if process.poll() is not None:
             raise Broken(f"a server has ended:\n{(self.installation.folder / log).read_text()}")
         return address
@@ -80,7 +96,15 @@ class Site:
 
     def uvicorn(self, app: str, variables: Mapping[str, str]) -> str:
         host, port = split(address := self.free_address())
-        arguments = ["-m", "uvicorn", f"harness.contracts.apps.{app}:app", "--host", host, "--port", str(port)]
+        arguments = [
+            "-m",
+            "uvicorn",
+            f"harness.contracts.apps.{app}:app",
+            "--host",
+            host,
+            "--port",
+            str(port),
+        ]
         return self.start(arguments, address, variables)
 
 
@@ -88,5 +112,10 @@ class Site:
 def new_site(programs: Path, tools: Path) -> Iterator[Site]:
     with new_installation(programs) as installation:
         installation.connect_agent("east")
-        session = {"HYPERVERGE_URL": f"http://{installation.address}", "HYPERVERGE_TOKEN": installation.api.token}
-        yield Site(installation, Command(installation.programs, installation.folder, session), tools)
+        session = {
+            "HYPERVERGE_URL": f"http://{installation.address}",
+            "HYPERVERGE_TOKEN": installation.api.token,
+        }
+        yield Site(
+            installation, Command(installation.programs, installation.folder, session), tools
+        )

@@ -71,9 +71,15 @@ def django(site: Site, proxy: Proxy) -> Subject:
     token = secrets.token_hex(20)
 
     def deploy(release: str = "2") -> None:
-        variables = {"RELEASE": release, "TOKEN": token, "DATABASE": str(site.installation.folder / "library.db")}
+        variables = {
+            "RELEASE": release,
+            "TOKEN": token,
+            "DATABASE": str(site.installation.folder / "library.db"),
+        }
         address = site.free_address()
-        proxy.upstream = site.start(["-m", "harness.contracts.apps.library", address], address, variables)
+        proxy.upstream = site.start(
+            ["-m", "harness.contracts.apps.library", address], address, variables
+        )
 
     deploy("1")
     return Subject(

@@ -66,17 +66,28 @@ def start(site: Site, proxy: Proxy) -> str:
     if os.getuid() == 0:
         for owned in (folder, folder / "app.ini"):
             shutil.chown(owned, "nobody")
-        command = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", *command, "USER=nobody"]
+        command = [
+            "setpriv",
+            "--reuid=nobody",
+            "--regid=nogroup",
+            "--clear-groups",
+            *command,
+            "USER=nobody",
+        ]
     command += ["gitea", "--work-path", str(folder), "--config", str(folder / "app.ini")]
 
     def run(*arguments: str) -> str:
-        return subprocess.check_output([*command, *arguments], cwd=folder, text=True, timeout=COMMAND_DEADLINE)
+        return subprocess.check_output(
+            [*command, *arguments], cwd=folder, text=True, timeout=COMMAND_DEADLINE
+        )
 
     run("migrate")
     user = ["--username", "ada", "--email", "ada@example.com", "--password", secrets.token_hex(12)]
     run("admin", "user", "create", "--admin", "--must-change-password=false", *user)
     api = Api(proxy.upstream)
-    api.token = run("admin", "user", "generate-access-token", "--username", "ada", "--scopes", "all", "--raw").split()[-1]
+    api.token = run(
+        "admin", "user", "generate-access-token", "--username", "ada", "--scopes", "all", "--raw"
+    ).split()[-1]
     site.installation.spawn([*command, "web"], "gitea.log")
     wait_for("Gitea", lambda: api.accepts("/api/v1/version"), START_DEADLINE)
     for path, body in CONTENT.items():
@@ -89,7 +100,10 @@ def change_document(document: Any) -> None:
     paths["/settings/theme"] = paths.pop("/settings/ui")
     paths["/settings/theme"]["get"]["operationId"] = "getTheme"
     paths["/licenses"]["get"]["operationId"] = "listLicenses"
-    document["definitions"]["ServerVersion"]["properties"]["version"] = {"type": "array", "items": {"type": "integer"}}
+    document["definitions"]["ServerVersion"]["properties"]["version"] = {
+        "type": "array",
+        "items": {"type": "integer"},
+    }
 
 
 def gitea(site: Site, proxy: Proxy) -> Subject:
@@ -99,7 +113,11 @@ def gitea(site: Site, proxy: Proxy) -> Subject:
         answer.status = 404
 
     def added(answer: Answer) -> None:
-        answer.status, answer.headers, answer.body = 200, {"content-type": "application/json"}, b'{"default_theme":"dark"}'
+        answer.status, answer.headers, answer.body = (
+            200,
+            {"content-type": "application/json"},
+            b'{"default_theme":"dark"}',
+        )
 
     def deploy() -> None:
         proxy.rewrites |= {
@@ -111,7 +129,11 @@ def gitea(site: Site, proxy: Proxy) -> Subject:
 
     return Subject(
         document=DOCUMENT,
-        options=["--prefix=gitea", *(f"--tag={tag}" for tag in TAGS), *(f"--value={value}" for value in VALUES)],
+        options=[
+            "--prefix=gitea",
+            *(f"--tag={tag}" for tag in TAGS),
+            *(f"--value={value}" for value in VALUES),
+        ],
         credentials={"API_GITEA_AUTHORIZATION_HEADER_TOKEN_KEY": f"token {token}"},
         sample=Sample("gitea-user-get-current", "/api/v1/user", "id", "created"),
         release=Release(

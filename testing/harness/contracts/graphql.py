@@ -22,7 +22,12 @@ def play(site: Site) -> Iterator[str]:
     address, file = site.uvicorn("books", {}), site.installation.folder / "graphql.json"
     for name, (request, error) in CASES.items():
         status, _ = Api(address).exchange("POST", "/", request)
-        monitor = {"kind": "Monitor", "name": name, "target": f"http://{address}/", "http": {"graphql": request}}
+        monitor = {
+            "kind": "Monitor",
+            "name": name,
+            "target": f"http://{address}/",
+            "http": {"graphql": request},
+        }
         file.write_text(json.dumps(monitor))
         result = site.command.test("--file", file)[name]
         print(f"  {name}: status {status}, {result.verdict} {result.message}".rstrip())

@@ -34,22 +34,36 @@ class Story:
         yield from self.first_import()
         yield from self.faults()
         yield from self.second_import()
-        yield from (f"a check has asked {path}" for path in self.subject.left_out if path in self.proxy.asked)
+        yield from (
+            f"a check has asked {path}"
+            for path in self.subject.left_out
+            if path in self.proxy.asked
+        )
 
     def monitors(self) -> dict[str, Any]:
         return {one["name"]: one for one in self.api.items("monitors")}
 
     def verdicts(self) -> dict[str, str]:
         """Those of the active monitors."""
-        return {name: one["state"]["verdict"] for name, one in self.monitors().items() if one.get("enabled", True)}
+        return {
+            name: one["state"]["verdict"]
+            for name, one in self.monitors().items()
+            if one.get("enabled", True)
+        }
 
     def wait_until(self, monitor: str, *verdicts: str) -> None:
-        wait_for(f"{monitor} to be {' or '.join(verdicts)}", lambda: self.verdicts()[monitor] in verdicts, SETTLE_DEADLINE)
+        wait_for(
+            f"{monitor} to be {' or '.join(verdicts)}",
+            lambda: self.verdicts()[monitor] in verdicts,
+            SETTLE_DEADLINE,
+        )
 
     def import_and_apply(self, *options: str) -> str:
         """Returns the report."""
         url = f"http://{self.proxy.address}{self.subject.document}"
-        report = self.command.run("import", "openapi", url, "--into", self.folder, "--try", *options).stderr
+        report = self.command.run(
+            "import", "openapi", url, "--into", self.folder, "--try", *options
+        ).stderr
         self.command.run("apply", "--file", self.folder, "--source", "contracts", "--yes")
         return report
 
@@ -57,17 +71,25 @@ class Story:
         """Lets every active monitor run, and yields those that are not up."""
         enough = self.api.metric(STORED) + ROUNDS * len(self.verdicts())
         wait_for("the checks", lambda: self.api.metric(STORED) >= enough, SETTLE_DEADLINE)
-        yield from (f"{name} is {verdict}" for name, verdict in self.verdicts().items() if verdict != "up")
+        yield from (
+            f"{name} is {verdict}" for name, verdict in self.verdicts().items() if verdict != "up"
+        )
 
     def first_import(self) -> Iterator[str]:
         report = self.import_and_apply("--full-report", *self.subject.options)
         paused = dict(re.findall(r"^paused: (\S+): (.*)$", report, re.MULTILINE))
         yield from self.watch()
         incidents = self.api.items("incidents")
-        print(f"  {len(self.verdicts())} active, {len(paused)} paused, {len(incidents)} incidents in {ROUNDS} rounds")
+        print(
+            f"  {len(self.verdicts())} active, {len(paused)} paused, {len(incidents)} incidents in {ROUNDS} rounds"
+        )
         print(*(f"    {name}: {why}\n" for name, why in paused.items()), sep="", end="")
         yield from (f"an incident has opened: {one['summary']}" for one in incidents)
-        yield from (f"the report does not name {path}" for path in self.subject.left_out if f"GET {path}:" not in report)
+        yield from (
+            f"the report does not name {path}"
+            for path in self.subject.left_out
+            if f"GET {path}:" not in report
+        )
         if surprises := set(paused) ^ set(self.subject.paused):
             yield f"--try is wrong about {sorted(surprises)}"
 
@@ -97,9 +119,18 @@ class Story:
         self.wait_until(release.changed, "degraded", "down")
         # It gets no options, because the folder keeps them.
         report = self.import_and_apply()
-        print(*(f"  {line}" for line in report.splitlines() if re.match("added|removed|renamed|changed", line)), sep="\n")
+        print(
+            *(
+                f"  {line}"
+                for line in report.splitlines()
+                if re.match("added|removed|renamed|changed", line)
+            ),
+            sep="\n",
+        )
         lines = [f"renamed: {old} to {new}", f"changed: {release.changed}:"]
-        lines += [f"added: {name}:" for name in release.added] + [f"removed: {name}:" for name in release.removed]
+        lines += [f"added: {name}:" for name in release.added] + [
+            f"removed: {name}:" for name in release.removed
+        ]
         yield from (f"the second report lacks `{line}`" for line in lines if line not in report)
         yield from self.watch()
         after, active = self.monitors(), set(self.verdicts())
@@ -109,8 +140,15 @@ class Story:
         if after[new]["id"] != before[old]["id"]:
             yield f"{new} has lost its history"
         for name in (new, release.changed):
-            if after[name].get("notify") != ["hook"] or EDIT not in (self.folder / f"{name}.yaml").read_text():
+            if (
+                after[name].get("notify") != ["hook"]
+                or EDIT not in (self.folder / f"{name}.yaml").read_text()
+            ):
                 yield f"{name} has lost its edit"
         files = {path: path.read_text() for path in self.folder.iterdir()}
         self.import_and_apply()
-        yield from (f"a third import changes {it.name}" for it in self.folder.iterdir() if it.read_text() != files.get(it))
+        yield from (
+            f"a third import changes {it.name}"
+            for it in self.folder.iterdir()
+            if it.read_text() != files.get(it)
+        )

@@ -80,7 +80,11 @@ class Proxy:
 
         class Handler(QuietHandler):
             def do_GET(self) -> None:
-                headers = {name: value for name, value in self.headers.items() if name.lower() != "accept-encoding"}
+                headers = {
+                    name: value
+                    for name, value in self.headers.items()
+                    if name.lower() != "accept-encoding"
+                }
                 # The API ends before the agent does.
                 with suppress(ConnectionError):
                     self.send(proxy.answer(self.path, headers))
@@ -91,7 +95,11 @@ class Proxy:
         with closing(HTTPConnection(self.upstream, timeout=REQUEST_DEADLINE)) as connection:
             connection.request("GET", target, headers=headers)
             given = connection.getresponse()
-            kept = {name.lower(): value for name, value in given.getheaders() if name.lower() not in OWN_HEADERS}
+            kept = {
+                name.lower(): value
+                for name, value in given.getheaders()
+                if name.lower() not in OWN_HEADERS
+            }
             answer = Answer(given.status, kept, given.read())
         self.asked.add(path := target.partition("?")[0])
         if rewrite := self.rewrites.get(path):

@@ -10,7 +10,9 @@ from typing import Any
 
 from .command import Command
 
-LOST_REQUEST = re.compile(r"^not imported: (?:.* / )?(Item\d+): (?!.*This also applies to)(.+)$", re.MULTILINE)
+LOST_REQUEST = re.compile(
+    r"^not imported: (?:.* / )?(Item\d+): (?!.*This also applies to)(.+)$", re.MULTILINE
+)
 ADVICE = re.compile(r"--value '?([^=\n]+)=VALUE")
 # The first import must ask for all missing values.
 MOST_IMPORTS = 2
@@ -26,7 +28,9 @@ def convert(command: Command, file: Path, options: list[str]) -> tuple[str, str]
     """Returns the monitors, which `validate` has accepted, and the report."""
     done = command.run("import", "postman", file, "--full-report", *options, codes=(0, 1))
     if done.returncode == 0:
-        command.variables = dict.fromkeys(re.findall(r"set the environment variable (\w+)", done.stderr), "made-up")
+        command.variables = dict.fromkeys(
+            re.findall(r"set the environment variable (\w+)", done.stderr), "made-up"
+        )
         (command.folder / "monitors.yaml").write_text(done.stdout)
         command.run("validate", "--file", "monitors.yaml")
     return done.stdout, done.stderr
@@ -47,17 +51,30 @@ def tally(command: Command, file: Path, totals: Counter[str]) -> Iterator[str]:
     counts, unnamed = Counter({"requests": len(requests)}), set[str]()
     for attempt in range(MOST_IMPORTS):
         monitors, report = convert(command, copy, options)
-        converted = requests & set(re.findall(r"(?:title|name): (?:.* / )?(Item\d+)$", monitors, re.MULTILINE))
+        converted = requests & set(
+            re.findall(r"(?:title|name): (?:.* / )?(Item\d+)$", monitors, re.MULTILINE)
+        )
         unnamed |= requests - converted - {name for name, _ in LOST_REQUEST.findall(report)}
         counts["at once"] += 0 if attempt else len(converted)
-        values = {name: "https://api.example.com" if re.search("(?i)url$", name) else "1" for name in ADVICE.findall(report)}
+        values = {
+            name: "https://api.example.com" if re.search("(?i)url$", name) else "1"
+            for name in ADVICE.findall(report)
+        }
         more = {f"--value={name}={value}" for name, value in values.items()} - set(options)
         if not more:
             break
         options += sorted(more)
-    yield from (f"{file.name}: `{titles[name]}` is neither converted nor named" for name in sorted(unnamed))
+    yield from (
+        f"{file.name}: `{titles[name]}` is neither converted nor named" for name in sorted(unnamed)
+    )
     counts["with values"] = len(converted)
-    counts["paused"] = len({name for name, cause in LOST_REQUEST.findall(report) if cause.endswith("The monitor is paused")})
+    counts["paused"] = len(
+        {
+            name
+            for name, cause in LOST_REQUEST.findall(report)
+            if cause.endswith("The monitor is paused")
+        }
+    )
     print(f"  {file.name}: {summary(counts)}")
     totals.update(counts)
 
@@ -74,7 +91,9 @@ def summary(counts: Counter[str]) -> str:
 
 
 def play(programs: Path, folder: Path) -> Iterator[str]:
-    files = [it for it in sorted(folder.glob("*.json")) if not it.name.endswith(".environment.json")]
+    files = [
+        it for it in sorted(folder.glob("*.json")) if not it.name.endswith(".environment.json")
+    ]
     if not files:
         yield f"{folder} has no collection"
     totals = Counter[str]()

@@ -28,14 +28,48 @@ ORDER: dict[str, Any] = {
     "lines": [{"count": 2}],
 }
 ORDERS: dict[str, object] = {
-    "other values": {"id": 7, "name": "Rum", "price": 40, "paid": False, "note": "error", "tags": ["old"]}
+    "other values": {
+        "id": 7,
+        "name": "Rum",
+        "price": 40,
+        "paid": False,
+        "note": "error",
+        "tags": ["old"],
+    }
     | {"lines": [{"count": 0}], "buyer": {"name": "Al", "e-mail": "none"}, "error": "late"},
-    "other types": {"id": "42", "name": 5, "price": "high", "paid": 1, "note": 0, "tags": "hot", "buyer": [], "lines": {}},
-    "empty values": {"id": 0, "name": "", "price": 0, "paid": False, "note": "", "tags": [], "buyer": {}, "lines": []},
+    "other types": {
+        "id": "42",
+        "name": 5,
+        "price": "high",
+        "paid": 1,
+        "note": 0,
+        "tags": "hot",
+        "buyer": [],
+        "lines": {},
+    },
+    "empty values": {
+        "id": 0,
+        "name": "",
+        "price": 0,
+        "paid": False,
+        "note": "",
+        "tags": [],
+        "buyer": {},
+        "lines": [],
+    },
     "null values": dict.fromkeys(ORDER),
     "missing fields": {},
 }
-FAULTS = (*ORDERS, "status 500", "status 202", "no JSON", "other headers", "slow", "other credentials", "lost writes")
+FAULTS = (
+    *ORDERS,
+    "status 500",
+    "status 202",
+    "no JSON",
+    "other headers",
+    "slow",
+    "other credentials",
+    "lost writes",
+)
 
 
 def md5(*parts: str) -> str:
@@ -49,7 +83,10 @@ def parsed(content_type: str, body: bytes) -> object:
         return dict(parse_qsl(body.decode()))
     if content_type.startswith("multipart/form-data"):
         form = email.message_from_bytes(f"Content-Type: {content_type}\r\n\r\n".encode() + body)
-        return {str(it.get_param("name", header="content-disposition")): it.get_payload() for it in list(form.walk())[1:]}
+        return {
+            str(it.get_param("name", header="content-disposition")): it.get_payload()
+            for it in list(form.walk())[1:]
+        }
     return body.decode()
 
 
@@ -71,19 +108,37 @@ class Target:
     def answer(self, method: str, target: str, headers: Message, body: bytes) -> Answer:
         url = urlsplit(target)
         query = dict(parse_qsl(url.query))
-        if url.path.startswith("/private/") and not self.admits(url.path.split("/")[2], method, target, headers, query):
-            return Answer(401, {"www-authenticate": 'Digest realm="shop", nonce="abc", qop="auth", algorithm=MD5'}, b"")
+        if url.path.startswith("/private/") and not self.admits(
+            url.path.split("/")[2], method, target, headers, query
+        ):
+            return Answer(
+                401,
+                {"www-authenticate": 'Digest realm="shop", nonce="abc", qop="auth", algorithm=MD5'},
+                b"",
+            )
         if self.fault == "slow" and url.path == "/timed":
             sleep(TIME_LIMIT + 0.3)
-        status, content = self.route(method, url.path, query, parsed(headers.get("content-type", ""), body))
-        own = {"content-type": "application/json; charset=utf-8", "x-version": "2", "location": "/order"}
+        status, content = self.route(
+            method, url.path, query, parsed(headers.get("content-type", ""), body)
+        )
+        own = {
+            "content-type": "application/json; charset=utf-8",
+            "x-version": "2",
+            "location": "/order",
+        }
         return Answer(
             {"status 500": 500, "status 202": 202}.get(self.fault, status),
-            {"content-type": "text/plain", "x-debug": "on"} if self.fault == "other headers" else own,
-            b"<h1>error</h1>" if self.fault == "no JSON" else json.dumps(content, ensure_ascii=False).encode(),
+            {"content-type": "text/plain", "x-debug": "on"}
+            if self.fault == "other headers"
+            else own,
+            b"<h1>error</h1>"
+            if self.fault == "no JSON"
+            else json.dumps(content, ensure_ascii=False).encode(),
         )
 
-    def route(self, method: str, path: str, query: dict[str, str], body: object) -> tuple[int, object]:
+    def route(
+        self, method: str, path: str, query: dict[str, str], body: object
+    ) -> tuple[int, object]:
         body = None if self.fault == "lost writes" else body
         match method, path.split("/")[1:]:
             case _, ["echo", *rest]:
@@ -95,21 +150,27 @@ class Target:
                 self.notes[key := str(secrets.randbelow(10**9))] = body
                 return 201, {"id": int(key)}
             case _, ["private", "bearer", "notes", key] if key in self.notes:
-                return 200, {"id": int(key), "note": self.notes.pop(key) if method == "DELETE" else self.notes[key]}
+                return 200, {
+                    "id": int(key),
+                    "note": self.notes.pop(key) if method == "DELETE" else self.notes[key],
+                }
             case "GET", ["order" | "timed"] | ["private", _]:
                 return 200, ORDERS.get(self.fault, ORDER)
             case "GET", ["moved"]:
                 return 302, {}
         return 404, {}
 
-    def admits(self, kind: str, method: str, target: str, headers: Message, query: dict[str, str]) -> bool:
+    def admits(
+        self, kind: str, method: str, target: str, headers: Message, query: dict[str, str]
+    ) -> bool:
         given = headers.get("authorization", "")
         fields = dict(re.findall(r'(\w+)="?([^",]*)', given))
         nonces = (fields.get(name, "") for name in ("nonce", "nc", "cnonce", "qop"))
         is_right = {
             "bearer": given == f"Bearer {TOKEN}",
             "basic": given == f"Basic {base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}",
-            "digest": fields.get("response") == md5(md5(USER, "shop", PASSWORD), *nonces, md5(method, target)),
+            "digest": fields.get("response")
+            == md5(md5(USER, "shop", PASSWORD), *nonces, md5(method, target)),
             "header": headers.get("x-api-key") == TOKEN,
             "query": query.get("key") == TOKEN,
             "none": not given,

@@ -20,7 +20,9 @@ class Cluster:
 
     def open(self) -> None:
         (self.folder / "tokens.csv").write_text(f"{self.token},admin,admin,system:masters\n")
-        subprocess.run(["openssl", "genrsa", "-out", "accounts.key", "2048"], cwd=self.folder, check=True)
+        subprocess.run(
+            ["openssl", "genrsa", "-out", "accounts.key", "2048"], cwd=self.folder, check=True
+        )
         peer = f"http://{free_address('127.0.0.1')}"
         clients = {"listen-client-urls": self.etcd, "advertise-client-urls": self.etcd}
         self.spawn("etcd", {"data-dir": "etcd", "listen-peer-urls": peer, **clients})
@@ -33,7 +35,9 @@ class Cluster:
     def spawn(self, program: str, options: Mapping[str, str]) -> None:
         with (self.folder / f"{program}.log").open("ab") as log:
             command = [program, *(f"--{name}={value}" for name, value in options.items())]
-            self.processes[program] = subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log)
+            self.processes[program] = subprocess.Popen(
+                command, cwd=self.folder, stdout=log, stderr=log
+            )
 
     def kill(self, program: str) -> None:
         process = self.processes.pop(program)
@@ -57,11 +61,24 @@ class Cluster:
             "endpoint-reconciler-type": "none",
         }
         self.spawn("kube-apiserver", options)
-        wait_for("the API server", lambda: self.call("get", "--raw", "/readyz").returncode == 0, SETTLE_DEADLINE)
+        wait_for(
+            "the API server",
+            lambda: self.call("get", "--raw", "/readyz").returncode == 0,
+            SETTLE_DEADLINE,
+        )
 
     def call(self, *arguments: str, text: str = "") -> "subprocess.CompletedProcess[str]":
-        command = ["kubectl", "--kubeconfig=/dev/null", f"--cache-dir={self.folder}/cache", f"--token={self.token}"]
-        command += [f"--server=https://{self.address}", f"--certificate-authority={self.authority}", *arguments]
+        command = [
+            "kubectl",
+            "--kubeconfig=/dev/null",
+            f"--cache-dir={self.folder}/cache",
+            f"--token={self.token}",
+        ]
+        command += [
+            f"--server=https://{self.address}",
+            f"--certificate-authority={self.authority}",
+            *arguments,
+        ]
         return subprocess.run(command, input=text, capture_output=True, text=True, check=False)
 
     def kubectl(self, *arguments: str, text: str = "") -> str:
@@ -71,4 +88,9 @@ class Cluster:
         return done.stdout
 
     def create(self, objects: Sequence[Mapping[str, object]]) -> None:
-        self.kubectl("create", "-f", "-", text=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+        self.kubectl(
+            "create",
+            "-f",
+            "-",
+            text=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}),
+        )

@@ -20,7 +20,11 @@ SAMPLES = 10
 RESTARTS = 3
 # Enough for several pages of a list, and several requests to the control plane.
 MANY = 1_000
-VERSIONS = {"Ingress": "networking.k8s.io/v1", "HTTPRoute": "gateway.networking.k8s.io/v1", "Service": "v1"}
+VERSIONS = {
+    "Ingress": "networking.k8s.io/v1",
+    "HTTPRoute": "gateway.networking.k8s.io/v1",
+    "Service": "v1",
+}
 # No name is looked up, and every check stays on this machine.
 TEMPLATE = "network: { addresses: [127.0.0.1] }\n"
 # The real definition is in no package. This one stores the same objects, without checking them.
@@ -37,16 +41,28 @@ spec:
   versions:
     - { name: v1, served: true, storage: true, schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } } }
 """
-VAULT = {"name": "vault", "image": "vault", "volumeMounts": [{"name": "token", "mountPath": "/run/vault"}]}
+VAULT = {
+    "name": "vault",
+    "image": "vault",
+    "volumeMounts": [{"name": "token", "mountPath": "/run/vault"}],
+}
 HOSTED = {
     "publicUrl": "https://a.example",
     "ingress": {"enabled": True},
-    "serviceAccount": {"create": True, "mountToken": True, "annotations": {"eks.amazonaws.com/role-arn": "made-up"}},
+    "serviceAccount": {
+        "create": True,
+        "mountToken": True,
+        "annotations": {"eks.amazonaws.com/role-arn": "made-up"},
+    },
     "extraVolumes": [{"name": "token", "emptyDir": {}}],
     "extraVolumeMounts": VAULT["volumeMounts"],
     "extraInitContainers": [VAULT | {"name": "login"}],
     "extraContainers": [VAULT],
-    "link": {"serviceType": "LoadBalancer", "sessionAffinity": "None", "loadBalancerClass": "service.k8s.aws/nlb"},
+    "link": {
+        "serviceType": "LoadBalancer",
+        "sessionAffinity": "None",
+        "loadBalancerClass": "service.k8s.aws/nlb",
+    },
 }
 
 
@@ -55,11 +71,27 @@ def chart_is_accepted(cluster: Cluster) -> None:
     cluster.kubectl("create", "namespace", "hosted")
     values = json.dumps({"controlPlane": HOSTED, "fixedIds": False})
     command = ["helm", "template", "hosted", str(CHART), "--namespace=hosted", "--values=-"]
-    cluster.kubectl("create", "-f", "-", text=subprocess.check_output(command, input=values, text=True))
-    pod = json.loads(cluster.kubectl("get", "statefulset", "--namespace=hosted", "-o", "json"))["items"][0]["spec"]["template"]["spec"]
-    assert "runAsUser" not in pod["securityContext"] and pod["serviceAccountName"] == "hosted-control-plane"
+    cluster.kubectl(
+        "create", "-f", "-", text=subprocess.check_output(command, input=values, text=True)
+    )
+    pod = json.loads(cluster.kubectl("get", "statefulset", "--namespace=hosted", "-o", "json"))[
+        "items"
+    ][0]["spec"]["template"]["spec"]
+    assert (
+        "runAsUser" not in pod["securityContext"]
+        and pod["serviceAccountName"] == "hosted-control-plane"
+    )
     pod["volumes"].append({"name": "data", "emptyDir": {}})
-    cluster.create([{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "hosted"}, "spec": pod}])
+    cluster.create(
+        [
+            {
+                "apiVersion": "v1",
+                "kind": "Pod",
+                "metadata": {"name": "a", "namespace": "hosted"},
+                "spec": pod,
+            }
+        ]
+    )
     cluster.kubectl("delete", "ingress", "--all", "--namespace=hosted")
     print("==> the API server accepts the chart and its pod", flush=True)
 
@@ -73,26 +105,62 @@ class Campaign:
 
     def install_chart(self, release: str, *namespaces: str) -> list[str]:
         """Returns the arguments of the chart's container, and those that replace its service account."""
-        values = {"discovery": {"enabled": True, "source": release, "tokenSecret": "a", "namespaces": namespaces}}
-        command = ["helm", "template", release, str(CHART), "--show-only=templates/discovery.yaml", "--values=-"]
+        values = {
+            "discovery": {
+                "enabled": True,
+                "source": release,
+                "tokenSecret": "a",
+                "namespaces": namespaces,
+            }
+        }
+        command = [
+            "helm",
+            "template",
+            release,
+            str(CHART),
+            "--show-only=templates/discovery.yaml",
+            "--values=-",
+        ]
         command += ["--show-only=templates/discovery-rights.yaml", "--namespace=default"]
-        self.cluster.kubectl("create", "-f", "-", text=subprocess.check_output(command, input=json.dumps(values), text=True))
+        self.cluster.kubectl(
+            "create",
+            "-f",
+            "-",
+            text=subprocess.check_output(command, input=json.dumps(values), text=True),
+        )
         self.token.write_text(self.cluster.kubectl("create", "token", f"{release}-discovery"))
-        deployment = json.loads(self.cluster.kubectl("get", "deployment", f"{release}-discovery", "-o", "json"))
+        deployment = json.loads(
+            self.cluster.kubectl("get", "deployment", f"{release}-discovery", "-o", "json")
+        )
         arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
-        access = [f"--server=https://{self.cluster.address}", f"--certificate-authority={self.cluster.authority}"]
+        access = [
+            f"--server=https://{self.cluster.address}",
+            f"--certificate-authority={self.cluster.authority}",
+        ]
         own = [one for one in arguments if one not in ("discover", "--watch")]
         return [*own, *access, f"--token-file={self.token}", f"--template={self.template}"]
 
     def object(self, kind: str, name: str, namespace: str = "default") -> dict[str, object]:
-        annotations = {"hyperverge/port": str(self.port), "hyperverge/path": f"/{name}", "hyperverge/discover": "true"}
+        annotations = {
+            "hyperverge/port": str(self.port),
+            "hyperverge/path": f"/{name}",
+            "hyperverge/discover": "true",
+        }
         specs = {
             "Ingress": {"rules": [{"host": f"{name}.test"}]},
-            "HTTPRoute": {"hostnames": [f"{name}.test"], "parentRefs": [{"name": "edge", "sectionName": "http"}]},
+            "HTTPRoute": {
+                "hostnames": [f"{name}.test"],
+                "parentRefs": [{"name": "edge", "sectionName": "http"}],
+            },
             "Service": {"ports": [{"port": self.port}]},
         }
         metadata = {"name": name, "namespace": namespace, "annotations": annotations}
-        return {"apiVersion": VERSIONS[kind], "kind": kind, "metadata": metadata, "spec": specs[kind]}
+        return {
+            "apiVersion": VERSIONS[kind],
+            "kind": kind,
+            "metadata": metadata,
+            "spec": specs[kind],
+        }
 
     def seconds_until_checked(self, kind: str, name: str) -> float:
         start = time.time()
@@ -106,13 +174,19 @@ class Campaign:
                 starts[name] = time.time()
                 self.cluster.create([self.object("Ingress", name)])
                 sleep(INTERVAL * (1 + 1 / SAMPLES))
-            times = sorted(self.discoverer.wait_for_check(f"/{name}") - start for name, start in starts.items())
+            times = sorted(
+                self.discoverer.wait_for_check(f"/{name}") - start for name, start in starts.items()
+            )
             self.cluster.kubectl("create", "-f", "-", text=ROUTE_DEFINITION)
             self.cluster.kubectl("wait", "--for=condition=Established", "crd", "--all")
-            others = [self.seconds_until_checked(kind, kind.lower()) for kind in ("HTTPRoute", "Service")]
+            others = [
+                self.seconds_until_checked(kind, kind.lower()) for kind in ("HTTPRoute", "Service")
+            ]
             states = self.discoverer.states("all")
             self.cluster.kubectl("delete", "ingress", "new-0")
-            self.discoverer.wait_for_states("all", {**states, f"http://new-0.test:{self.port}/new-0": False})
+            self.discoverer.wait_for_states(
+                "all", {**states, f"http://new-0.test:{self.port}/new-0": False}
+            )
         print("==> seconds until a new Ingress is checked:", *(f"{one:.1f}" for one in times))
         print("==> an HTTPRoute and a Service:", *(f"{one:.1f}" for one in others))
         assert max(times + others) <= GOAL
@@ -136,14 +210,20 @@ class Campaign:
     def namespace_needs_only_its_own_rights(self) -> None:
         self.cluster.kubectl("create", "namespace", "shop")
         arguments = self.install_chart("shop", "shop")
-        self.cluster.create([self.object("Ingress", f"many-{number}", "shop") for number in range(MANY)])
+        self.cluster.create(
+            [self.object("Ingress", f"many-{number}", "shop") for number in range(MANY)]
+        )
         for what in ("new", "unchanged"):
             start = time.time()
             assert self.discoverer.run(*arguments).returncode == 0
             print(f"==> {MANY} {what} Ingresses take {time.time() - start:.1f} s")
         assert len(self.discoverer.monitors("shop")) == MANY
         self.cluster.kubectl("delete", "rolebinding", "--all", "--namespace=shop")
-        wait_for("the refusal", lambda: "403" in self.discoverer.run(*arguments, "--prune").stderr, SETTLE_DEADLINE)
+        wait_for(
+            "the refusal",
+            lambda: "403" in self.discoverer.run(*arguments, "--prune").stderr,
+            SETTLE_DEADLINE,
+        )
         assert sum(self.discoverer.states("shop").values()) == MANY
 
 

@@ -20,8 +20,13 @@ class Discoverer:
         self.first_checks: dict[str, float] = {}
         self.address = installation.servers.listen("127.0.0.1", self.answer)
         self.log = installation.folder / "discover.log"
-        token = installation.api.call("POST", "api-tokens", {"name": "discovery", "role": "editor"})["token"]
-        self.environment = {"HYPERVERGE_URL": f"http://{installation.api.address}", "HYPERVERGE_TOKEN": token}
+        token = installation.api.call(
+            "POST", "api-tokens", {"name": "discovery", "role": "editor"}
+        )["token"]
+        self.environment = {
+            "HYPERVERGE_URL": f"http://{installation.api.address}",
+            "HYPERVERGE_TOKEN": token,
+        }
         self.command = [str(installation.programs / "hyperverge"), "discover"]
 
     async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
@@ -33,14 +38,18 @@ class Discoverer:
 
     def run(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
         command = [*self.command, *arguments]
-        done = subprocess.run(command, env=self.environment, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            command, env=self.environment, capture_output=True, text=True, check=False
+        )
         print(done.stderr, end="")
         return done
 
     @contextmanager
     def watching(self, *arguments: str) -> Iterator[None]:
         with self.log.open("wb") as log:
-            process = subprocess.Popen([*self.command, *arguments, "--watch"], env=self.environment, stdout=log, stderr=log)
+            process = subprocess.Popen(
+                [*self.command, *arguments, "--watch"], env=self.environment, stdout=log, stderr=log
+            )
         try:
             yield
         finally:
@@ -50,7 +59,11 @@ class Discoverer:
         assert process.returncode == 0, f"discover ended with {process.returncode}"
 
     def monitors(self, source: str) -> list[Any]:
-        return [one for one in self.installation.api.items("monitors") if one.get("source") == f"discovery:{source}"]
+        return [
+            one
+            for one in self.installation.api.items("monitors")
+            if one.get("source") == f"discovery:{source}"
+        ]
 
     def states(self, source: str) -> dict[str, bool]:
         """Whether the monitor of each target is enabled."""
@@ -60,7 +73,11 @@ class Discoverer:
         wait_for(f"the monitors {states}", lambda: self.states(source) == states, SETTLE_DEADLINE)
 
     def wait_for_line(self, text: str, count: int = 1) -> None:
-        wait_for(f"`{text}` in the output", lambda: self.log.read_text().count(text) >= count, SETTLE_DEADLINE)
+        wait_for(
+            f"`{text}` in the output",
+            lambda: self.log.read_text().count(text) >= count,
+            SETTLE_DEADLINE,
+        )
 
     def wait_for_check(self, path: str) -> float:
         wait_for(f"a check of {path}", lambda: path in self.first_checks, SETTLE_DEADLINE)

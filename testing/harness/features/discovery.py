@@ -30,7 +30,9 @@ def follows_a_file(discoverer: Discoverer) -> None:
     assert discover(one) == 0 and discoverer.states("file") == {first: True, second: False}
     assert discover(one, "--dry-run") == 0
     assert discover(both) == 0 and discoverer.states("file") == {first: True, second: True}
-    assert ids == {monitor["id"] for monitor in discoverer.monitors("file")}, "a monitor lost its history"
+    assert ids == {monitor["id"] for monitor in discoverer.monitors("file")}, (
+        "a monitor lost its history"
+    )
     assert discover(one, "--prune") == 0 and discoverer.states("file") == {first: True}
     assert discover("[]", "--allow-empty") == 0 and discoverer.states("file") == {first: False}
 
@@ -44,26 +46,53 @@ def skips_only_bad_targets(discoverer: Discoverer) -> None:
     in_git = {"kind": "Monitor", "name": "in-git", "target": discoverer.url("/own")}
     api.call("POST", "apply", {"source": "teams", "resources": [in_git]})
     for channel, skipped in (("hook", 2), ("missing", 3)):
-        groups = [{"targets": [url], "labels": {"id": name, "round": channel}} for name, url in urls.items()]
+        groups = [
+            {"targets": [url], "labels": {"id": name, "round": channel}}
+            for name, url in urls.items()
+        ]
         groups[2]["labels"] = {"id": "wrong", "channel": channel}
         file.write_text(json.dumps(groups))
-        done = discoverer.run("file-sd", str(file), "--source", "teams", "--template", str(template), "--prune", "--json")
+        done = discoverer.run(
+            "file-sd",
+            str(file),
+            "--source",
+            "teams",
+            "--template",
+            str(template),
+            "--prune",
+            "--json",
+        )
         assert done.returncode == 5 and len(json.loads(done.stdout)["skipped"]) == skipped, done
         assert discoverer.states("teams") == {urls["wrong"]: True, urls["good"]: True}
         monitors = {monitor["name"]: monitor for monitor in api.items("monitors")}
         assert monitors["good"]["labels"]["round"] == channel
-        assert monitors["by-hand"]["target"] == monitors["in-git"]["target"] == discoverer.url("/own")
+        assert (
+            monitors["by-hand"]["target"] == monitors["in-git"]["target"] == discoverer.url("/own")
+        )
 
 
 def retires_nothing_while_a_successor_is_unknown(discoverer: Discoverer) -> None:
-    file, template = (discoverer.installation.folder / name for name in ("moves.json", "moves.yaml"))
+    file, template = (
+        discoverer.installation.folder / name for name in ("moves.json", "moves.yaml")
+    )
     template.write_text('name: "{{target.label.id}}"\nnotify: ["{{target.label.channel|}}"]\n')
     kept, moving = discoverer.url("/kept"), discoverer.url("/moving")
 
     def discover(labels: dict[str, str], *options: str) -> tuple[int, list[str]]:
-        file.write_text(json.dumps([{"targets": [kept], "labels": {"id": "kept"}}, {"targets": [moving], "labels": labels}]))
-        done = discoverer.run("file-sd", str(file), "--source", "moves", "--template", str(template), *options)
-        return done.returncode, sorted(one["name"] for one in discoverer.monitors("moves") if one["enabled"])
+        file.write_text(
+            json.dumps(
+                [
+                    {"targets": [kept], "labels": {"id": "kept"}},
+                    {"targets": [moving], "labels": labels},
+                ]
+            )
+        )
+        done = discoverer.run(
+            "file-sd", str(file), "--source", "moves", "--template", str(template), *options
+        )
+        return done.returncode, sorted(
+            one["name"] for one in discoverer.monitors("moves") if one["enabled"]
+        )
 
     assert discover({"id": "old"}) == (0, ["kept", "old"])
     unsure: list[dict[str, str]] = [{}, {"id": "new", "channel": "missing"}]
@@ -81,7 +110,9 @@ class ListServer(BaseHTTPRequestHandler):
         is_allowed = self.headers["authorization"] == "Bearer made-up"
         self.send_response(200 if is_allowed and self.targets else 503)
         self.end_headers()
-        self.wfile.write(b'[{"targets": %b, "labels": {"version": 1.10}}]' % json.dumps(self.targets).encode())
+        self.wfile.write(
+            b'[{"targets": %b, "labels": {"version": 1.10}}]' % json.dumps(self.targets).encode()
+        )
 
     def log_message(self, *_: object) -> None:
         pass
@@ -94,10 +125,21 @@ def watches_a_server(discoverer: Discoverer) -> None:
     token.write_text("made-up\n")
     first, second, third = (discoverer.url(f"/listed-{number}") for number in range(3))
     ListServer.targets = (first, second)
-    options = ["--token-file", str(token), "--source", "server", "--interval", "1s", "--grace", "2s"]
+    options = [
+        "--token-file",
+        str(token),
+        "--source",
+        "server",
+        "--interval",
+        "1s",
+        "--grace",
+        "2s",
+    ]
     with discoverer.watching("http-sd", f"http://127.0.0.1:{server.server_port}/", *options):
         discoverer.wait_for_states("server", {first: True, second: True})
-        assert all(monitor["labels"]["version"] == "1.10" for monitor in discoverer.monitors("server"))
+        assert all(
+            monitor["labels"]["version"] == "1.10" for monitor in discoverer.monitors("server")
+        )
         ListServer.targets = ()
         discoverer.wait_for_line("the server returned HTTP 503")
         assert discoverer.states("server") == {first: True, second: True}

@@ -31,7 +31,9 @@ STEP_DELAY = 6.0
 class Service:
     """A monitor whose target answers as it is told."""
 
-    def __init__(self, installation: Installation, name: str, host: str, more: Mapping[str, object]) -> None:
+    def __init__(
+        self, installation: Installation, name: str, host: str, more: Mapping[str, object]
+    ) -> None:
         self.log = MonitorLog()
         url = f"http://{installation.servers.listen(host, target(self.log))}/"
         # A monitor that flaps would keep its alert.
@@ -46,7 +48,12 @@ def teams(installation: Installation) -> None:
     host, alerting = next(installation.target_hosts), Alerting(installation)
     warn = {"latency": duration(WARN_LATENCY)}
     services = {
-        team: Service(installation, team, host, {"notify": channels_of(team), "labels": {"owner": team}, "warn": warn})
+        team: Service(
+            installation,
+            team,
+            host,
+            {"notify": channels_of(team), "labels": {"owner": team}, "warn": warn},
+        )
         for team in TEAMS
     }
 
@@ -62,7 +69,9 @@ def teams(installation: Installation) -> None:
         try:
             wait_for("the right alerts", lambda: held() == wanted, SETTLE_DEADLINE)
         except Broken:
-            raise AssertionError(f"red {red}, blue {blue}: these alerts are wrong: {held() ^ wanted}") from None
+            raise AssertionError(
+                f"red {red}, blue {blue}: these alerts are wrong: {held() ^ wanted}"
+            ) from None
 
     step("degraded", "up", {"red"}, set())
     step("down", "down", {"red"}, {"red", "blue"})
@@ -82,8 +91,12 @@ def escalation(installation: Installation) -> None:
     names = [f"step-{number}" for number in range(len(STEPS) + 1)]
     for name in names:
         config = {"url": f"http://{address}/{name}"}
-        api.create("channels", {"name": name, "kind": "webhook", "config": config, "default": False})
-    steps = [{"after": duration(after), "channels": [name]} for after, name in zip(STEPS, names[1:])]
+        api.create(
+            "channels", {"name": name, "kind": "webhook", "config": config, "default": False}
+        )
+    steps = [
+        {"after": duration(after), "channels": [name]} for after, name in zip(STEPS, names[1:])
+    ]
     api.create("routes", {"name": "all", "channels": names[:1], "escalate": steps})
     Service(installation, "shop", next(installation.target_hosts), {}).answer("down")
 
@@ -98,15 +111,21 @@ def escalation(installation: Installation) -> None:
     for after, name in zip(STEPS[:-1], names[1:]):
         due = arrived[names[0]] + after
         print(f"{name} came {arrived[name] - due:.1f} s after its time")
-        assert due - STEP_DELAY < arrived[name] < max(due, returned) + STEP_DELAY, f"{name} is not in time"
+        assert due - STEP_DELAY < arrived[name] < max(due, returned) + STEP_DELAY, (
+            f"{name} is not in time"
+        )
     assert arrived.get(names[-1], 0) < acknowledged + 1, "a step came after the acknowledgement"
     assert len(set(incidents)) == 1, "the steps name different incidents"
 
 
 def main() -> int:
     plays = {"teams": teams, "escalation": escalation}
-    parser = argparse.ArgumentParser(prog="python3 -m harness.features.on_call", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.features.on_call", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=Path, help="the folder with the control plane and the agent"
+    )
     parser.add_argument("play", choices=plays)
     options = parser.parse_args()
     with new_installation(options.programs) as installation:

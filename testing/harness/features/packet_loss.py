@@ -84,7 +84,13 @@ def start_server(host: str) -> Event:
 
 def monitor_pair(name: str, host: str) -> list[dict[str, object]]:
     return [
-        {"kind": "Monitor", "type": "dns", "name": f"dns-{name}", "target": f"{name}.example.test", "dns": {"server": host}},
+        {
+            "kind": "Monitor",
+            "type": "dns",
+            "name": f"dns-{name}",
+            "target": f"{name}.example.test",
+            "dns": {"server": host},
+        },
         {"kind": "Monitor", "type": "ntp", "name": f"ntp-{name}", "target": host},
     ]
 
@@ -100,23 +106,37 @@ def run(installation: Installation, minutes: int) -> None:
     sleep(60 * minutes)
 
     api.log_in()
-    results = [result for monitor in api.items("monitors") for result in api.items(f"monitors/{monitor['id']}/results")]
+    results = [
+        result
+        for monitor in api.items("monitors")
+        for result in api.items(f"monitors/{monitor['id']}/results")
+    ]
     failed = sum(result["outcome"] != "ok" for result in results)
     retransmitted = sum("retransmissions" in (result.get("details") or {}) for result in results)
-    print(f"{len(results)} checks, {retransmitted} retransmitted, {failed} failed, {len(notifications)} notifications")
+    print(
+        f"{len(results)} checks, {retransmitted} retransmitted, {failed} failed, {len(notifications)} notifications"
+    )
     assert not notifications, "a healthy server caused an alert"
     assert len(results) >= MONITORS * (minutes - 1), "checks are missing"
     assert retransmitted > len(results) * LOSS, "too few retransmissions were recorded"
 
     dead.set()
     stopped_at = time.monotonic()
-    wait_for("both alerts", lambda: all(f"{kind}-dying" in str(notifications.copy()) for kind in ("dns", "ntp")), ALERT_DEADLINE)
+    wait_for(
+        "both alerts",
+        lambda: all(f"{kind}-dying" in str(notifications.copy()) for kind in ("dns", "ntp")),
+        ALERT_DEADLINE,
+    )
     print(f"both monitors of the dead server alerted within {time.monotonic() - stopped_at:.0f} s")
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.features.packet_loss", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the directory with the control plane and agent binaries")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.features.packet_loss", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=Path, help="the directory with the control plane and agent binaries"
+    )
     parser.add_argument("--minutes", type=int, default=10)
     options = parser.parse_args()
 
@@ -125,7 +145,11 @@ def main() -> int:
         namespace = Namespace(stack)
         connect_lossy_link(namespace)
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-")))
-        installation = stack.enter_context(closing(Installation(options.programs, directory, {"egress.allow": ["10.8.0.0/16"]}, HOST)))
+        installation = stack.enter_context(
+            closing(
+                Installation(options.programs, directory, {"egress.allow": ["10.8.0.0/16"]}, HOST)
+            )
+        )
         installation.open()
         installation.connect_agent("east", prefix=namespace.prefix)
         run(installation, options.minutes)

@@ -21,14 +21,25 @@ SECRET = "made up: 100% + more"
 
 def play(installation: Installation, provider: Api, minutes: int) -> None:
     api, origin = installation.api, f"http://{provider.address}"
-    client = {"token_url": f"{origin}/token", "client_id": "monitor", "client_secret": SECRET, "scopes": ["orders.read"]}
+    client = {
+        "token_url": f"{origin}/token",
+        "client_id": "monitor",
+        "client_secret": SECRET,
+        "scopes": ["orders.read"],
+    }
     shared = {"kind": "Monitor", "interval": f"{INTERVAL}s", "http": {"auth": {"oauth2": client}}}
-    resources = [{**shared, "name": f"order-{n}", "target": f"{origin}/orders/{n}"} for n in range(MONITORS)]
+    resources = [
+        {**shared, "name": f"order-{n}", "target": f"{origin}/orders/{n}"} for n in range(MONITORS)
+    ]
     api.call("POST", "apply", {"source": "orders", "resources": resources})
     sleep(60 * minutes)
 
     api.log_in()
-    results = [result for one in api.items("monitors") for result in api.items(f"monitors/{one['id']}/results")]
+    results = [
+        result
+        for one in api.items("monitors")
+        for result in api.items(f"monitors/{one['id']}/results")
+    ]
     failed = [result["message"] for result in results if result["outcome"] != "ok"]
     log = provider.call("GET", "/log")
     times = log["token_requests"]
@@ -41,13 +52,19 @@ def play(installation: Installation, provider: Api, minutes: int) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.features.provider", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.features.provider", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=Path, help="the folder with the control plane and the agent"
+    )
     parser.add_argument("--minutes", type=int, default=10)
     options = parser.parse_args()
     with new_installation(options.programs) as installation:
         provider = Api(free_address(next(installation.target_hosts)))
-        installation.spawn(["node", Path(__file__).with_suffix(".mjs"), provider.address, SECRET], "provider.log")
+        installation.spawn(
+            ["node", Path(__file__).with_suffix(".mjs"), provider.address, SECRET], "provider.log"
+        )
         wait_for("the provider", lambda: provider.accepts("/log"), START_DEADLINE)
         installation.connect_agent("east")
         play(installation, provider, options.minutes)

@@ -23,7 +23,10 @@ REFRESH = 2
 CHANGE_DEADLINE = 10
 # Long enough for a second notification, which takes five refreshes and the wait for a group.
 REPEAT_WAIT = 10 * REFRESH
-SETTINGS = {"secrets.allow": ["vault:secret/data/monitoring/", "aws:monitoring/"], "secrets.refresh": f"{REFRESH}s"}
+SETTINGS = {
+    "secrets.allow": ["vault:secret/data/monitoring/", "aws:monitoring/"],
+    "secrets.refresh": f"{REFRESH}s",
+}
 
 
 def refuse_other_paths(installation: Installation, sources: list[str]) -> None:
@@ -38,18 +41,26 @@ def rotate_in_manager(installation: Installation, name: str, manager: Vault | Mo
     target, path = SecretTarget(installation, name), f"monitoring/{name}"
     target.start_monitors({"source": manager.write(path, target.old_value)})
     delay = target.rotate(lambda value: manager.write(path, value))
-    print(f"{name}: the last monitor sent the new value after {delay:.1f} s; {target.stop_monitors()}")
+    print(
+        f"{name}: the last monitor sent the new value after {delay:.1f} s; {target.stop_monitors()}"
+    )
 
 
 def rotate_through_api(installation: Installation, name: str) -> None:
     target = SecretTarget(installation, name)
     target.start_monitors({"value": target.old_value})
-    delay = target.rotate(lambda value: installation.api.call("PATCH", f"secrets/{name}", {"value": value}))
-    print(f"{name}: the last monitor sent the new value after {delay:.1f} s; {target.stop_monitors()}")
+    delay = target.rotate(
+        lambda value: installation.api.call("PATCH", f"secrets/{name}", {"value": value})
+    )
+    print(
+        f"{name}: the last monitor sent the new value after {delay:.1f} s; {target.stop_monitors()}"
+    )
     assert delay <= CHANGE_DEADLINE, "the change took too long"
 
 
-def time_notification(installation: Installation, cause: Callable[[], None], expected: str) -> float:
+def time_notification(
+    installation: Installation, cause: Callable[[], None], expected: str
+) -> float:
     """Returns the time from `cause` to its notification, which must be the only one."""
     start, earlier = time.time(), len(installation.notifications)
     cause()
@@ -68,29 +79,54 @@ def seal_vault(installation: Installation, vault: Vault) -> None:
     target.start_monitors({"source": vault.write("monitoring/sealed", target.old_value)})
     warning = time_notification(installation, vault.seal, "incident.opened")
     all_clear = time_notification(installation, vault.unseal, "incident.resolved")
-    print(f"sealed: a warning after {warning:.1f} s, an all-clear after {all_clear:.1f} s; {target.stop_monitors()}")
+    print(
+        f"sealed: a warning after {warning:.1f} s, an all-clear after {all_clear:.1f} s; {target.stop_monitors()}"
+    )
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.features.secret_rotation", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
-    parser.add_argument("--released", type=Path, help="the folder with a released agent, which is tested too")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.features.secret_rotation", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=Path, help="the folder with the control plane and the agent"
+    )
+    parser.add_argument(
+        "--released", type=Path, help="the folder with a released agent, which is tested too"
+    )
     options = parser.parse_args()
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-secrets-")))
-        vault, moto = stack.enter_context(closing(Vault(folder))), stack.enter_context(closing(Moto(folder)))
+        folder = Path(
+            stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-secrets-"))
+        )
+        vault, moto = (
+            stack.enter_context(closing(Vault(folder))),
+            stack.enter_context(closing(Moto(folder))),
+        )
         vault.wait_until_ready()
         moto.wait_until_ready()
 
         database = folder / "named-by-vault.db"
         database_source = vault.write("control-plane", f"sqlite://{database}")
-        settings = {**SHORT_WAITS, **SETTINGS, **vault.settings(), **moto.settings(), "database.url": "{{" + database_source + "}}"}
-        installation = stack.enter_context(closing(Installation(options.programs, folder, settings)))
+        settings = {
+            **SHORT_WAITS,
+            **SETTINGS,
+            **vault.settings(),
+            **moto.settings(),
+            "database.url": "{{" + database_source + "}}",
+        }
+        installation = stack.enter_context(
+            closing(Installation(options.programs, folder, settings))
+        )
         installation.open()
         assert database.exists(), "the control plane uses another database"
         print("the control plane has started with database.url from Vault")
 
-        outside = [database_source, vault.write("monitoring-other", "made-up"), moto.write("billing/key", "made-up")]
+        outside = [
+            database_source,
+            vault.write("monitoring-other", "made-up"),
+            moto.write("billing/key", "made-up"),
+        ]
         refuse_other_paths(installation, outside)
         installation.connect_agent("east")
         rotate_in_manager(installation, "vault", vault)

@@ -40,7 +40,9 @@ def play(installation: Installation) -> None:
     for interval in INTERVALS:
         url = f"http://{installation.servers.listen(next(installation.target_hosts), target(MonitorLog()))}/"
         shared = {"http": {"auth": {"oauth2": client}}, "notify": ["hook", *channels_of("red")]}
-        api.create("monitors", {"name": f"api-{interval}", "target": url, "interval": interval, **shared})
+        api.create(
+            "monitors", {"name": f"api-{interval}", "target": url, "interval": interval, **shared}
+        )
 
     def all_are(verdict: str) -> bool:
         return all(one["state"]["verdict"] == verdict for one in api.items("monitors"))
@@ -51,23 +53,35 @@ def play(installation: Installation) -> None:
 
     wait_for("the first checks", lambda: all_are("up"), SETTLE_DEADLINE)
     IS_BROKEN.set()
-    wait_for("the alerts", lambda: all_are_notified() and len(alerting.alerts) >= len(SERVICES), SETTLE_DEADLINE)
+    wait_for(
+        "the alerts",
+        lambda: all_are_notified() and len(alerting.alerts) >= len(SERVICES),
+        SETTLE_DEADLINE,
+    )
     assert all_are("unknown"), "a monitor without a token has a verdict"
     IS_BROKEN.clear()
-    wait_for("the end of the alerts", lambda: all_are("up") and not alerting.open_alerts(), SETTLE_DEADLINE)
+    wait_for(
+        "the end of the alerts",
+        lambda: all_are("up") and not alerting.open_alerts(),
+        SETTLE_DEADLINE,
+    )
     notifications = list(installation.notifications.values())
     print(*(f"{one.type}: {one.summary}" for one in notifications), sep="\n")
     held = [(one.service, one.is_critical) for one in alerting.alerts]
     # Alertmanager gets an alert for each monitor, and groups them itself.
     counts = [held.count((service, True)) for service in ("pagerduty", "opsgenie")]
-    assert counts == [1, 1] and set(held) == {(service, True) for service in SERVICES}, f"the alerts are {held}"
+    assert counts == [1, 1] and set(held) == {(service, True) for service in SERVICES}, (
+        f"the alerts are {held}"
+    )
     opened = [one.summary for one in notifications if one.type == "incident.opened"]
     assert len(opened) == 1 and address in opened[0], f"the notifications are {opened}"
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m harness.features.tokens", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
+    parser.add_argument(
+        "programs", type=Path, help="the folder with the control plane and the agent"
+    )
     programs: Path = parser.parse_args().programs
     with new_installation(programs) as installation:
         installation.connect_agents(REGIONS)

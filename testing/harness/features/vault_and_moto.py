@@ -29,7 +29,9 @@ class Server:
         self.log = home / "log"
         environment = {"PATH": os.environ["PATH"], "HOME": str(home), **variables}
         with self.log.open("wb") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+            self.process = subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment
+            )
 
     def close(self) -> None:
         self.process.kill()
@@ -40,11 +42,19 @@ class Vault(Server):
     def __init__(self, folder: Path) -> None:
         self.api = Api(free_address("127.0.0.1"))
         self.api.token = VAULT_TOKEN
-        options = ["-dev-no-store-token", f"-dev-root-token-id={VAULT_TOKEN}", f"-dev-listen-address={self.api.address}"]
+        options = [
+            "-dev-no-store-token",
+            f"-dev-root-token-id={VAULT_TOKEN}",
+            f"-dev-listen-address={self.api.address}",
+        ]
         super().__init__(["vault", "server", "-dev", *options], folder / "vault", {})
 
     def wait_until_ready(self) -> None:
-        wait_for("Vault", lambda: self.api.accepts("/v1/secret/config") and bool(self.unseal_keys()), START_DEADLINE)
+        wait_for(
+            "Vault",
+            lambda: self.api.accepts("/v1/secret/config") and bool(self.unseal_keys()),
+            START_DEADLINE,
+        )
 
     def settings(self) -> Config:
         return {
@@ -73,7 +83,11 @@ class Moto(Server):
         self.api = Api(free_address("127.0.0.1"))
         self.names: set[str] = set()
         host, port = self.api.address.split(":")
-        keys = {"AWS_ACCESS_KEY_ID": AWS_KEY_ID, "AWS_SECRET_ACCESS_KEY": AWS_KEY, "AWS_EC2_METADATA_DISABLED": "true"}
+        keys = {
+            "AWS_ACCESS_KEY_ID": AWS_KEY_ID,
+            "AWS_SECRET_ACCESS_KEY": AWS_KEY,
+            "AWS_EC2_METADATA_DISABLED": "true",
+        }
         super().__init__(["moto_server", "--host", host, "--port", port], folder / "moto", keys)
 
     def wait_until_ready(self) -> None:
@@ -89,7 +103,9 @@ class Moto(Server):
 
     def write(self, name: str, value: str) -> str:
         """Stores a value, and returns its source."""
-        action, field = ("PutSecretValue", "SecretId") if name in self.names else ("CreateSecret", "Name")
+        action, field = (
+            ("PutSecretValue", "SecretId") if name in self.names else ("CreateSecret", "Name")
+        )
         self.call(action, {field: name, "SecretString": json.dumps({"value": value})})
         self.names.add(name)
         return f"aws:{name}#value"
@@ -106,4 +122,6 @@ class Moto(Server):
             connection.request("POST", "/", json.dumps(body), headers)
             answer = connection.getresponse()
             if answer.status != 200:
-                raise Broken(f"moto answers {action} with {answer.status}: {answer.read().decode()}")
+                raise Broken(
+                    f"moto answers {action} with {answer.status}: {answer.read().decode()}"
+                )

@@ -9,7 +9,13 @@ from .case import IS_CAMPAIGN
 
 # They take long, and mostly repeat what a short case or a unit test holds.
 LONG: tuple[str, ...] = ("test_small_packets", "test_killed_replica", "test_watchdog")
-LONG += ("test_slow_dns", "test_slow_target", "test_wrong_address", "test_old_certificate", "test_router_drops")
+LONG += (
+    "test_slow_dns",
+    "test_slow_target",
+    "test_wrong_address",
+    "test_old_certificate",
+    "test_router_drops",
+)
 LONG += ("Fallback.test_long_", "Pacing.test_long_")
 # A case mostly waits for the timers of the programs.
 SIDE_BY_SIDE = 4
@@ -20,7 +26,9 @@ ISOLATED = ("fallback", "networks", "paths", "region_faults", "https", "backups"
 def run(case):
     is_apart = any(f".test_{name}." in case for name in ISOLATED)
     command = [*(NAMESPACE if is_apart else []), sys.executable, "-m", "unittest", case]
-    done = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(
+        command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    )
     print(f"==== {case}\n{done.stdout}", flush=True)
     return done.returncode == 0
 

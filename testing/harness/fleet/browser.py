@@ -26,7 +26,9 @@ class Browser:
         }
         self.case = case
         command = ["node", str(ROOT / "testing/scenarios/console" / script)]
-        self.process = case.enterContext(Popen(command, stdin=PIPE, stdout=PIPE, env=environment, text=True))
+        self.process = case.enterContext(
+            Popen(command, stdin=PIPE, stdout=PIPE, env=environment, text=True)
+        )
         case.addCleanup(self.process.terminate)
 
     def wait_until_ready(self) -> None:

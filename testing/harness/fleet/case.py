@@ -34,7 +34,9 @@ class FleetCase(unittest.TestCase):
     host = "127.0.0.1"
 
     def setUp(self) -> None:
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-fleet-")))
+        self.folder = Path(
+            self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-fleet-"))
+        )
         self.addCleanup(self.print_logs)
         self.checks: list[tuple[str, ...]] = []
         self.notifications: list[Any] = []
@@ -64,11 +66,20 @@ class FleetCase(unittest.TestCase):
         self.site.open()
 
     def monitor(self, name: str, **more: object) -> str:
-        usual = {"name": name, "target": f"http://{self.target}/", "interval": "1s", "timeout": "1s"}
+        usual = {
+            "name": name,
+            "target": f"http://{self.target}/",
+            "interval": "1s",
+            "timeout": "1s",
+        }
         return self.api.create("monitors", usual | more)
 
     def wait_for_notification(self, text: str) -> None:
-        wait_for(f"a notification with {text!r}", lambda: text.lower() in json.dumps(self.notifications).lower(), DEADLINE)
+        wait_for(
+            f"a notification with {text!r}",
+            lambda: text.lower() in json.dumps(self.notifications).lower(),
+            DEADLINE,
+        )
 
     def results(self, monitor: str) -> list[Any]:
         return self.api.items(f"monitors/{monitor}/results")
@@ -85,6 +96,10 @@ class FleetCase(unittest.TestCase):
 
     def assert_each_check_is_stored_once(self, monitor: str) -> None:
         made = {slot for _, _, slot in list(self.checks) if slot.isdigit()}
-        wait_for("all results", lambda: made <= {str(one["slot"]) for one in self.results(monitor)}, DEADLINE)
+        wait_for(
+            "all results",
+            lambda: made <= {str(one["slot"]) for one in self.results(monitor)},
+            DEADLINE,
+        )
         stored = Counter(one["slot"] for one in self.results(monitor) if not one.get("burst_id"))
         self.assertEqual(set(stored.values()), {1})

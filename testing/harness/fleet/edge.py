@@ -34,13 +34,37 @@ class Authority:
         self.request("authority", 365)
 
     def request(self, name: str, days: int, *more: str) -> None:
-        command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", *more]
-        files = ["-keyout", f"{name}.key", "-out", f"{name}.pem", "-subj", f"/CN={name}", "-days", str(days)]
+        command = [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            *more,
+        ]
+        files = [
+            "-keyout",
+            f"{name}.key",
+            "-out",
+            f"{name}.pem",
+            "-subj",
+            f"/CN={name}",
+            "-days",
+            str(days),
+        ]
         subprocess.run([*command, *files], cwd=self.folder, check=True, capture_output=True)
 
     def issue(self, name: str, days: int) -> ssl.SSLContext:
         """A certificate for all hosts of the domain."""
-        extensions = ["-addext", f"subjectAltName=DNS:*.{DOMAIN}", "-addext", "basicConstraints=CA:FALSE"]
+        extensions = [
+            "-addext",
+            f"subjectAltName=DNS:*.{DOMAIN}",
+            "-addext",
+            "basicConstraints=CA:FALSE",
+        ]
         self.request(name, days, "-CA", "authority.pem", "-CAkey", "authority.key", *extensions)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.folder / f"{name}.pem", self.folder / f"{name}.key")
@@ -70,7 +94,9 @@ class Edge:
     def accept(self) -> None:
         while True:
             connection, (source, _) = self.web.accept()
-            threading.Thread(target=self.answer, args=(connection, self.clients[source]), daemon=True).start()
+            threading.Thread(
+                target=self.answer, args=(connection, self.clients[source]), daemon=True
+            ).start()
 
     def answer(self, connection: socket.socket, treatment: Treatment) -> None:
         with suppress(OSError), connection:
@@ -79,13 +105,17 @@ class Edge:
             with treatment.certificate.wrap_socket(connection, server_side=True) as secure:
                 secure.recv(65536)
                 time.sleep(treatment.answer_delay)
-                secure.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok")
+                secure.sendall(
+                    b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok"
+                )
 
     def listen(self) -> None:
         while True:
             question, source = self.names.recvfrom(512)
             treatment = self.clients[source[0]]
-            threading.Timer(treatment.dns_delay, self.reply, (record(question, treatment.address), source)).start()
+            threading.Timer(
+                treatment.dns_delay, self.reply, (record(question, treatment.address), source)
+            ).start()
 
     def reply(self, answer: bytes, source: tuple[str, int]) -> None:
         with suppress(OSError):

@@ -19,7 +19,10 @@ KINDS = ("webhook", "slack", "ntfy", "pagerduty")
 PLANTED = "planted7f3a9c1e"
 # The channels' delay, and how much later an alert may arrive, in seconds.
 DELAY, MARGIN = 30, 30
-DOWN, BACK = "[FALLBACK] remote has been unable to reach HyperVerge since", "[FALLBACK] remote can reach HyperVerge again"
+DOWN, BACK = (
+    "[FALLBACK] remote has been unable to reach HyperVerge since",
+    "[FALLBACK] remote can reach HyperVerge again",
+)
 
 
 @dataclass
@@ -35,7 +38,9 @@ class FallbackCase(ShellCase):
     def add_channels(self) -> None:
         self.received: dict[str, list[Request]] = defaultdict(list)
         for kind in KINDS:
-            url = "http://" + self.site.servers.listen(self.host, partial(self.record, kind), b'{"ok": true}')
+            url = "http://" + self.site.servers.listen(
+                self.host, partial(self.record, kind), b'{"ok": true}'
+            )
             config = {
                 "webhook": {"url": f"{url}/?token={PLANTED}"},
                 "slack": {"url": url, "token": PLANTED, "channel": "#ops"},
@@ -43,7 +48,13 @@ class FallbackCase(ShellCase):
                 "pagerduty": {"url": url, "routing_key": PLANTED},
             }[kind]
             fallback = {"regions": ["remote"], "after": f"{DELAY}s", "all_monitors": True}
-            body = {"name": kind, "kind": kind, "config": config, "default": False, "fallback": fallback}
+            body = {
+                "name": kind,
+                "kind": kind,
+                "config": config,
+                "default": False,
+                "fallback": fallback,
+            }
             if secret := self.api.call("POST", "channels", body)["secret"]:
                 self.verifier = Webhook(secret)
 
@@ -59,17 +70,26 @@ class FallbackCase(ShellCase):
             counts = [agent["monitors"] for agent in channel["agents"] if agent["state"] == "ready"]
             return (len(counts), sum(counts)) == (agents, monitors)
 
-        wait_for("the agents to hold their plans", lambda: all(map(is_covered, self.status())), DEADLINE)
+        wait_for(
+            "the agents to hold their plans", lambda: all(map(is_covered, self.status())), DEADLINE
+        )
 
     def wait_for_requests(self, count: int) -> None:
-        wait_for(f"{count} requests per channel", lambda: all(len(self.received[kind]) >= count for kind in KINDS), DEADLINE)
+        wait_for(
+            f"{count} requests per channel",
+            lambda: all(len(self.received[kind]) >= count for kind in KINDS),
+            DEADLINE,
+        )
         self.assertEqual({len(self.received[kind]) for kind in KINDS}, {count})
 
     def expect_alert(self, down_at: float, text: str) -> None:
         self.wait_for_requests(1)
         for kind in KINDS:
             request = self.received[kind][0]
-            print(f"{kind}: {len(request.body)} bytes, {request.at - down_at - DELAY:.1f} s after the delay", flush=True)
+            print(
+                f"{kind}: {len(request.body)} bytes, {request.at - down_at - DELAY:.1f} s after the delay",
+                flush=True,
+            )
             self.assertIn(DOWN, request.body)
             self.assertIn(text, request.body)
             self.assertIn(PLANTED, f"{request.headers}{request.body}")
@@ -78,10 +98,17 @@ class FallbackCase(ShellCase):
 
     def expect_closing_message(self) -> None:
         self.wait_for_requests(2)
-        events = [self.verifier.verify(request.body, dict(request.headers)) for request in self.received["webhook"]]
-        self.assertEqual([event["type"] for event in events], ["fallback.opened", "fallback.resolved"])
+        events = [
+            self.verifier.verify(request.body, dict(request.headers))
+            for request in self.received["webhook"]
+        ]
+        self.assertEqual(
+            [event["type"] for event in events], ["fallback.opened", "fallback.resolved"]
+        )
         trigger, resolve = (json.loads(request.body) for request in self.received["pagerduty"])
-        self.assertEqual((resolve["event_action"], resolve["dedup_key"]), ("resolve", trigger["dedup_key"]))
+        self.assertEqual(
+            (resolve["event_action"], resolve["dedup_key"]), ("resolve", trigger["dedup_key"])
+        )
         for kind in ("slack", "ntfy"):
             self.assertIn(BACK, self.received[kind][1].body)
 

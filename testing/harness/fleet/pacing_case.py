@@ -59,7 +59,10 @@ class PacingCase(ShellCase):
 
     def apply_monitors(self, count: int, **fields: object) -> None:
         shared = {"kind": "Monitor", "http": {"auth": {"bearer": "{{secret.key}}"}}, **fields}
-        resources = [{**shared, "name": f"api-{n}", "target": f"http://{self.address}/{n}"} for n in range(count)]
+        resources = [
+            {**shared, "name": f"api-{n}", "target": f"http://{self.address}/{n}"}
+            for n in range(count)
+        ]
         self.api.call("POST", "apply", {"source": "api", "resources": resources})
         self.ids = [monitor["id"] for monitor in self.api.items("monitors")]
         self.assertEqual(len(self.ids), count)
@@ -94,6 +97,11 @@ class PacingCase(ShellCase):
         return max(sum(start <= at < start + seconds for at in times) for start in times)
 
     def assert_undisturbed(self, step: str) -> None:
-        self.assertEqual([request for request in self.requests() if request.status != 200], [], step)
+        self.assertEqual(
+            [request for request in self.requests() if request.status != 200], [], step
+        )
         self.assertEqual(self.notifications, [], step)
-        print(f"{step}: {len(self.requests())} requests so far, at most {self.peak(1)} in a second", flush=True)
+        print(
+            f"{step}: {len(self.requests())} requests so far, at most {self.peak(1)} in a second",
+            flush=True,
+        )

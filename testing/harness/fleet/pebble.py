@@ -21,15 +21,51 @@ class Pebble:
 
     def __init__(self, site: Installation) -> None:
         self.site = site
-        self.certificate, self.key = str(site.folder / "pebble.pem"), str(site.folder / "pebble.key")
-        self.settings = {"acme.directory_url": f"https://{ACME}/dir", "tls.ca_file": self.certificate}
+        self.certificate, self.key = (
+            str(site.folder / "pebble.pem"),
+            str(site.folder / "pebble.key"),
+        )
+        self.settings = {
+            "acme.directory_url": f"https://{ACME}/dir",
+            "tls.ca_file": self.certificate,
+        }
         self.trust = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
-        request = ["openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=pebble"]
-        extensions = ["-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE"]
-        subprocess.run([*request, *extensions, "-out", self.certificate, "-keyout", self.key], check=True, capture_output=True)
+        request = [
+            "openssl",
+            "req",
+            "-x509",
+            "-nodes",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-subj",
+            "/CN=pebble",
+        ]
+        extensions = [
+            "-addext",
+            "subjectAltName=IP:127.0.0.1",
+            "-addext",
+            "basicConstraints=CA:FALSE",
+        ]
+        subprocess.run(
+            [*request, *extensions, "-out", self.certificate, "-keyout", self.key],
+            check=True,
+            capture_output=True,
+        )
         self.trust.load_verify_locations(self.certificate)
-        site.spawn(["pebble-challtestsrv", f"-dns01={DNS}", "-defaultIPv6=", "-http01=", "-https01=", "-tlsalpn01="], "dns.log")
+        site.spawn(
+            [
+                "pebble-challtestsrv",
+                f"-dns01={DNS}",
+                "-defaultIPv6=",
+                "-http01=",
+                "-https01=",
+                "-tlsalpn01=",
+            ],
+            "dns.log",
+        )
         wait_for("the DNS server", lambda: listens(DNS), DEADLINE)
 
     def start(self, lifetime: int = 90 * DAY, tls_port: int = 443, http_port: int = 80) -> None:
@@ -46,7 +82,9 @@ class Pebble:
         path = self.site.folder / "pebble.json"
         path.write_text(json.dumps({"pebble": config}))
         deterministic = ["env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"]
-        self.process = self.site.spawn([*deterministic, "pebble", "-strict", "-config", path, "-dnsserver", DNS], "pebble.log")
+        self.process = self.site.spawn(
+            [*deterministic, "pebble", "-strict", "-config", path, "-dnsserver", DNS], "pebble.log"
+        )
         wait_for("Pebble", lambda: listens(ACME) and listens(MANAGEMENT), DEADLINE)
 
         with closing(HTTPSConnection(MANAGEMENT, context=self.trust)) as connection:

@@ -16,7 +16,9 @@ def tinyproxy(site, host):
     """Returns the URL of a proxy with a password, and its log."""
     address, log = free_address(host), site.folder / "tinyproxy.log"
     config = site.folder / "tinyproxy.conf"
-    config.write_text(f"Listen {host}\nPort {split(address)[1]}\nBasicAuth agent secret\nLogLevel Connect\n")
+    config.write_text(
+        f"Listen {host}\nPort {split(address)[1]}\nBasicAuth agent secret\nLogLevel Connect\n"
+    )
     site.spawn(["stdbuf", "-oL", "tinyproxy", "-d", "-c", str(config)], log.name)
     wait_for("tinyproxy", lambda: listens(address), DEADLINE)
     return f"http://agent:secret@{address}", log
@@ -24,10 +26,28 @@ def tinyproxy(site, host):
 
 def nginx(site, address, upstream):
     """Ends TLS with a certificate that nobody trusts, as docs/operations/configure.md configures it."""
-    key, certificate, config = (site.folder / f"nginx.{ending}" for ending in ("key", "pem", "conf"))
-    request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-    subprocess.run([*request, "-subj", "/CN=x", "-keyout", key, "-out", certificate], check=True, capture_output=True)
-    temporary = "".join(f"{kind}_temp_path {site.folder};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    key, certificate, config = (
+        site.folder / f"nginx.{ending}" for ending in ("key", "pem", "conf")
+    )
+    request = [
+        "openssl",
+        "req",
+        "-x509",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-nodes",
+    ]
+    subprocess.run(
+        [*request, "-subj", "/CN=x", "-keyout", key, "-out", certificate],
+        check=True,
+        capture_output=True,
+    )
+    temporary = "".join(
+        f"{kind}_temp_path {site.folder};"
+        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    )
     config.write_text(f"""
         daemon off; master_process off; user root; pid {site.folder}/nginx.pid; events {{}}
         http {{ access_log off; {temporary}
@@ -58,7 +78,9 @@ class Relay:
     def accept(self):
         with suppress(OSError):
             while True:
-                threading.Thread(target=self.relay, args=(self.server.accept()[0],), daemon=True).start()
+                threading.Thread(
+                    target=self.relay, args=(self.server.accept()[0],), daemon=True
+                ).start()
 
     def relay(self, near):
         with suppress(OSError), near, socket.create_connection(self.upstream) as far:

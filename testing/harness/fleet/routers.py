@@ -20,11 +20,15 @@ DEADLINE = 30
 
 
 def ip(*commands: str, prefix: tuple[str, ...] = (), family: str = "-4") -> None:
-    subprocess.run([*prefix, "ip", family, "-batch", "-"], input="\n".join(commands), text=True, check=True)
+    subprocess.run(
+        [*prefix, "ip", family, "-batch", "-"], input="\n".join(commands), text=True, check=True
+    )
 
 
 def require_empty_namespace() -> None:
-    links = subprocess.run(["ip", "-oneline", "link", "show", "up"], capture_output=True, text=True, check=True)
+    links = subprocess.run(
+        ["ip", "-oneline", "link", "show", "up"], capture_output=True, text=True, check=True
+    )
     if links.stdout.count("\n") > 1:
         raise RuntimeError("this must run in an empty network namespace")
 
@@ -40,9 +44,13 @@ class Namespace:
     """A network namespace that lives as long as `stack`. A command runs in it with `prefix`."""
 
     def __init__(self, stack: ExitStack) -> None:
-        self.pid = stack.enter_context(subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)).pid
+        self.pid = stack.enter_context(
+            subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
+        ).pid
         path = f"/proc/{self.pid}/ns/net"
-        wait_for("a namespace", lambda: os.readlink(path) != os.readlink("/proc/self/ns/net"), DEADLINE)
+        wait_for(
+            "a namespace", lambda: os.readlink(path) != os.readlink("/proc/self/ns/net"), DEADLINE
+        )
         self.prefix = ("nsenter", f"--net={path}")
         ip("link set lo up", prefix=self.prefix)
 
@@ -83,16 +91,36 @@ class Chain:
     def __init__(self, stack: ExitStack, number: int, length: int = 3) -> None:
         v4, v6 = f"10.{100 + number}.{{}}.{{}}", f"fd08:{number}:{{}}::{{}}"
         self.agent = Namespace(stack)
-        self.routers = [Router(stack, v4.format(link, 1), v6.format(link, 1)) for link in range(length)]
+        self.routers = [
+            Router(stack, v4.format(link, 1), v6.format(link, 1)) for link in range(length)
+        ]
         for link, near in enumerate([self.agent, *self.routers]):
-            pid, far = (self.routers[link].pid, self.routers[link].prefix) if link < length else (os.getpid(), ())
+            pid, far = (
+                (self.routers[link].pid, self.routers[link].prefix)
+                if link < length
+                else (os.getpid(), ())
+            )
             back = f"chain{number}"
-            ip(f"link add onward type veth peer name {back} netns {pid}", "link set onward up", prefix=near.prefix)
+            ip(
+                f"link add onward type veth peer name {back} netns {pid}",
+                "link set onward up",
+                prefix=near.prefix,
+            )
             ip(f"link set {back} up", prefix=far)
             for family, form, size, whole in (
                 ("-4", v4, "24", f"10.{100 + number}.0.0/16"),
                 ("-6", v6, "64 nodad", f"fd08:{number}::/32"),
             ):
                 outer, inner = form.format(link, 1), form.format(link, 2)
-                ip(f"address add {inner}/{size} dev onward", f"route add default via {outer}", prefix=near.prefix, family=family)
-                ip(f"address add {outer}/{size} dev {back}", f"route add {whole} via {inner}", prefix=far, family=family)
+                ip(
+                    f"address add {inner}/{size} dev onward",
+                    f"route add default via {outer}",
+                    prefix=near.prefix,
+                    family=family,
+                )
+                ip(
+                    f"address add {outer}/{size} dev {back}",
+                    f"route add {whole} via {inner}",
+                    prefix=far,
+                    family=family,
+                )

@@ -16,7 +16,10 @@ class ShellCase(FleetCase):
             "NGINX_DIR": str(self.folder),
             "HYPERVERGE_URL": f"http://{self.site.address}",
             # A token from a file often has a line end.
-            "HYPERVERGE_TOKEN": self.api.call("POST", "api-tokens", {"name": "ci", "role": "admin"})["token"] + "\n",
+            "HYPERVERGE_TOKEN": self.api.call(
+                "POST", "api-tokens", {"name": "ci", "role": "admin"}
+            )["token"]
+            + "\n",
         }
 
     def shell(self, command: str, code: int = 0) -> subprocess.CompletedProcess[str]:

@@ -16,9 +16,13 @@ class Agents(FleetCase):
         self.assertRegex(agent.call("doctor").stdout, r"ok +standing")
         self.assertEqual(agent.call("status").returncode, 0)
         self.site.revoke(agent)
-        wait_for("the refusal", lambda: "this agent is revoked" in agent.call("status").stdout, DEADLINE)
+        wait_for(
+            "the refusal", lambda: "this agent is revoked" in agent.call("status").stdout, DEADLINE
+        )
         self.assertFalse((agent.state / "assignments").exists())
-        self.assertRegex(agent.call("doctor").stdout, r"FAIL standing +this agent is revoked.*new token")
+        self.assertRegex(
+            agent.call("doctor").stdout, r"FAIL standing +this agent is revoked.*new token"
+        )
         self.assertEqual(self.api.items("agents", state="enrolled,quarantined"), [])
         self.assertEqual(len(self.api.items("agents", region="here")), 1)
 
@@ -31,9 +35,13 @@ class Agents(FleetCase):
         self.monitor("shop")
         agent.start()
         twin.start()
-        wait_for("the quarantine", lambda: self.site.shown(agent)["state"] == "quarantined", DEADLINE)
+        wait_for(
+            "the quarantine", lambda: self.site.shown(agent)["state"] == "quarantined", DEADLINE
+        )
         wait_for("its notification", lambda: "is quarantined" in str(self.notifications), 30)
-        self.assertRegex(agent.call("doctor").stdout, r"FAIL standing +this agent is quarantined.*two hosts")
+        self.assertRegex(
+            agent.call("doctor").stdout, r"FAIL standing +this agent is quarantined.*two hosts"
+        )
 
     def test_set_that_could_not_be_stored_comes_again(self):
         self.open()
@@ -45,7 +53,11 @@ class Agents(FleetCase):
         agent.start()
         wait_for("its assignment", lambda: self.site.shown(agent)["monitors"], DEADLINE)
         seen = agent.log.read_text().count("cannot save")
-        wait_for("another attempt", lambda: agent.log.read_text().count("cannot save") > max(seen, 1), DEADLINE)
+        wait_for(
+            "another attempt",
+            lambda: agent.log.read_text().count("cannot save") > max(seen, 1),
+            DEADLINE,
+        )
         obstacle.rmdir()
         wait_for("a result", lambda: self.results(shop), DEADLINE)
 
@@ -56,7 +68,9 @@ class Agents(FleetCase):
         self.plane.stop(kill=False)
         self.plane.configure({"link.advertise": [new], "server.public_url": f"http://{new}"})
         self.plane.start()
-        wait_for("the statement", lambda: new in (agent.state / "enrollment.json").read_text(), DEADLINE)
+        wait_for(
+            "the statement", lambda: new in (agent.state / "enrollment.json").read_text(), DEADLINE
+        )
         agent.shut_down()
         agent.start()
         self.flows(shop, 20, "the last address serves until the new one works")
@@ -68,6 +82,14 @@ class Agents(FleetCase):
     def test_watchdog_is_withheld_without_results(self):
         self.open({"watchdog.url": f"http://{self.site.webhook}/watchdog"})
         agent, shop = self.site.connect_agent("here"), self.monitor("shop")
-        wait_for("a result and a call", lambda: self.results(shop) and "/watchdog" in self.notifications, DEADLINE)
+        wait_for(
+            "a result and a call",
+            lambda: self.results(shop) and "/watchdog" in self.notifications,
+            DEADLINE,
+        )
         agent.process.kill()
-        wait_for("it to be withheld", lambda: "no check results have been stored" in self.plane.log.read_text(), 200)
+        wait_for(
+            "it to be withheld",
+            lambda: "no check results have been stored" in self.plane.log.read_text(),
+            200,
+        )

@@ -25,7 +25,12 @@ class Backups(FleetCase):
         self.disk.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100m", "none", self.disk], check=True)
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.disk], check=True)
-        self.schedule = {**PASSPHRASE, "backup.dir": str(self.disk), "backup.interval": "3s", "backup.keep": 2}
+        self.schedule = {
+            **PASSPHRASE,
+            "backup.dir": str(self.disk),
+            "backup.interval": "3s",
+            "backup.keep": 2,
+        }
 
     def backups(self) -> list[Path]:
         return sorted(self.disk.glob("*.backup"))
@@ -47,17 +52,26 @@ class Backups(FleetCase):
         jobs: list[str] = []
 
         def write_until_replaced() -> bool:
-            jobs.append(self.api.create("monitors", {"name": f"job-{len(jobs)}", "kind": "heartbeat", "target": "job"}))
+            jobs.append(
+                self.api.create(
+                    "monitors", {"name": f"job-{len(jobs)}", "kind": "heartbeat", "target": "job"}
+                )
+            )
             current = self.backups()
             return len(current) == 2 and earlier.isdisjoint(current)
 
         wait_for("two newer backups", write_until_replaced, DEADLINE)
         # A backup that opened the database as a plain file would have released SQLite's locks.
-        self.assertIn("is using the database", self.plane.run("restore", "--replace", self.manual_backup(), code=1))
+        self.assertIn(
+            "is using the database",
+            self.plane.run("restore", "--replace", self.manual_backup(), code=1),
+        )
         self.plane.shut_down()
 
         (self.folder / "other").mkdir()
-        other = self.enterContext(closing(Installation(PROGRAMS, self.folder / "other", PASSPHRASE)))
+        other = self.enterContext(
+            closing(Installation(PROGRAMS, self.folder / "other", PASSPHRASE))
+        )
         other.control_plane.run("restore", self.backups()[-1])
         other.control_plane.start_and_wait()
         other.api.log_in()
@@ -94,7 +108,9 @@ class Backups(FleetCase):
         self.assertEqual((self.backups(), self.api.metric(LAST_SUCCESS)), ([], 0))
 
         self.manual_backup()
-        self.plane.settings = {key: value for key, value in self.plane.settings.items() if key not in self.schedule}
+        self.plane.settings = {
+            key: value for key, value in self.plane.settings.items() if key not in self.schedule
+        }
         self.plane.configure({})
         self.reload()
         self.wait_for_notification("no longer configured")
@@ -111,7 +127,9 @@ class Backups(FleetCase):
         self.plane.configure({"backup.dir": str(self.disk)})
         self.reload()
         self.wait_for_notification("succeeded")
-        self.assertTrue(self.backups()[-1].read_bytes() != before_failure, "resolved without a new backup")
+        self.assertTrue(
+            self.backups()[-1].read_bytes() != before_failure, "resolved without a new backup"
+        )
 
     def test_key_rotation_triggers_a_backup(self) -> None:
         self.open({**PASSPHRASE, "backup.dir": str(self.disk)})
@@ -120,9 +138,14 @@ class Backups(FleetCase):
         self.plane.run("keys", "rotate", "link")
 
         def is_backed_up() -> bool:
-            return any(item["id"] == "backup" and item["ready"] for item in self.api.call("GET", "readiness")["items"])
+            return any(
+                item["id"] == "backup" and item["ready"]
+                for item in self.api.call("GET", "readiness")["items"]
+            )
 
         wait_for("a backup with the new key", is_backed_up, DEADLINE)
         self.plane.shut_down()
         self.assertNotIn("re-enrol", self.plane.run("restore", "--replace", self.backups()[-1]))
-        self.assertIn("re-enrol every agent", self.plane.run("restore", "--replace", before_rotation))
+        self.assertIn(
+            "re-enrol every agent", self.plane.run("restore", "--replace", before_rotation)
+        )

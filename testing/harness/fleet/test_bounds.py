@@ -17,7 +17,16 @@ def gatus(*conditions):
 
 def job(targets, rules):
     static = [{"targets": [f"{TARGET}/{n}" for n in range(targets)]}]
-    return {"scrape_configs": [{"job_name": "a", "metrics_path": "/probe", "static_configs": static, "relabel_configs": rules}]}
+    return {
+        "scrape_configs": [
+            {
+                "job_name": "a",
+                "metrics_path": "/probe",
+                "static_configs": static,
+                "relabel_configs": rules,
+            }
+        ]
+    }
 
 
 class Bounds(FleetCase):
@@ -27,8 +36,12 @@ class Bounds(FleetCase):
         resource.prlimit(self.plane.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
 
     def upload(self, kind, document):
-        files = [{"name": "a.json", "content": base64.b64encode(json.dumps(document).encode()).decode()}]
-        status, body = self.api.exchange("POST", "/api/v1/imports", {"format": kind, "files": files})
+        files = [
+            {"name": "a.json", "content": base64.b64encode(json.dumps(document).encode()).decode()}
+        ]
+        status, body = self.api.exchange(
+            "POST", "/api/v1/imports", {"format": kind, "files": files}
+        )
         return status, body.decode()
 
     def test_upload_that_grows_ends_only_its_own_process(self):
@@ -44,12 +57,18 @@ class Bounds(FleetCase):
     def test_long_path_and_doubling_labels_are_left_out(self):
         status, body = self.upload("gatus", gatus("[BODY]" + ".a" * 50_000 + " == 1"))
         self.assertEqual((status, len(json.loads(body)["left_out"]) > 0), (200, True))
-        status, body = self.upload("blackbox", job(1, [{"action": "labelmap", "replacement": f"${{1}}_{n}"} for n in range(40)]))
+        status, body = self.upload(
+            "blackbox",
+            job(1, [{"action": "labelmap", "replacement": f"${{1}}_{n}"} for n in range(40)]),
+        )
         self.assertEqual((status, json.loads(body)["resources"]), (200, []))
 
     def test_secret_that_is_named_too_often_is_refused(self):
         self.api.create("secrets", {"name": "K", "value": "k" * 16_000, "hosts": ["127.0.0.1"]})
-        steps = [{"name": f"s{n}", "method": "POST", "path": "/", "body": "{{secret.K}}" * 3_500} for n in range(20)]
+        steps = [
+            {"name": f"s{n}", "method": "POST", "path": "/", "body": "{{secret.K}}" * 3_500}
+            for n in range(20)
+        ]
         flow = {"name": "many", "kind": "flow", "target": TARGET, "flow": {"steps": steps}}
         status, body = self.api.exchange("POST", "/api/v1/monitors", flow)
         self.assertEqual(status, 422)

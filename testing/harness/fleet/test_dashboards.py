@@ -15,7 +15,9 @@ from .browser import ROOT
 from .case import DEADLINE, FleetCase
 from .edge import DOMAIN, Authority, Edge, Treatment
 
-DASHBOARDS = [json.loads(file.read_text()) for file in sorted((ROOT / "deploy/grafana").glob("*.json"))]
+DASHBOARDS = [
+    json.loads(file.read_text()) for file in sorted((ROOT / "deploy/grafana").glob("*.json"))
+]
 BUILT_IN = {"__rate_interval": "5m", "__range": "6h"}
 ONE_TEAM = {"label": "label_team", "value": "payments"}
 
@@ -38,7 +40,10 @@ def queries(chosen):
 class Dashboards(FleetCase):
     def start_prometheus(self, agent):
         """With the jobs of docs/operations/monitoring.md."""
-        own = {"job_name": "hyperverge", "static_configs": [{"targets": [self.site.address, agent.settings["server.listen"]]}]}
+        own = {
+            "job_name": "hyperverge",
+            "static_configs": [{"targets": [self.site.address, agent.settings["server.listen"]]}],
+        }
         probes = {
             "job_name": "hyperverge-probes",
             "metrics_path": "/api/v1/metrics/probes",
@@ -46,26 +51,46 @@ class Dashboards(FleetCase):
             "static_configs": [{"targets": [self.site.address]}],
         }
         config, self.prometheus = self.folder / "prometheus.yml", Api(free_address(self.host))
-        config.write_text(json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": [own, probes]}))
+        config.write_text(
+            json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": [own, probes]})
+        )
         files = [f"--config.file={config}", f"--storage.tsdb.path={self.folder}/series"]
-        self.site.spawn(["prometheus", *files, f"--web.listen-address={self.prometheus.address}"], "prometheus.log")
+        self.site.spawn(
+            ["prometheus", *files, f"--web.listen-address={self.prometheus.address}"],
+            "prometheus.log",
+        )
 
     def ask(self, query):
         """The options of a variable, or the labels of the series that have a number."""
         if variable := re.fullmatch(r"label_(?:names|values)\((.+?)(?:, (\w+))?\)", query):
             path = f"label/{variable[2]}/values" if variable[2] else "labels"
-            return self.prometheus.call("GET", f"{path}?{urlencode({'match[]': variable[1]})}")["data"]
-        found = self.prometheus.call("GET", f"query?{urlencode({'query': query})}")["data"]["result"]
+            return self.prometheus.call("GET", f"{path}?{urlencode({'match[]': variable[1]})}")[
+                "data"
+            ]
+        found = self.prometheus.call("GET", f"query?{urlencode({'query': query})}")["data"][
+            "result"
+        ]
         return [one["metric"] for one in found if math.isfinite(float(one["value"][1]))]
 
     def test_each_query_has_an_answer(self):
         self.open()
-        authority, edge = Authority(self.folder), Edge(self.enterContext(ExitStack()), self.host, dns_port=0)
+        authority, edge = (
+            Authority(self.folder),
+            Edge(self.enterContext(ExitStack()), self.host, dns_port=0),
+        )
         edge.clients[self.host] = Treatment(self.host, authority.issue("shop", 90))
-        self.start_prometheus(self.site.connect_agent("eu-west", {"tls.ca_file": str(authority.pem)}))
+        self.start_prometheus(
+            self.site.connect_agent("eu-west", {"tls.ca_file": str(authority.pem)})
+        )
         self.target = self.site.servers.listen(self.host, self.answer, b'{"orders": 42}')
         team = {"labels": {"team": "payments"}}
-        self.monitor("tls", kind="tls", target=f"{self.host}:{edge.port}", tls={"server_name": f"www.{DOMAIN}"}, **team)
+        self.monitor(
+            "tls",
+            kind="tls",
+            target=f"{self.host}:{edge.port}",
+            tls={"server_name": f"www.{DOMAIN}"},
+            **team,
+        )
         self.monitor("failing", notify=["hook"], **team)
         for name in ("payments", "other-team"):
             self.monitor(name, labels={"team": name}, measure={"orders": "response.json().orders"})

@@ -14,7 +14,11 @@ from .routers import HOST, Chain, ip, open_host
 
 def holds_credentials(agent: Agent) -> bool:
     try:
-        return any(PLANTED.encode() in path.read_bytes() for path in agent.state.rglob("*") if path.is_file())
+        return any(
+            PLANTED.encode() in path.read_bytes()
+            for path in agent.state.rglob("*")
+            if path.is_file()
+        )
     except FileNotFoundError:
         # The agent replaced or deleted a file during the search.
         return holds_credentials(agent)
@@ -32,7 +36,14 @@ class Fallback(FallbackCase):
         self.add_channels()
 
     def test_site_failure_is_reported_across_agent_restarts(self) -> None:
-        self.api.create("silences", {"matchers": {"monitors": ["silenced"]}, "comment": "Deploy", "ends_at": to_text(time.time() + 900)})
+        self.api.create(
+            "silences",
+            {
+                "matchers": {"monitors": ["silenced"]},
+                "comment": "Deploy",
+                "ends_at": to_text(time.time() + 900),
+            },
+        )
         shop = self.monitor("shop", timeout="5s", interval="5s")
         self.monitor("silenced")
         self.wait_until_covered(2)
@@ -48,32 +59,60 @@ class Fallback(FallbackCase):
         self.expect_closing_message()
 
         def timelines() -> str:
-            return str([self.api.timeline(incident["id"]) for incident in self.api.items("incidents", monitor=shop)])
+            return str(
+                [
+                    self.api.timeline(incident["id"])
+                    for incident in self.api.items("incidents", monitor=shop)
+                ]
+            )
 
-        wait_for("the timeline", lambda: "remote sent a fallback message to pagerduty" in timelines(), DEADLINE)
+        wait_for(
+            "the timeline",
+            lambda: "remote sent a fallback message to pagerduty" in timelines(),
+            DEADLINE,
+        )
         self.wait_for_notification("shop")
 
     def test_credentials_only_reach_the_chosen_regions(self) -> None:
         other = self.site.connect_agent("other", {"egress.allow": []})
         self.wait_until_covered(0)
         self.assertEqual([holds_credentials(self.agent), holds_credentials(other)], [True, False])
-        self.assertRegex(self.shell("hyperverge channels test pagerduty").stdout, r"from remote \(.*\): received")
-        actions = sorted(json.loads(request.body)["event_action"] for request in self.received["pagerduty"])
+        self.assertRegex(
+            self.shell("hyperverge channels test pagerduty").stdout, r"from remote \(.*\): received"
+        )
+        actions = sorted(
+            json.loads(request.body)["event_action"] for request in self.received["pagerduty"]
+        )
         self.assertEqual(actions, ["resolve", "resolve", "trigger", "trigger"])
 
         self.shell("hyperverge export >all.yaml && hyperverge channels edit ntfy --no-fallback")
-        self.shell("hyperverge validate -f all.yaml && hyperverge apply -f all.yaml --source test --yes")
+        self.shell(
+            "hyperverge validate -f all.yaml && hyperverge apply -f all.yaml --source test --yes"
+        )
         self.assertEqual(self.api.call("GET", "channels/ntfy")["fallback"]["regions"], ["remote"])
 
         self.shell("hyperverge channels edit webhook --fallback-region other")
-        self.assertRegex(self.shell("hyperverge channels test webhook", code=8).stdout, "from other .*egress policy")
-        self.assertRegex(self.shell("hyperverge channels fallback").stdout, "webhook +other .* failing")
-        shown = [json.dumps(self.api.call("GET", path)) for path in ("fallback", "channels", "audit-log", "agents")]
+        self.assertRegex(
+            self.shell("hyperverge channels test webhook", code=8).stdout,
+            "from other .*egress policy",
+        )
+        self.assertRegex(
+            self.shell("hyperverge channels fallback").stdout, "webhook +other .* failing"
+        )
+        shown = [
+            json.dumps(self.api.call("GET", path))
+            for path in ("fallback", "channels", "audit-log", "agents")
+        ]
         self.shell("hyperverge channels edit webhook --no-fallback")
         wait_for("the credentials to be withdrawn", lambda: not holds_credentials(other), DEADLINE)
 
-        self.assertIn("held this channel's credentials", self.shell(f"hyperverge agents revoke {self.agent.id}").stderr)
-        wait_for("the credentials to be deleted", lambda: not holds_credentials(self.agent), DEADLINE)
+        self.assertIn(
+            "held this channel's credentials",
+            self.shell(f"hyperverge agents revoke {self.agent.id}").stderr,
+        )
+        wait_for(
+            "the credentials to be deleted", lambda: not holds_credentials(self.agent), DEADLINE
+        )
         self.assertNotIn(PLANTED, "".join(shown))
         for path in [*self.folder.glob("*.log"), *self.folder.glob("control-plane.db*")]:
             self.assertFalse(PLANTED.encode() in path.read_bytes(), path)
@@ -91,9 +130,14 @@ class Fallback(FallbackCase):
 
     def test_long_ten_thousand_failures_are_one_message(self) -> None:
         targets = [f"http://127.1.{number % 200}.1:9/" for number in range(10_000)]
-        monitors = [{"kind": "Monitor", "name": f"api-{number}", "target": url} for number, url in enumerate(targets)]
+        monitors = [
+            {"kind": "Monitor", "name": f"api-{number}", "target": url}
+            for number, url in enumerate(targets)
+        ]
         for start in range(0, len(monitors), 1_000):
-            self.api.call("POST", "apply", {"source": "test", "resources": monitors[start : start + 1_000]})
+            self.api.call(
+                "POST", "apply", {"source": "test", "resources": monitors[start : start + 1_000]}
+            )
         self.wait_until_covered(len(monitors))
         # Each monitor fails twice at the default interval.
         sleep(120)

@@ -18,7 +18,9 @@ RELEASED = Path(os.environ["RELEASED_BIN"])
 
 class FallbackReplicas(FallbackCase):
     def setUp(self) -> None:
-        self.database = urlsplit(self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"])))
+        self.database = urlsplit(
+            self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"]))
+        )
         super().setUp()
 
     def test_only_one_idle_agent_reports_a_lost_database(self) -> None:
@@ -26,7 +28,9 @@ class FallbackReplicas(FallbackCase):
         self.addCleanup(relay.server.close)
         relay.is_open.set()
         login = self.database.netloc.rpartition("@")[0]
-        self.open({"database.url": self.database._replace(netloc=f"{login}@{relay.address}").geturl()})
+        self.open(
+            {"database.url": self.database._replace(netloc=f"{login}@{relay.address}").geturl()}
+        )
         for _ in range(2):
             self.site.connect_agent("remote")
         self.add_channels()
@@ -36,11 +40,18 @@ class FallbackReplicas(FallbackCase):
         self.expect_alert(time.time(), "no monitors to report")
         relay.is_open.set()
         self.expect_closing_message()
-        wait_for("the reports", lambda: all(len(channel["messages"]) == 2 for channel in self.status()), DEADLINE)
+        wait_for(
+            "the reports",
+            lambda: all(len(channel["messages"]) == 2 for channel in self.status()),
+            DEADLINE,
+        )
 
     def test_rolling_upgrade_sends_nothing_and_released_agents_keep_reporting(self) -> None:
         address = free_address(self.host)
-        settings = {"database.url": self.database.geturl(), "link.advertise": [self.site.address, address]}
+        settings = {
+            "database.url": self.database.geturl(),
+            "link.advertise": [self.site.address, address],
+        }
         replica = self.site.new_control_plane(address, settings)
         replica.path = RELEASED / replica.path.name
         replica.start_and_wait()

@@ -26,12 +26,22 @@ class Hosting(FleetCase):
     def test_everything_works_below_the_path_of_public_url(self):
         self.open({"server.public_url": f"http://{self.site.address}/ops/hv"})
         self.assertEqual(self.request("/ops/hv").getheader("location"), "/ops/hv/ui/")
-        files = re.findall(r'(?:src|href)="([^"]+)"', self.request("/ops/hv/ui/regions").read().decode())
-        self.assertEqual({(file.startswith("/ops/hv/assets/"), self.request(file).status) for file in files}, {(True, 200)})
-        self.assertIn(b'href="/ops/hv/status/pages.css"', self.request("/ops/hv/status/none").read())
+        files = re.findall(
+            r'(?:src|href)="([^"]+)"', self.request("/ops/hv/ui/regions").read().decode()
+        )
+        self.assertEqual(
+            {(file.startswith("/ops/hv/assets/"), self.request(file).status) for file in files},
+            {(True, 200)},
+        )
+        self.assertIn(
+            b'href="/ops/hv/status/pages.css"', self.request("/ops/hv/status/none").read()
+        )
         login = self.request("/ops/hv/api/v1/auth/login", json.dumps(OWNER | {"cookie": True}))
         self.assertIn("Path=/ops/hv/api/v1/auth;", login.getheader("set-cookie"))
-        statuses = [self.request(path).status for path in ("/metrics", "//metrics", "/ops/hv/metrics", "/ops/hvx/ready")]
+        statuses = [
+            self.request(path).status
+            for path in ("/metrics", "//metrics", "/ops/hv/metrics", "/ops/hvx/ready")
+        ]
         self.assertEqual(statuses, [200, 404, 404, 404])
         agent = self.site.connect_agent("here", {"link.transport": "websocket"})
         self.flows(self.monitor("shop"), 10, "a result")
@@ -41,14 +51,23 @@ class Hosting(FleetCase):
         self.open()
         self.monitor("shop")
         program, config = PROGRAMS / "hyperverge-control-plane", ["--config", self.plane.config]
-        environment = {"PATH": os.environ["PATH"], "HYPERVERGE_BACKUP_PASSPHRASE": "a passphrase that is long enough"}
-        made = subprocess.run([program, "backup", "-", *config], env=environment, capture_output=True, check=True)
+        environment = {
+            "PATH": os.environ["PATH"],
+            "HYPERVERGE_BACKUP_PASSPHRASE": "a passphrase that is long enough",
+        }
+        made = subprocess.run(
+            [program, "backup", "-", *config], env=environment, capture_output=True, check=True
+        )
         self.assertIn(b"standard output: database and keys", made.stderr)
         self.assertEqual(list(self.folder.glob("*backup*")), [])
         (self.folder / "copy").write_bytes(made.stdout)
         self.monitor("later")
         self.plane.stop(kill=False)
-        subprocess.run([program, "restore", self.folder / "copy", "--replace", *config], env=environment, check=True)
+        subprocess.run(
+            [program, "restore", self.folder / "copy", "--replace", *config],
+            env=environment,
+            check=True,
+        )
         self.plane.start_and_wait()
         self.api.log_in()
         self.assertEqual([monitor["name"] for monitor in self.api.items("monitors")], ["shop"])
@@ -56,7 +75,11 @@ class Hosting(FleetCase):
 
 class HostingOnPostgres(FleetCase):
     def setUp(self) -> None:
-        self.database = {"database.url": self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"]))}
+        self.database = {
+            "database.url": self.enterContext(
+                scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"])
+            )
+        }
         super().setUp()
 
     def test_second_replica_with_automatic_https_is_rejected(self) -> None:
@@ -70,12 +93,24 @@ class HostingOnPostgres(FleetCase):
         }
         self.open(settings)
         second = self.site.new_control_plane(free_address(self.host), settings)
-        self.assertIn("supports only one API replica", second.run("serve", code=1, seconds=DEADLINE))
+        self.assertIn(
+            "supports only one API replica", second.run("serve", code=1, seconds=DEADLINE)
+        )
         self.assertTrue(self.plane.is_ready())
 
     def test_scheduled_backup_says_that_it_has_only_the_keys(self) -> None:
-        self.open({**self.database, "backup.passphrase": "a passphrase that is long enough", "backup.dir": str(self.folder)})
-        wait_for("a backup", lambda: "keys only; back up PostgreSQL" in self.plane.log.read_text(), DEADLINE)
+        self.open(
+            {
+                **self.database,
+                "backup.passphrase": "a passphrase that is long enough",
+                "backup.dir": str(self.folder),
+            }
+        )
+        wait_for(
+            "a backup",
+            lambda: "keys only; back up PostgreSQL" in self.plane.log.read_text(),
+            DEADLINE,
+        )
         self.assertNotIn("warning", self.plane.run("backup", self.folder / "manual"))
         self.plane.shut_down()
 

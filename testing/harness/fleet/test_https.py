@@ -25,7 +25,9 @@ class Https(FleetCase):
         self.plane.configure(self.ca.settings)
 
     def connect(self, domain: str) -> ssl.SSLSocket:
-        return self.ca.trust.wrap_socket(socket.create_connection((self.host, 443), DEADLINE), server_hostname=domain)
+        return self.ca.trust.wrap_socket(
+            socket.create_connection((self.host, 443), DEADLINE), server_hostname=domain
+        )
 
     def certificate(self, domain: str = DOMAIN) -> bytes | None:
         """Returns the served certificate, if it is valid for the domain."""
@@ -48,7 +50,9 @@ class Https(FleetCase):
         return connection.getresponse()
 
     def add_page(self, name: str, domain: str) -> None:
-        self.api.create("status-pages", {"name": name, "title": name, "host": domain, "published": True})
+        self.api.create(
+            "status-pages", {"name": name, "title": name, "host": domain, "published": True}
+        )
 
     def test_switch_keeps_pings_and_agents_and_restart_needs_no_order(self) -> None:
         self.ca.start(http_port=CLOSED_PORT)
@@ -63,7 +67,9 @@ class Https(FleetCase):
             self.plane.configure({"acme.domain": DOMAIN, "server.page_hosts": [PAGE_DOMAIN]})
         self.wait_for_certificate()
         path = urlsplit(old_ping).path
-        self.assertEqual(self.api.call("GET", f"monitors/{job}/heartbeat")["url"], f"https://{DOMAIN}{path}")
+        self.assertEqual(
+            self.api.call("GET", f"monitors/{job}/heartbeat")["url"], f"https://{DOMAIN}{path}"
+        )
         for url in (old_ping, f"https://{DOMAIN}{path}", f"http://{DOMAIN}{path}"):
             self.assertEqual(self.get(url).status, 200, url)
         for url in (f"http://{DOMAIN}/ui/", f"http://old-name:{urlsplit(old_ping).port}/ui/"):
@@ -76,7 +82,11 @@ class Https(FleetCase):
         self.assertEqual(self.certificate(), certificate)
         self.add_page("storefront", PAGE_DOMAIN)
         self.wait_for_certificate(PAGE_DOMAIN)
-        wait_for("the page", lambda: b"storefront" in self.get(f"https://{PAGE_DOMAIN}/").read(), DEADLINE)
+        wait_for(
+            "the page",
+            lambda: b"storefront" in self.get(f"https://{PAGE_DOMAIN}/").read(),
+            DEADLINE,
+        )
         self.flows(shop, 20, "results after the switch")
         self.assertEqual(self.ca.order_count(), 2)
 
@@ -104,7 +114,9 @@ class Https(FleetCase):
         with self.site.control_plane_absent(kill=False):
             self.plane.configure({"acme.domain": DOMAIN})
         self.wait_for_notification("the CA is unreachable")
-        self.assertIn(f"http://{self.site.address}/", self.api.call("GET", f"monitors/{job}/heartbeat")["url"])
+        self.assertIn(
+            f"http://{self.site.address}/", self.api.call("GET", f"monitors/{job}/heartbeat")["url"]
+        )
 
         self.ca.start(tls_port=CLOSED_PORT)
         os.kill(self.plane.pid, signal.SIGHUP)

@@ -22,12 +22,21 @@ DEBUG = {"header": "X-Debug", "regexp": "."}
 INSECURE = {"tls_config": {"insecure_skip_verify": True}}
 # The options of a module of the prober `http`, and its targets.
 HTTP = {
-    "plain": ({}, ["{web}/", "http://{web}/503", "http://{web}/302", "https://{secure}/", "http://{closed}/"]),
-    "statuses": ({"valid_status_codes": [302, 503], "follow_redirects": False}, ["{web}/", "{web}/302", "{web}/503"]),
+    "plain": (
+        {},
+        ["{web}/", "http://{web}/503", "http://{web}/302", "https://{secure}/", "http://{closed}/"],
+    ),
+    "statuses": (
+        {"valid_status_codes": [302, 503], "follow_redirects": False},
+        ["{web}/", "{web}/302", "{web}/503"],
+    ),
     "wanted": ({"fail_if_body_not_matches_regexp": ["re.dy"]}, ["{web}/", "{web}/json"]),
     "forbidden": ({"fail_if_body_matches_regexp": ["(?i)READY"]}, ["{web}/", "{web}/json"]),
     "header": ({"fail_if_header_not_matches": [JSON_TYPE]}, ["{web}/", "{web}/json"]),
-    "no-header": ({"fail_if_header_matches": [DEBUG | {"allow_missing": True}]}, ["{web}/", "{web}/json"]),
+    "no-header": (
+        {"fail_if_header_matches": [DEBUG | {"allow_missing": True}]},
+        ["{web}/", "{web}/json"],
+    ),
     "other-header": ({"fail_if_header_matches": [DEBUG]}, ["{web}/", "{web}/json"]),
     "secure": ({"fail_if_not_ssl": True} | INSECURE, ["{web}/", "https://{secure}/json"]),
     "not-secure": ({"fail_if_ssl": True} | INSECURE, ["{web}/", "https://{secure}/json"]),
@@ -39,11 +48,20 @@ HTTP = {
 }
 OTHERS = {
     "port": ("tcp", {}, ["{mail}", "{closed}"]),
-    "greeting": ("tcp", {"query_response": [{"expect": "^220 "}, {"send": "a"}, {"expect": "^250 a$"}]}, ["{mail}"]),
+    "greeting": (
+        "tcp",
+        {"query_response": [{"expect": "^220 "}, {"send": "a"}, {"expect": "^250 a$"}]},
+        ["{mail}"],
+    ),
     "wrong-greeting": ("tcp", {"query_response": [{"expect": "^SSH-"}]}, ["{mail}"]),
     "handshake": ("tcp", {"tls": True} | INSECURE, ["{secure}", "{mail}"]),
 }
-RECORD_RULES = ["fail_if_matches_regexp", "fail_if_all_match_regexp", "fail_if_not_matches_regexp", "fail_if_none_matches_regexp"]
+RECORD_RULES = [
+    "fail_if_matches_regexp",
+    "fail_if_all_match_regexp",
+    "fail_if_not_matches_regexp",
+    "fail_if_none_matches_regexp",
+]
 RECORD_PATTERNS = ["^a.example.\t.*\tIN\tA\t192", r"\.2$", "198"]
 
 
@@ -60,7 +78,11 @@ class Web(BaseHTTPRequestHandler):
         usual = 200 if is_allowed.get(self.path, True) else 403
         self.send_response(int(self.path[1:]) if self.path[1:].isdigit() else usual)
         body = b"{}" if self.path == "/json" else b"ready\n"
-        more = {"Content-Type": "application/json", "X-Debug": "1"} if self.path == "/json" else {"Location": "/"}
+        more = (
+            {"Content-Type": "application/json", "X-Debug": "1"}
+            if self.path == "/json"
+            else {"Location": "/"}
+        )
         for name, value in (more | {"Content-Length": len(body), "Connection": "close"}).items():
             self.send_header(name, value)
         self.end_headers()
@@ -82,7 +104,10 @@ class Names(BaseRequestHandler):
     def handle(self):
         message, channel = self.request
         question = message[12 : message.index(b"\0", 12) + 5]
-        records = [struct.pack("!HHHIH", 0xC00C, 1, 1, 60, 4) + socket.inet_aton(f"192.0.2.{n}") for n in (1, 2)]
+        records = [
+            struct.pack("!HHHIH", 0xC00C, 1, 1, 60, 4) + socket.inet_aton(f"192.0.2.{n}")
+            for n in (1, 2)
+        ]
         head = message[:2] + struct.pack("!5H", 0x8180, 1, len(records), 0, 0)
         channel.sendto(head + question + b"".join(records), self.client_address)
 
@@ -92,7 +117,11 @@ def cases():
     modules = {name: ("http", *case) for name, case in HTTP.items()} | OTHERS
     for rule in RECORD_RULES:
         for number, pattern in enumerate(RECORD_PATTERNS):
-            options = {"query_name": "a.example", "query_type": "A", "validate_answer_rrs": {rule: [pattern]}}
+            options = {
+                "query_name": "a.example",
+                "query_type": "A",
+                "validate_answer_rrs": {rule: [pattern]},
+            }
             modules[f"{rule}-{number}"] = ("dns", options, ["{names}"])
     return modules
 
@@ -102,13 +131,24 @@ class Imports(FleetCase):
         server = kind((self.host, 0), handler)
         server.daemon_threads, server.handle_error = True, lambda *_: None
         if context:
-            server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+            server.socket = context.wrap_socket(
+                server.socket, server_side=True, do_handshake_on_connect=False
+            )
         threading.Thread(target=server.serve_forever, daemon=True).start()
         return f"{self.host}:{server.server_address[1]}"
 
     def start_targets(self):
         pem = self.folder / "server.pem"
-        request = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=a.example"]
+        request = [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "rsa:2048",
+            "-nodes",
+            "-subj",
+            "/CN=a.example",
+        ]
         subprocess.run([*request, "-keyout", pem, "-out", pem], check=True, capture_output=True)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(pem)
@@ -121,9 +161,20 @@ class Imports(FleetCase):
         }
 
     def cli(self, *arguments):
-        settings = {"HOME": str(self.folder), "HYPERVERGE_URL": f"http://{self.site.address}", "HYPERVERGE_TOKEN": self.api.token}
+        settings = {
+            "HOME": str(self.folder),
+            "HYPERVERGE_URL": f"http://{self.site.address}",
+            "HYPERVERGE_TOKEN": self.api.token,
+        }
         command = [PROGRAMS / "hyperverge", *arguments]
-        return subprocess.run(command, env=os.environ | settings, capture_output=True, text=True, check=False, timeout=DEADLINE)
+        return subprocess.run(
+            command,
+            env=os.environ | settings,
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=DEADLINE,
+        )
 
     def write_configuration(self, addresses):
         """Returns the folder of the files. The label `case` of each target is its query for the exporter."""
@@ -133,12 +184,23 @@ class Imports(FleetCase):
             for target in (target.format(**addresses) for target in targets):
                 case = urlencode({"module": name, "target": target}, safe=":/")
                 groups.append({"targets": [target], "labels": {"module": name, "case": case}})
-        rules = [{"source_labels": [source], "target_label": f"__param_{name}"}
-                 for source, name in [("__address__", "target"), ("module", "module")]]
-        job = {"job_name": "a", "metrics_path": "/probe", "scrape_interval": "5s", "relabel_configs": rules}
+        rules = [
+            {"source_labels": [source], "target_label": f"__param_{name}"}
+            for source, name in [("__address__", "target"), ("module", "module")]
+        ]
+        job = {
+            "job_name": "a",
+            "metrics_path": "/probe",
+            "scrape_interval": "5s",
+            "relabel_configs": rules,
+        }
         prometheus = {"scrape_configs": [job | {"file_sd_configs": [{"files": ["targets.json"]}]}]}
         folder.mkdir()
-        for name, content in ("blackbox.yml", {"modules": modules}), ("prometheus.yml", prometheus), ("targets.json", groups):
+        for name, content in (
+            ("blackbox.yml", {"modules": modules}),
+            ("prometheus.yml", prometheus),
+            ("targets.json", groups),
+        ):
             (folder / name).write_text(json.dumps(content))
         return folder, len(groups)
 
@@ -149,7 +211,10 @@ class Imports(FleetCase):
         options = [f"--config.file={old}/blackbox.yml", f"--web.listen-address={exporter.address}"]
         self.site.spawn(["prometheus-blackbox-exporter", *options], "exporter.log")
         new = self.folder / "new"
-        for arguments in ("import", "blackbox", old, "--into", new), ("apply", "-f", new, "--source", "old", "--yes"):
+        for arguments in (
+            ("import", "blackbox", old, "--into", new),
+            ("apply", "-f", new, "--source", "old", "--yes"),
+        ):
             done = self.cli(*arguments)
             self.assertEqual(done.returncode, 0, done.stderr)
         self.site.connect_agent("here")
@@ -158,7 +223,11 @@ class Imports(FleetCase):
         for monitor in self.api.items("monitors"):
             case = monitor["labels"]["case"]
             self.assertTrue(monitor["enabled"], case)
-            theirs[case] = "ok" if b"\nprobe_success 1" in exporter.exchange("GET", f"/probe?{case}")[1] else "fail"
+            theirs[case] = (
+                "ok"
+                if b"\nprobe_success 1" in exporter.exchange("GET", f"/probe?{case}")[1]
+                else "fail"
+            )
             wait_for(case, lambda monitor=monitor: self.results(monitor["id"]), DEADLINE)
             ours[case] = self.results(monitor["id"])[0]["outcome"]
         self.assertEqual(len(ours), count)
@@ -170,8 +239,14 @@ class Imports(FleetCase):
         self.open()
         old, new = self.folder / "gatus.yaml", self.folder / "new"
         for path, is_named in ("a", False), ("a", False), ("b", True):
-            old.write_text(json.dumps({"endpoints": [{"name": "shop", "url": f"http://{self.target}/{path}"}]}))
-            self.assertEqual(f"overwritten: {new}/shop.yaml" in self.cli("import", "gatus", old, "--into", new).stderr, is_named)
+            old.write_text(
+                json.dumps({"endpoints": [{"name": "shop", "url": f"http://{self.target}/{path}"}]})
+            )
+            self.assertEqual(
+                f"overwritten: {new}/shop.yaml"
+                in self.cli("import", "gatus", old, "--into", new).stderr,
+                is_named,
+            )
         old.write_text("web: { port: 8080 }")
         for program in "gatus", "blackbox", "uptime-kuma":
             done = self.cli("import", program, old)

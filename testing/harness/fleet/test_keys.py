@@ -21,16 +21,31 @@ class Keys(FleetCase):
 
     def test_each_key_rotates_without_a_lost_result(self):
         self.open()
-        agent, shop = self.site.connect_agent("here"), self.monitor("shop", http=SECRET, regions=["here"])
-        early, stolen = self.site.token("early"), shutil.copytree(self.folder / "keys", self.folder / "stolen")
+        agent, shop = (
+            self.site.connect_agent("here"),
+            self.monitor("shop", http=SECRET, regions=["here"]),
+        )
+        early, stolen = (
+            self.site.token("early"),
+            shutil.copytree(self.folder / "keys", self.folder / "stolen"),
+        )
         for kind in KINDS:
-            self.assertIn("All running control planes have the new key", self.plane.run("keys", "rotate", kind))
+            self.assertIn(
+                "All running control planes have the new key",
+                self.plane.run("keys", "rotate", kind),
+            )
         self.assertIn("for early", self.plane.run("keys", "retire", "assignment", code=1))
         agents = [agent, self.site.join(early), self.site.connect_agent("between")]
-        wait_for("all to learn the keys", lambda: not any(self.site.shown(one)["old_keys"] for one in agents), DEADLINE)
+        wait_for(
+            "all to learn the keys",
+            lambda: not any(self.site.shown(one)["old_keys"] for one in agents),
+            DEADLINE,
+        )
         for kind in KINDS:
             self.plane.run("keys", "retire", kind)
-        wait_for("the old session key to end", lambda: not self.api.accepts("/api/v1/agents"), DEADLINE)
+        wait_for(
+            "the old session key to end", lambda: not self.api.accepts("/api/v1/agents"), DEADLINE
+        )
         self.api.log_in()
         self.checks_a_new_monitor("after-retiring")
         self.assertEqual(self.notifications, [])
@@ -38,20 +53,30 @@ class Keys(FleetCase):
         self.plane.start_and_wait()
         self.failing.add("shop")
         wait_for("a signed alert", lambda: self.notifications, DEADLINE)
-        self.assertEqual([one.call("doctor").stdout.count("ok   standing") for one in agents], [1, 1, 1])
+        self.assertEqual(
+            [one.call("doctor").stdout.count("ok   standing") for one in agents], [1, 1, 1]
+        )
         self.checks = [check for check in self.checks if check[0] == "shop"]
         self.assert_each_check_is_stored_once(shop)
-        self.assertIn("link, assignment, session, wrapping", self.plane.run("check-config", f"--set=keys.dir={stolen}", code=1))
+        self.assertIn(
+            "link, assignment, session, wrapping",
+            self.plane.run("check-config", f"--set=keys.dir={stolen}", code=1),
+        )
 
     def test_agent_that_missed_a_rotation_is_listed_and_enrols_again(self):
         self.open()
         agent = self.site.connect_agent("here")
         agent.shut_down()
         self.plane.run("keys", "rotate", "assignment")
-        self.assertRegex(self.plane.run("keys", "list"), f"only trust an old assignment key.*\n  agent {agent.id[:8]}")
+        self.assertRegex(
+            self.plane.run("keys", "list"),
+            f"only trust an old assignment key.*\n  agent {agent.id[:8]}",
+        )
         self.assertIn(agent.id[:8], self.plane.run("keys", "retire", "assignment", code=1))
         self.plane.run("keys", "retire", "assignment", "--force")
-        wait_for("the refusal", lambda: "retired assignment key" in agent.call("doctor").stdout, DEADLINE)
+        wait_for(
+            "the refusal", lambda: "retired assignment key" in agent.call("doctor").stdout, DEADLINE
+        )
         self.assertTrue(self.site.shown(agent)["old_keys"])
         first_id = agent.id
         agent.enrol(self.site.token("here"))
@@ -68,21 +93,27 @@ class Keys(FleetCase):
         self.checks_a_new_monitor("before")
         own_keys = shutil.copytree(self.folder / "keys", self.folder / "own-keys")
         address = free_address(self.host)
-        other = self.site.new_control_plane(address, {"database.url": database, "keys.dir": str(own_keys)})
+        other = self.site.new_control_plane(
+            address, {"database.url": database, "keys.dir": str(own_keys)}
+        )
         other.start()
         wait_for("it to start", lambda: '"listening"' in other.log.read_text(), DEADLINE)
         self.assertIn(f"(pid {other.pid})", self.plane.run("keys", "rotate", "wrapping"))
         self.assertRegex(self.plane.run("keys", "list"), r"wrapping +\w+ +next")
         shutil.copy(self.folder / "keys/wrapping.key", own_keys)
         wait_for("its use", lambda: "You can retire" in self.plane.run("keys", "list"), DEADLINE)
-        self.assertRegex(self.plane.run("keys", "retire", "wrapping"), r"re-encrypted with the new key: [1-9]")
+        self.assertRegex(
+            self.plane.run("keys", "retire", "wrapping"), r"re-encrypted with the new key: [1-9]"
+        )
         self.api.address = address
         self.checks_a_new_monitor("after")
         self.assertEqual(self.site.shown(agent)["monitors"], 2)
 
     def test_key_in_the_configuration_rotates_by_a_restart(self):
         self.open({"keys.jwt_secret": "a secret of more than thirty-two bytes"})
-        lines = re.findall(r"^[0-9a-f]{64}$", self.plane.run("keys", "rotate", "session"), re.MULTILINE)
+        lines = re.findall(
+            r"^[0-9a-f]{64}$", self.plane.run("keys", "rotate", "session"), re.MULTILINE
+        )
         self.plane.stop(kill=False)
         del self.plane.settings["keys.jwt_secret"]
         self.plane.configure({"keys.session": "\n".join(lines)})
@@ -100,7 +131,11 @@ class Keys(FleetCase):
         shutil.copytree(agent.state, thief.state, ignore=shutil.ignore_patterns("spool", "*.new"))
         self.assertEqual(agent.call("rotate-key").returncode, 0)
         self.assertIn("key has been rotated", thief.call("doctor").stdout)
-        wait_for("the agent to use it", lambda: "loaded a new agent key" in agent.log.read_text(), DEADLINE)
+        wait_for(
+            "the agent to use it",
+            lambda: "loaded a new agent key" in agent.log.read_text(),
+            DEADLINE,
+        )
         self.flows(shop, 20, "results with the second key")
         self.plane.stop(kill=False)
         wait_for("waiting results", lambda: agent.status().get("waiting_batches", 0) > 1, DEADLINE)
@@ -110,7 +145,9 @@ class Keys(FleetCase):
         agent.start()
         self.flows(shop, 20, "results with the third key")
         self.assert_each_check_is_stored_once(shop)
-        self.assertEqual([(one["id"], one["key_id"]) for one in self.api.items("agents")], [(agent.id, third)])
+        self.assertEqual(
+            [(one["id"], one["key_id"]) for one in self.api.items("agents")], [(agent.id, third)]
+        )
 
     def test_key_that_a_restore_forgot_enrols_no_second_agent(self):
         self.open()
@@ -142,7 +179,11 @@ class Keys(FleetCase):
         for verb in ("check-config", "serve"):
             self.assertIn("keys reset", self.plane.run(verb, code=1))
         listed = self.plane.run("keys", "reset", "--yes")
-        for expected in (f"agent {agent.id[:8]}", "WILL NOT RUN.*\n  private\n\n", "new-secret.*\n  hook"):
+        for expected in (
+            f"agent {agent.id[:8]}",
+            "WILL NOT RUN.*\n  private\n\n",
+            "new-secret.*\n  hook",
+        ):
             self.assertRegex(listed, expected)
         self.plane.run("check-config")
         self.plane.start_and_wait()
@@ -150,7 +191,15 @@ class Keys(FleetCase):
         agent.enrol(self.site.token("here"))
         self.flows(shop, DEADLINE, "results after the new enrolment")
         self.assertIn(before, self.results(shop))
-        wait_for("no green", lambda: self.api.call("GET", f"monitors/{private}")["state"]["verdict"] == "unknown", 20)
+        wait_for(
+            "no green",
+            lambda: self.api.call("GET", f"monitors/{private}")["state"]["verdict"] == "unknown",
+            20,
+        )
         self.api.call("PATCH", f"monitors/{private}", {"http": SECRET})
         revision = self.api.call("GET", f"monitors/{private}")["revision"]
-        wait_for("its checks", lambda: any(one["revision"] == revision for one in self.results(private)), DEADLINE)
+        wait_for(
+            "its checks",
+            lambda: any(one["revision"] == revision for one in self.results(private)),
+            DEADLINE,
+        )

@@ -22,16 +22,28 @@ class Networks(FleetCase):
     host = NEAR
 
     def setUp(self):
-        links = subprocess.run(["ip", "-oneline", "link", "show", "up"], capture_output=True, text=True, check=True)
-        self.assertLessEqual(links.stdout.count("\n"), 1, "this must run in an empty network namespace")
+        links = subprocess.run(
+            ["ip", "-oneline", "link", "show", "up"], capture_output=True, text=True, check=True
+        )
+        self.assertLessEqual(
+            links.stdout.count("\n"), 1, "this must run in an empty network namespace"
+        )
         holder = subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
         self.addCleanup(holder.communicate)
         namespace = f"/proc/{holder.pid}/ns/net"
-        wait_for("a namespace", lambda: os.readlink(namespace) != os.readlink("/proc/self/ns/net"), DEADLINE)
+        wait_for(
+            "a namespace",
+            lambda: os.readlink(namespace) != os.readlink("/proc/self/ns/net"),
+            DEADLINE,
+        )
         self.inside = ["nsenter", f"--net={namespace}"]
         ip(f"link add near type veth peer name agent netns {holder.pid}")
         self.addCleanup(ip, "link delete near")
-        for command in (f"address add {NEAR}/24 dev near", f"address add {FAR}/32 dev near", "link set near up"):
+        for command in (
+            f"address add {NEAR}/24 dev near",
+            f"address add {FAR}/32 dev near",
+            "link set near up",
+        ):
             ip(command)
         for command in (f"address add {AGENT}/24 dev agent", "link set agent up", "link set lo up"):
             ip(command, self.inside)
@@ -39,7 +51,10 @@ class Networks(FleetCase):
         super().setUp()
 
     def start(self, what, settings=None, environment=()):
-        token, agent = self.site.token("here"), self.site.new_agent(settings, [*self.inside, "env", *environment])
+        token, agent = (
+            self.site.token("here"),
+            self.site.new_agent(settings, [*self.inside, "env", *environment]),
+        )
         monitor = self.monitor("shop")
 
         def reports():
@@ -57,7 +72,9 @@ class Networks(FleetCase):
         ip("rule add ipproto udp blackhole")
         agent, monitor = self.start("UDP is blocked")
         self.assertEqual(agent.status()["transport"], "websocket")
-        self.assertRegex(agent.call("doctor").stdout, r"warn udp .*\nok +websocket .*\nok +standing")
+        self.assertRegex(
+            agent.call("doctor").stdout, r"warn udp .*\nok +websocket .*\nok +standing"
+        )
         ip("rule delete ipproto udp blackhole")
         within("back to QUIC", lambda: agent.status()["transport"] == "quic", 20)
         ip("rule add ipproto udp blackhole", self.inside)
@@ -71,7 +88,9 @@ class Networks(FleetCase):
         nginx(self.site, public, self.site.address)
         proxy, log = tinyproxy(self.site, NEAR)
         settings = {"egress.proxy": proxy}
-        agent, monitor = self.start("only a proxy", settings, [f"HTTPS_PROXY={proxy}", "NO_PROXY=", "no_proxy="])
+        agent, monitor = self.start(
+            "only a proxy", settings, [f"HTTPS_PROXY={proxy}", "NO_PROXY=", "no_proxy="]
+        )
         self.assertEqual(agent.status()["address"], f"https://{public}")
         self.assertIn(f"GET http://{self.target}/", log.read_text())
         self.assert_each_check_is_stored_once(monitor)

@@ -70,7 +70,15 @@ class Pacing(PacingCase):
 
     def test_long_routine_changes(self):
         self.start_monitors(60)
-        self.api.create("channels", {"name": "mail", "kind": "email", "default": True, "config": {"to": ["ops@example.com"]}})
+        self.api.create(
+            "channels",
+            {
+                "name": "mail",
+                "kind": "email",
+                "default": True,
+                "config": {"to": ["ops@example.com"]},
+            },
+        )
         self.assert_undisturbed("import")
 
         def pause_and_resume():
@@ -87,7 +95,9 @@ class Pacing(PacingCase):
         steps = {
             "relabel": lambda: self.edit_all(labels={"tier": "1"}),
             "pause and resume": pause_and_resume,
-            "rotate the secret": lambda: self.api.call("PATCH", "secrets/key", {"value": "second-value"}),
+            "rotate the secret": lambda: self.api.call(
+                "PATCH", "secrets/key", {"value": "second-value"}
+            ),
             "restart the agents": restart_agents,
             "add a region": lambda: self.site.connect_agent("sa"),
         }
@@ -97,7 +107,9 @@ class Pacing(PacingCase):
             self.assert_undisturbed(name)
 
         self.nginx.terminate()
-        within("the webhook and the email", lambda: self.notifications and self.site.mailbox.mails, 20)
+        within(
+            "the webhook and the email", lambda: self.notifications and self.site.mailbox.mails, 20
+        )
 
     def test_long_gates_after_import(self):
         self.start()
@@ -119,8 +131,16 @@ class Pacing(PacingCase):
         self.start_monitors(60)
         self.failing.update(f"api-{n}" for n in range(40))
         sleep(90)
-        down = [item for item in self.api.items("incidents", subject="monitor") if item["verdict"] == "down"]
-        print(sum(request.status == 429 for request in self.requests()), "requests were rejected", flush=True)
+        down = [
+            item
+            for item in self.api.items("incidents", subject="monitor")
+            if item["verdict"] == "down"
+        ]
+        print(
+            sum(request.status == 429 for request in self.requests()),
+            "requests were rejected",
+            flush=True,
+        )
         self.assertEqual({item["subject"]["name"] for item in down}, self.failing)
 
     def test_long_refused_connections(self):
@@ -153,7 +173,10 @@ class Pacing(PacingCase):
 
         def stored_state():
             revisions = [monitor["revision"] for monitor in self.api.items("monitors")]
-            incidents = [(item["id"], item["state"]) for item in self.api.items("incidents", subject="monitor")]
+            incidents = [
+                (item["id"], item["state"])
+                for item in self.api.items("incidents", subject="monitor")
+            ]
             return revisions, incidents, len(self.notifications)
 
         before = stored_state()
@@ -162,7 +185,10 @@ class Pacing(PacingCase):
             self.plane.path = PROGRAMS / self.plane.path.name
         sleep(190)
         peak = self.peak(5, time.time() - 60)
-        print(f"most requests in five seconds: {peak_before} before the upgrade, {peak} after it", flush=True)
+        print(
+            f"most requests in five seconds: {peak_before} before the upgrade, {peak} after it",
+            flush=True,
+        )
         self.assertLess(peak, 35)
         self.assertEqual(stored_state(), before)
         self.shell("hyperverge diff -f exported/monitors --source api")

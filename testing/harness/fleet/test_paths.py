@@ -17,7 +17,10 @@ EVERYWHERE = {"egress.allow": ["10.0.0.0/8", "fd08::/16"]}
 
 
 def hops(path: Any) -> list[str]:
-    return [hop["address"] or ("*" if hop["round_trip_ms"] is None else "hidden") for hop in path["hops"]]
+    return [
+        hop["address"] or ("*" if hop["round_trip_ms"] is None else "hidden")
+        for hop in path["hops"]
+    ]
 
 
 class Paths(FleetCase):
@@ -36,7 +39,11 @@ class Paths(FleetCase):
 
     def checked(self, name: str, **more: Any) -> str:
         monitor: str = self.monitor(name, **more)
-        wait_for("results", lambda: len({one["region"] for one in self.results(monitor)}) == len(self.site.agents), DEADLINE)
+        wait_for(
+            "results",
+            lambda: len({one["region"] for one in self.results(monitor)}) == len(self.site.agents),
+            DEADLINE,
+        )
         return monitor
 
     def test_incident_and_notification_name_the_last_router(self) -> None:
@@ -56,7 +63,11 @@ class Paths(FleetCase):
             [(path["region"], path["end"], hops(path)) for path in paths],
             [
                 ("far", "no_answer", [router.address for router in far.routers[:2]]),
-                ("near", "connected", [near.routers[0].address, "*", near.routers[2].address, HOST]),
+                (
+                    "near",
+                    "connected",
+                    [near.routers[0].address, "*", near.routers[2].address, HOST],
+                ),
                 ("shy", "connected", ["hidden", "hidden", "hidden", HOST]),
                 ("strict", "not_traced", []),
             ],
@@ -67,7 +78,9 @@ class Paths(FleetCase):
         chain = self.region("far", EVERYWHERE)
         server = self.enterContext(socket.create_server((HOST_V6, 0), family=socket.AF_INET6))
         port = server.getsockname()[1]
-        monitor = self.checked("db", kind="tcp", target=f"[{HOST_V6}]:{port}", interval="24h", timeout="10s")
+        monitor = self.checked(
+            "db", kind="tcp", target=f"[{HOST_V6}]:{port}", interval="24h", timeout="10s"
+        )
         server.accept()[0].close()
         routers = [router.address_v6 for router in chain.routers]
 
@@ -83,7 +96,12 @@ class Paths(FleetCase):
         chain.routers[1].reject(port)
         self.assertEqual(trace(), ("unreachable", routers[:2]))
 
-        environment = os.environ | {"HYPERVERGE_URL": f"http://{self.site.address}", "HYPERVERGE_TOKEN": self.api.token}
+        environment = os.environ | {
+            "HYPERVERGE_URL": f"http://{self.site.address}",
+            "HYPERVERGE_TOKEN": self.api.token,
+        }
         command = [str(PROGRAMS / "hyperverge"), "monitors", "trace", "db"]
-        printed = subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stdout
+        printed = subprocess.run(
+            command, env=environment, capture_output=True, text=True, check=True
+        ).stdout
         self.assertIn(f"Destination unreachable, reported by {routers[1]} (hop 2)", printed)

@@ -74,7 +74,9 @@ class Pipelines(ShellCase):
                 {block("nginx")}
                 server {{ listen {address}; location / {{ proxy_pass http://shop; }} }}
             }}""")
-        nginx = self.site.spawn(["nginx", "-e", "stderr", "-c", f"{folder}/nginx.conf"], "nginx.log")
+        nginx = self.site.spawn(
+            ["nginx", "-e", "stderr", "-c", f"{folder}/nginx.conf"], "nginx.log"
+        )
         # Killing it would leave its worker.
         self.addCleanup(lambda: (nginx.terminate(), nginx.wait()))
         wait_for("nginx", lambda: listens(address), DEADLINE)
@@ -96,7 +98,13 @@ class Pipelines(ShellCase):
         self.prepare(REGIONS)
         stable, broken, good = Version(), Version(good=len(REGIONS)), Version()
         front = self.start_nginx(stable)
-        self.monitor("shop", target=f"http://{front}/health", interval="1h", timeout="10s", labels={"service": "shop"})
+        self.monitor(
+            "shop",
+            target=f"http://{front}/health",
+            interval="1h",
+            timeout="10s",
+            labels={"service": "shop"},
+        )
         (self.folder / "canary.sh").write_text(block("sh host"))
 
         done = self.shell(f"bash canary.sh {stable.address} {broken.address}", code=8)
@@ -117,20 +125,32 @@ class Pipelines(ShellCase):
         waiting = set(ids)
 
         def all_are_checked() -> bool:
-            waiting.difference_update([one for one in waiting if len(self.results(one)) >= len(REGIONS)])
+            waiting.difference_update(
+                [one for one in waiting if len(self.results(one)) >= len(REGIONS)]
+            )
             return not waiting
 
         wait_for("the first regular checks", all_are_checked, DEADLINE)
         for version, code in [(Version(), 0), (Version(good=0), 8)]:
             start = time.time()
-            done = self.shell(f"hyperverge test --label service=shop --base-url http://{version.address} -o json", code)
+            done = self.shell(
+                f"hyperverge test --label service=shop --base-url http://{version.address} -o json",
+                code,
+            )
             took = time.time() - start
             print(f"a gate that exits with {code}: {took:.1f} s (goal {GATE_GOAL} s)", flush=True)
             self.assertLess(took, GATE_GOAL if IS_CAMPAIGN else DEADLINE)
             self.assertEqual(len(json.loads(done.stdout)["items"]), GATE_MONITORS)
-            self.assertEqual(Counter(version.checks), Counter((path, region) for path in paths for region in REGIONS))
+            self.assertEqual(
+                Counter(version.checks),
+                Counter((path, region) for path in paths for region in REGIONS),
+            )
         self.api.log_in()
-        stored = Counter((ids[one], result["region"], result["outcome"]) for one in ids for result in self.results(one))
+        stored = Counter(
+            (ids[one], result["region"], result["outcome"])
+            for one in ids
+            for result in self.results(one)
+        )
         regular = Counter((name, region, "ok") for name, region, _ in self.checks)
         self.assertEqual(stored - regular, Counter())
         self.assertEqual(self.api.items("incidents"), [])
@@ -149,17 +169,41 @@ class Pipelines(ShellCase):
 
         def add_flow(name: str, step: dict[str, str]) -> None:
             steps = [{"name": "first", "path": "/"}, {"name": "second", **step}]
-            monitors.append({"kind": "Monitor", "name": name, "type": "flow", "target": old, "flow": {"steps": steps}})
+            monitors.append(
+                {
+                    "kind": "Monitor",
+                    "name": name,
+                    "type": "flow",
+                    "target": old,
+                    "flow": {"steps": steps},
+                }
+            )
 
-        places = {"relative": "/v2/new", "absolute": f"{base}/new", "production": f"{old}/", "above": "/new", "later": f"/v2/a?{old}/"}
+        places = {
+            "relative": "/v2/new",
+            "absolute": f"{base}/new",
+            "production": f"{old}/",
+            "above": "/new",
+            "later": f"/v2/a?{old}/",
+        }
         for name, location in places.items():
-            monitors.append({"kind": "Monitor", "name": f"http-{name}", "target": f"{old}/a?{location}"})
+            monitors.append(
+                {"kind": "Monitor", "name": f"http-{name}", "target": f"{old}/a?{location}"}
+            )
             add_flow(f"flow-{name}", {"path": f"/a?{location}"})
-            add_flow(f"login-{name}", {"url": f"http://{self.host}:{login.server_port}/a?{location}"})
+            add_flow(
+                f"login-{name}", {"url": f"http://{self.host}:{login.server_port}/a?{location}"}
+            )
         (self.folder / "shop.json").write_text(json.dumps(monitors))
         done = self.shell(f"hyperverge test -f shop.json --base-url {base} --junit gate.xml", 8)
-        failed = {f"{kind}-{name}" for kind in ("http", "flow", "login") for name in ("production", "above", "later")} - {"login-above"}
-        self.assertEqual(self.cases(), {one["name"]: ["failure"] * (one["name"] in failed) for one in monitors})
+        failed = {
+            f"{kind}-{name}"
+            for kind in ("http", "flow", "login")
+            for name in ("production", "above", "later")
+        } - {"login-above"}
+        self.assertEqual(
+            self.cases(), {one["name"]: ["failure"] * (one["name"] in failed) for one in monitors}
+        )
         self.assertIn(f"that is outside {base}", done.stdout)
         self.assertEqual(production.checks, [])
 
@@ -170,7 +214,10 @@ class Pipelines(ShellCase):
             - {{ kind: Monitor, name: job, type: heartbeat, target: a job }}
             - {{ kind: Monitor, name: wrong, target: "http://{self.target}/", interval: often }}
         """)
-        self.assertRegex(self.shell("hyperverge test -f shop.yaml --junit gate.xml", 8).stdout, r"shop.yaml:\d: interval")
+        self.assertRegex(
+            self.shell("hyperverge test -f shop.yaml --junit gate.xml", 8).stdout,
+            r"shop.yaml:\d: interval",
+        )
         self.assertEqual(self.cases(), {"port": [], "job": ["skipped"], "wrong": ["failure"]})
         self.shell("hyperverge test -f shop.yaml --label tier=1")
         for nothing in ["-f shop.yaml job", "--label tier=1", "port"]:
@@ -181,17 +228,31 @@ class Pipelines(ShellCase):
     def test_scripts_get_true_answers(self) -> None:
         self.prepare(("eu",))
         broken = f"http://{Version(good=-1).address}/"
-        self.shell(f"hyperverge monitors create shop {broken} --set 'expect.body=Order #1' --set labels.tier=1.10")
-        [shop] = json.loads(self.shell("hyperverge monitors list --label tier=1.10 -o json").stdout)["items"]
+        self.shell(
+            f"hyperverge monitors create shop {broken} --set 'expect.body=Order #1' --set labels.tier=1.10"
+        )
+        [shop] = json.loads(
+            self.shell("hyperverge monitors list --label tier=1.10 -o json").stdout
+        )["items"]
         self.assertEqual(shop["expect"]["body"], "Order #1")
         self.assertIn("500", self.shell("hyperverge monitors check shop", 8).stdout)
-        self.shell("hyperverge silences create Known --monitor shop --from 2100-01-01 --for 90m | grep 2100-01-01T01:30")
+        self.shell(
+            "hyperverge silences create Known --monitor shop --from 2100-01-01 --for 90m | grep 2100-01-01T01:30"
+        )
 
-        self.shell(f"hyperverge channels create pager --type webhook --set config.url={broken} | grep whsec_")
+        self.shell(
+            f"hyperverge channels create pager --type webhook --set config.url={broken} | grep whsec_"
+        )
         self.shell("hyperverge channels test pager", 8)
-        self.shell(f"hyperverge channels edit pager --set config.url=http://{self.site.webhook}/ && hyperverge channels test pager")
-        self.shell("hyperverge channels disable pager && hyperverge channels show pager | grep 'enabled: false'")
-        self.shell("hyperverge audit-log list --kind channel --limit 1 | grep 'token ci.*pager.*enabled'")
+        self.shell(
+            f"hyperverge channels edit pager --set config.url=http://{self.site.webhook}/ && hyperverge channels test pager"
+        )
+        self.shell(
+            "hyperverge channels disable pager && hyperverge channels show pager | grep 'enabled: false'"
+        )
+        self.shell(
+            "hyperverge audit-log list --kind channel --limit 1 | grep 'token ci.*pager.*enabled'"
+        )
         wait_for("a delivery", lambda: self.api.items("deliveries", state="delivered"), DEADLINE)
         self.shell("hyperverge deliveries list --channel hook | grep 'hook.*shop.*delivered'")
 
@@ -200,7 +261,9 @@ class Pipelines(ShellCase):
         self.shell("hyperverge monitors list > /dev/full", 1)
 
         self.environment |= {"HYPERVERGE_TOKEN": "", "HYPERVERGE_PASSWORD": OWNER["password"]}
-        self.shell(f"hyperverge login --url $HYPERVERGE_URL --email {OWNER['email']} && hyperverge whoami")
+        self.shell(
+            f"hyperverge login --url $HYPERVERGE_URL --email {OWNER['email']} && hyperverge whoami"
+        )
         for command in ["monitors delete shop", "logout"]:
             self.shell(f"HYPERVERGE_URL={broken} hyperverge {command}", 3)
         self.shell("hyperverge monitors show shop")

@@ -27,7 +27,9 @@ def links(*services: str) -> dict[str, str]:
         "NAME": "/web/alias",
         "ENV_PASSWORD_FILE": "/missing",
     }
-    return {f"{service}_{suffix}": value for service in services for suffix, value in suffixes.items()}
+    return {
+        f"{service}_{suffix}": value for service in services for suffix, value in suffixes.items()
+    }
 
 
 class Firewall(StreamRequestHandler):
@@ -45,7 +47,10 @@ class Firewall(StreamRequestHandler):
             self.wfile.write(b"HTTP/1.1 202 -\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
         elif b"\nuser-agent: hyperverge" not in head.lower() or b" /blocked/" in head:
             status = 200 if b" /blocked/200" in head else 403
-            self.wfile.write(b"HTTP/1.1 %d -\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s" % (status, len(BLOCK_PAGE), BLOCK_PAGE))
+            self.wfile.write(
+                b"HTTP/1.1 %d -\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s"
+                % (status, len(BLOCK_PAGE), BLOCK_PAGE)
+            )
         elif head.startswith(b"CONNECT "):
             self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")
             self.handle()
@@ -92,7 +97,13 @@ class Servers(FleetCase):
         healthy = self.monitor("healthy")
         # With six addresses each, these monitors would need more sockets than the agent may open.
         hanging = [
-            self.monitor(f"hang-{number}", target=f"http://host-{number % 4}.test:{port}/", interval="4s", timeout="4s", network=network)
+            self.monitor(
+                f"hang-{number}",
+                target=f"http://host-{number % 4}.test:{port}/",
+                interval="4s",
+                timeout="4s",
+                network=network,
+            )
             for number in range(24)
         ]
         wait_for("a timeout", lambda: self.results(hanging[-1]), DEADLINE)
@@ -117,17 +128,29 @@ class Clients(ShellCase):
         self.assertIn("<html", self.shell(f"HYPERVERGE_URL={url} hyperverge report").stdout)
         commands = ("monitors list", "regions delete-token 0198", "report", "report --format csv")
         for command in commands:
-            self.assertIn("firewall", self.shell(f"HYPERVERGE_URL={url}/blocked/202 hyperverge {command}", 1).stderr)
+            self.assertIn(
+                "firewall",
+                self.shell(f"HYPERVERGE_URL={url}/blocked/202 hyperverge {command}", 1).stderr,
+            )
         for status, code in ((403, 3), (200, 1)):
             for command in commands:
-                error = self.shell(f"HYPERVERGE_URL={url}/blocked/{status} hyperverge {command}", code).stderr
+                error = self.shell(
+                    f"HYPERVERGE_URL={url}/blocked/{status} hyperverge {command}", code
+                ).stderr
                 self.assertIn('an HTML page ("Request blocked")', error)
                 self.assertNotIn("<html", error)
 
     def test_login_needs_neither_a_home_nor_a_temporary_directory(self) -> None:
         self.prepare()
         del self.environment["HYPERVERGE_TOKEN"]
-        self.environment |= {"HOME": "/proc", "TMPDIR": "/proc", "HYPERVERGE_PASSWORD": OWNER["password"]}
+        self.environment |= {
+            "HOME": "/proc",
+            "TMPDIR": "/proc",
+            "HYPERVERGE_PASSWORD": OWNER["password"],
+        }
         script = f"mount -t tmpfs shm /dev/shm && hyperverge login --email {OWNER['email']} >&2 && env -u HOME hyperverge whoami"
         command = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", script]
-        self.assertIn(OWNER["email"], subprocess.check_output(command, env=self.environment, text=True, timeout=DEADLINE))
+        self.assertIn(
+            OWNER["email"],
+            subprocess.check_output(command, env=self.environment, text=True, timeout=DEADLINE),
+        )

@@ -37,26 +37,54 @@ class RegionFaults(FleetCase):
         self.authority, self.edge = Authority(self.folder), Edge(stack, HOST)
         certificate, resolver = self.authority.issue("new", 90), self.folder / "resolv.conf"
         resolver.write_text(f"nameserver {HOST}\n")
-        own_resolver = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/resolv.conf; exec "$@"', str(resolver)]
+        own_resolver = [
+            "unshare",
+            "--mount",
+            "sh",
+            "-ec",
+            'mount --bind "$0" /etc/resolv.conf; exec "$@"',
+            str(resolver),
+        ]
         self.chains, self.treatments = {}, {}
         for number, region in enumerate(REGIONS, 1):
             self.chains[region] = Chain(stack, number)
-            self.treatments[region] = self.edge.clients[f"10.{100 + number}.0.2"] = Treatment(HOST, certificate, answer_delay=USUAL_DELAY)
-            self.site.connect_agent(region, {"tls.ca_file": str(self.authority.pem)}, [*self.chains[region].agent.prefix, *own_resolver])
+            self.treatments[region] = self.edge.clients[f"10.{100 + number}.0.2"] = Treatment(
+                HOST, certificate, answer_delay=USUAL_DELAY
+            )
+            self.site.connect_agent(
+                region,
+                {"tls.ca_file": str(self.authority.pem)},
+                [*self.chains[region].agent.prefix, *own_resolver],
+            )
         self.faulty = self.treatments[FAULTY]
         # Chromium aborts its requests when the host gains an address.
-        wait_for("the host's addresses", lambda: not check_output(["ip", "address", "show", "tentative"]), DEADLINE)
+        wait_for(
+            "the host's addresses",
+            lambda: not check_output(["ip", "address", "show", "tentative"]),
+            DEADLINE,
+        )
         self.browser = Browser(self, "region-faults.mjs")
         # A starting browser slows the checks down, and the bands would learn that.
         self.browser.wait_until_ready()
         for name in MONITORS:
-            self.monitor(name, target=f"https://{name}.{DOMAIN}:{self.edge.port}/", interval=f"{INTERVAL}s", timeout=f"{INTERVAL}s")
+            self.monitor(
+                name,
+                target=f"https://{name}.{DOMAIN}:{self.edge.port}/",
+                interval=f"{INTERVAL}s",
+                timeout=f"{INTERVAL}s",
+            )
         wait_for("a band for each monitor and region", self.has_bands, 2 * DEADLINE)
 
     def has_bands(self):
-        figures = [one for monitor in self.api.items("region-comparison") for one in monitor["regions"]]
+        figures = [
+            one for monitor in self.api.items("region-comparison") for one in monitor["regions"]
+        ]
         limits = [one["band"]["limit"] for one in figures if one["band"]]
-        self.assertLess(max(limits, default=0), DELAY * 1000, "the machine is so busy that the fault would be within a band")
+        self.assertLess(
+            max(limits, default=0),
+            DELAY * 1000,
+            "the machine is so busy that the fault would be within a band",
+        )
         return len(limits) == len(MONITORS) * len(REGIONS)
 
     def expect(self, sentence, region=FAULTY, clicks=(), then=()):
@@ -64,7 +92,16 @@ class RegionFaults(FleetCase):
         now = time.time()
         start = {"earliest": (now - INTERVAL - 1) * 1000, "latest": (now + INTERVAL + 1) * 1000}
         name = self._testMethodName.removeprefix("test_").replace("_", "-")
-        self.browser.expect({"name": name, "region": region, "start": start, "sentence": sentence, "clicks": clicks, "then": then})
+        self.browser.expect(
+            {
+                "name": name,
+                "region": region,
+                "start": start,
+                "sentence": sentence,
+                "clicks": clicks,
+                "then": then,
+            }
+        )
 
     def test_slow_tls(self):
         self.faulty.tls_delay = DELAY
@@ -77,18 +114,33 @@ class RegionFaults(FleetCase):
     def test_slow_target_everywhere(self):
         for treatment in self.treatments.values():
             treatment.answer_delay = DELAY
-        self.expect(rf"Time to first byte is {SLOW} \(normally .*, affecting {len(MONITORS)} monitors", "All regions")
+        self.expect(
+            rf"Time to first byte is {SLOW} \(normally .*, affecting {len(MONITORS)} monitors",
+            "All regions",
+        )
 
     def test_wrong_address(self):
         ip(f"address add {WRONG_ADDRESS}/32 dev lo")
         self.faulty.address = WRONG_ADDRESS
-        self.expect(rf"refused.*affecting {len(MONITORS)} monitors", clicks=["cart"], then=[f"{WRONG_ADDRESS}\\S* differs"])
+        self.expect(
+            rf"refused.*affecting {len(MONITORS)} monitors",
+            clicks=["cart"],
+            then=[f"{WRONG_ADDRESS}\\S* differs"],
+        )
 
     def test_old_certificate(self):
         self.faulty.certificate = self.authority.issue("old", 40)
-        self.expect(rf"certificate.*affecting {len(MONITORS)} monitors", clicks=["cart"], then=[r"expires .*differs.*old, issued by"])
+        self.expect(
+            rf"certificate.*affecting {len(MONITORS)} monitors",
+            clicks=["cart"],
+            then=[r"expires .*differs.*old, issued by"],
+        )
 
     def test_router_drops_the_port(self):
         *_, last_to_answer, dropping = self.chains[FAULTY].routers
         dropping.drop(self.edge.port)
-        self.expect(rf"[Cc]onnect.*affecting {len(MONITORS)} monitors", clicks=["cart is failing"], then=[f"last.*{last_to_answer.address}"])
+        self.expect(
+            rf"[Cc]onnect.*affecting {len(MONITORS)} monitors",
+            clicks=["cart is failing"],
+            then=[f"last.*{last_to_answer.address}"],
+        )

@@ -14,7 +14,9 @@ from .proxies import Relay
 
 class Replicas(FleetCase):
     def setUp(self):
-        url = urlsplit(self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"])))
+        url = urlsplit(
+            self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"]))
+        )
         super().setUp()
         self.database = url.geturl()
         addresses = [free_address(self.host) for _ in range(2)]
@@ -22,13 +24,21 @@ class Replicas(FleetCase):
         self.planes = {}
         for address, relay in self.relays.items():
             self.addCleanup(relay.server.close)
-            database = url._replace(netloc=f"{url.netloc.rpartition('@')[0]}@{relay.address}").geturl()
+            database = url._replace(
+                netloc=f"{url.netloc.rpartition('@')[0]}@{relay.address}"
+            ).geturl()
             settings = {"database.url": database, "link.advertise": addresses}
             self.planes[address] = plane = self.site.new_control_plane(address, settings)
             plane.start()
-            wait_for("it to wait", lambda log=plane.log: "waiting for the database" in log.read_text(), DEADLINE)
+            wait_for(
+                "it to wait",
+                lambda log=plane.log: "waiting for the database" in log.read_text(),
+                DEADLINE,
+            )
             relay.is_open.set()
-            wait_for("it to start", lambda log=plane.log: '"listening"' in log.read_text(), DEADLINE)
+            wait_for(
+                "it to start", lambda log=plane.log: '"listening"' in log.read_text(), DEADLINE
+            )
         self.api.address = addresses[0]
         wait_for("the first replica", self.planes[addresses[0]].is_ready, DEADLINE)
         self.site.sign_in()
@@ -58,10 +68,16 @@ class Replicas(FleetCase):
     def migrate(self, version, name):
         """Does what a newer version may do: it adds a column to each table."""
         tables = "SELECT tablename FROM pg_tables WHERE schemaname = 'public' AND tablename <> '_sqlx_migrations'"
-        added = (f"ALTER TABLE {table} ADD later_{version} TEXT" for table in query(self.database, tables).split())
+        added = (
+            f"ALTER TABLE {table} ADD later_{version} TEXT"
+            for table in query(self.database, tables).split()
+        )
         query(self.database, "".join(f"BEGIN; {statement}; COMMIT;" for statement in added))
         columns = "version, description, success, checksum, execution_time"
-        query(self.database, f"INSERT INTO _sqlx_migrations ({columns}) VALUES ({version}, '{name}', TRUE, '', 0)")
+        query(
+            self.database,
+            f"INSERT INTO _sqlx_migrations ({columns}) VALUES ({version}, '{name}', TRUE, '', 0)",
+        )
 
     def test_replicas_work_and_restart_after_a_compatible_migration(self):
         self.migrate(9001, "columns compatible")

@@ -9,10 +9,18 @@ class Restores(FleetCase):
     def test_backup_between_rotate_and_retire_keeps_the_agents(self):
         self.open()
         self.site.connect_agent("east")
-        monitor, backup, passphrase = self.monitor("shop"), self.folder / "backup", self.folder / "passphrase"
+        monitor, backup, passphrase = (
+            self.monitor("shop"),
+            self.folder / "backup",
+            self.folder / "passphrase",
+        )
         passphrase.write_text("for this test only")
         self.plane.run("keys", "rotate", "link")
-        wait_for("the agent to learn the key", lambda: "in east" not in self.plane.run("keys", "list"), DEADLINE)
+        wait_for(
+            "the agent to learn the key",
+            lambda: "in east" not in self.plane.run("keys", "list"),
+            DEADLINE,
+        )
         self.plane.run("backup", backup, "--passphrase-file", passphrase)
         self.assertIn("Make a new backup", self.plane.run("keys", "retire", "link"))
         # A new session tells the agent that the old key is gone.

@@ -25,7 +25,10 @@ class Manager(BaseHTTPRequestHandler):
             self.send(307, headers=[("location", f"/active{self.path}")])
         else:
             data = None if self.path.endswith("deleted") else {"value": "from Vault"}
-            self.send(200 if data else 404, json.dumps({"data": {"data": data, "metadata": {"version": 2}}}))
+            self.send(
+                200 if data else 404,
+                json.dumps({"data": {"data": data, "metadata": {"version": 2}}}),
+            )
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers["content-length"])).decode()
@@ -33,7 +36,10 @@ class Manager(BaseHTTPRequestHandler):
             is_known = parse_qs(body)["WebIdentityToken"] == ["of-the-pod"]
             self.send(*((200, KEYS) if is_known else (400, "<Code>InvalidIdentityToken</Code>")))
         else:
-            is_role = "Credential=MADEUPROLE/" in self.headers["authorization"] and self.headers["x-amz-security-token"] == "made+up"
+            is_role = (
+                "Credential=MADEUPROLE/" in self.headers["authorization"]
+                and self.headers["x-amz-security-token"] == "made+up"
+            )
             self.send(200 if is_role else 403, json.dumps({"SecretString": "from AWS"}))
 
 
@@ -44,14 +50,28 @@ class SecretSources(FleetCase):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
         url, self.token = f"http://127.0.0.1:{server.server_port}", self.folder / "token"
-        secrets = {"allow": ["vault:secret/", "aws:shop/"], "vault_url": url, "vault_token": "made-up", "aws_region": "eu-west-1"}
-        secrets |= {"aws_url": url, "aws_sts_url": f"{url}/sts", "aws_role_arn": "arn:aws:iam::1:role/made-up"}
+        secrets = {
+            "allow": ["vault:secret/", "aws:shop/"],
+            "vault_url": url,
+            "vault_token": "made-up",
+            "aws_region": "eu-west-1",
+        }
+        secrets |= {
+            "aws_url": url,
+            "aws_sts_url": f"{url}/sts",
+            "aws_role_arn": "arn:aws:iam::1:role/made-up",
+        }
         secrets |= {"aws_web_identity_token_path": str(self.token)}
         # The webhook stands for a proxy, and must get nothing.
-        self.open({f"secrets.{key}": value for key, value in secrets.items()} | {"egress.proxy": f"http://{self.site.webhook}"})
+        self.open(
+            {f"secrets.{key}": value for key, value in secrets.items()}
+            | {"egress.proxy": f"http://{self.site.webhook}"}
+        )
 
     def create(self, source):
-        status, body = self.api.exchange("POST", "/api/v1/secrets", {"name": "A", "hosts": ["example.com"], "source": source})
+        status, body = self.api.exchange(
+            "POST", "/api/v1/secrets", {"name": "A", "hosts": ["example.com"], "source": source}
+        )
         return status, body.decode()
 
     def test_standby_of_vault_on_loopback_is_followed_without_the_proxy(self):

@@ -23,7 +23,11 @@ class StartPage(FleetCase):
         return 503 if monitor in self.failing else 200
 
     def has_bands(self):
-        bands = [one["band"] for monitor in self.api.items("region-comparison") for one in monitor["regions"]]
+        bands = [
+            one["band"]
+            for monitor in self.api.items("region-comparison")
+            for one in monitor["regions"]
+        ]
         return sum(map(bool, bands)) == len(DELAYS) * len(REGIONS)
 
     def test_four_situations_and_sorting(self):
@@ -32,7 +36,14 @@ class StartPage(FleetCase):
         self.site.connect_agents(REGIONS)
         browser = Browser(self, "start-page.mjs")
         browser.wait_until_ready()
-        self.api.create("channels", {"name": "chat", "kind": "webhook", "config": {"url": f"http://{free_address(self.host)}/"}})
+        self.api.create(
+            "channels",
+            {
+                "name": "chat",
+                "kind": "webhook",
+                "config": {"url": f"http://{free_address(self.host)}/"},
+            },
+        )
         for name in DELAYS:
             self.monitor(name, interval="2s", timeout="2s", notify=["hook", "chat"])
         wait_for("a band for each monitor and region", self.has_bands, 2 * DEADLINE)

@@ -33,7 +33,9 @@ class Service:
 
     def __init__(self, name: str, collector: Collector, status: int) -> None:
         provider = TracerProvider(resource=Resource({"service.name": name}))
-        provider.add_span_processor(SimpleSpanProcessor(OTLPSpanExporter(f"{collector.url}/v1/traces")))
+        provider.add_span_processor(
+            SimpleSpanProcessor(OTLPSpanExporter(f"{collector.url}/v1/traces"))
+        )
         self.tracer, self.status = provider.get_tracer(name), status
         self.url = f"http://{Servers().listen(FleetCase.host, self.answer, SECRET.encode())}/{SECRET}?key={SECRET}"
 
@@ -53,7 +55,9 @@ class Recorder(health_pb2_grpc.HealthServicer):
         self.headers.append(headers.get("traceparent"))
         return 200
 
-    def Check(self, _request: object, context: grpc.ServicerContext) -> health_pb2.HealthCheckResponse:
+    def Check(
+        self, _request: object, context: grpc.ServicerContext
+    ) -> health_pb2.HealthCheckResponse:
         self.headers.append(dict(context.invocation_metadata()).get("traceparent"))
         return health_pb2.HealthCheckResponse(status="SERVING")
 
@@ -65,7 +69,9 @@ class Tracing(FleetCase):
             del os.environ[name]
 
     def open_with(self, endpoint: str, **variables: str) -> None:
-        os.environ.update(OTEL_EXPORTER_OTLP_ENDPOINT=endpoint, OTEL_BSP_SCHEDULE_DELAY="100", **variables)
+        os.environ.update(
+            OTEL_EXPORTER_OTLP_ENDPOINT=endpoint, OTEL_BSP_SCHEDULE_DELAY="100", **variables
+        )
         self.open({"log.level": "info,hyperverge_control_plane::api=debug"})
         self.site.connect_agent("eu")
 
@@ -76,7 +82,10 @@ class Tracing(FleetCase):
     def assert_links(self, monitor: str, trace: str) -> None:
         (result,) = (one for one in self.results(monitor) if one["trace_id"] == trace)
         self.assertEqual((result["outcome"], result["trace_url"]), ("fail", PAGE + trace))
-        environment = {"HYPERVERGE_URL": f"http://{self.site.address}", "HYPERVERGE_TOKEN": self.api.token}
+        environment = {
+            "HYPERVERGE_URL": f"http://{self.site.address}",
+            "HYPERVERGE_TOKEN": self.api.token,
+        }
         command = [PROGRAMS / "hyperverge", "monitors", "results", monitor, "--limit=200"]
         self.assertIn(PAGE + trace, subprocess.check_output(command, env=environment, text=True))
 
@@ -85,8 +94,12 @@ class Tracing(FleetCase):
         shop, receiver = Service("shop", collector, 500), Service("receiver", collector, 503)
         rarely = {"OTEL_TRACES_SAMPLER": "traceidratio", "OTEL_TRACES_SAMPLER_ARG": "1e-9"}
         self.open_with(collector.url, OTEL_EXPORTER_OTLP_COMPRESSION="gzip", **rarely)
-        self.api.create("channels", {"name": "own", "kind": "webhook", "config": {"url": receiver.url}})
-        monitor = self.monitor("shop", target=shop.url, http={"auth": {"bearer": SECRET}}, notify=["own"], **TRACED)
+        self.api.create(
+            "channels", {"name": "own", "kind": "webhook", "config": {"url": receiver.url}}
+        )
+        monitor = self.monitor(
+            "shop", target=shop.url, http={"auth": {"bearer": SECRET}}, notify=["own"], **TRACED
+        )
         refused = collector.ancestry(collector.find(name="notify webhook", is_error=True))
         self.plane.stop(kill=False)
         receiver.status, os.environ["OTEL_SERVICE_NAME"] = 200, "restarted"
@@ -94,19 +107,29 @@ class Tracing(FleetCase):
 
         way = collector.ancestry(collector.find(service="receiver", name="answer 200"))
         check, _, incident, attempt, _ = way
-        self.assertEqual([span.name for span in way[:4]], ["check", "ingest", "incident opened", "notify webhook"])
+        self.assertEqual(
+            [span.name for span in way[:4]],
+            ["check", "ingest", "incident opened", "notify webhook"],
+        )
         self.assertEqual(way[:3], refused[:3])
         self.assertEqual((check.service, check.is_error), ("hyperverge-control-plane", True))
         self.assertEqual((attempt.service, attempt.is_error), ("restarted", False))
-        self.assertEqual([check.attributes[f"hyperverge.{key}"] for key in ("monitor.name", "region")], ["shop", "eu"])
+        self.assertEqual(
+            [check.attributes[f"hyperverge.{key}"] for key in ("monitor.name", "region")],
+            ["shop", "eu"],
+        )
         for name in ("connect", "processing", "answer 500"):
             collector.find(trace=check.trace, parent=check.id, name=name)
         for message in ("a check changed an incident", "delivered"):
-            wait_for(message, lambda message=message: self.is_logged(message, check.trace), DEADLINE)
+            wait_for(
+                message, lambda message=message: self.is_logged(message, check.trace), DEADLINE
+            )
 
         changes = {span.trace for span in collector.spans if span.name.startswith("incident ")}
         self.assertEqual({span.trace for span in collector.spans if span.name == "check"}, changes)
-        failed = self.api.call("GET", f"incidents/{incident.attributes['hyperverge.incident.id']}/evidence")["failed"]
+        failed = self.api.call(
+            "GET", f"incidents/{incident.attributes['hyperverge.incident.id']}/evidence"
+        )["failed"]
         collector.find(service="shop", trace=failed["trace_url"].removeprefix(PAGE))
         self.api.call("PATCH", f"regions/{self.api.items('regions')[0]['id']}", {"name": "europe"})
         self.assert_links(monitor, check.trace)
@@ -122,11 +145,16 @@ class Tracing(FleetCase):
         for header in ("nonsense", f"00-{unsampled}-{parent}-00", f"00-{sampled}-{parent}-01"):
             connection = HTTPConnection(self.site.address, timeout=DEADLINE)
             self.addCleanup(connection.close)
-            connection.request("GET", f"/api/v1/monitors/{SECRET}?key={SECRET}", headers={"traceparent": header})
+            connection.request(
+                "GET", f"/api/v1/monitors/{SECRET}?key={SECRET}", headers={"traceparent": header}
+            )
             self.assertEqual(connection.getresponse().status, 401)
 
         span = collector.find(trace=sampled, parent=parent)
-        self.assertEqual((span.name, span.attributes["http.response.status_code"]), ("GET /api/v1/monitors/{id}", 401))
+        self.assertEqual(
+            (span.name, span.attributes["http.response.status_code"]),
+            ("GET /api/v1/monitors/{id}", 401),
+        )
         self.assertNotIn(unsampled, [span.trace for span in collector.spans])
         wait_for("the trace id in the log", lambda: self.is_logged("answered", sampled), DEADLINE)
         for secret in (SECRET, self.api.token, *OWNER.values()):
@@ -135,8 +163,15 @@ class Tracing(FleetCase):
     def test_hanging_collector_delays_neither_notification_nor_shutdown(self) -> None:
         collector = self.enterContext(socket.create_server((self.host, 0)))
         collector.settimeout(DEADLINE)
-        variables = {"OTEL_EXPORTER_OTLP_HEADERS": f"x-key={SECRET}", "OTEL_EXPORTER_OTLP_TIMEOUT": "600000"}
-        self.open_with(f"http://{self.host}:{collector.getsockname()[1]}", OTEL_BSP_MAX_QUEUE_SIZE="4", **variables)
+        variables = {
+            "OTEL_EXPORTER_OTLP_HEADERS": f"x-key={SECRET}",
+            "OTEL_EXPORTER_OTLP_TIMEOUT": "600000",
+        }
+        self.open_with(
+            f"http://{self.host}:{collector.getsockname()[1]}",
+            OTEL_BSP_MAX_QUEUE_SIZE="4",
+            **variables,
+        )
         export = self.enterContext(collector.accept()[0])
         self.assertIn(f"x-key: {SECRET}".encode(), export.recv(65536))
         self.failing.add("shop")
@@ -157,18 +192,27 @@ class Tracing(FleetCase):
         self.assertTrue(self.is_logged("must be http/protobuf"))
         recorder, server = Recorder(), grpc.server(ThreadPoolExecutor(1))
         health_pb2_grpc.add_HealthServicer_to_server(recorder, server)
-        port, address = server.add_insecure_port(f"{self.host}:0"), Servers().listen(self.host, recorder.answer)
+        port, address = (
+            server.add_insecure_port(f"{self.host}:0"),
+            Servers().listen(self.host, recorder.answer),
+        )
         server.start()
         self.addCleanup(server.stop, 0)
         plain = {"name": "one", "target": f"http://{address}/"}
         for requests, fields in (
             (1, {}),
-            (2, {"kind": "flow", "flow": {"steps": [{"name": name, "path": "/"} for name in "ab"]}}),
+            (
+                2,
+                {"kind": "flow", "flow": {"steps": [{"name": name, "path": "/"} for name in "ab"]}},
+            ),
             (1, {"kind": "websocket", "target": f"ws://{address}/"}),
             (1, {"kind": "grpc", "target": f"{self.host}:{port}"}),
         ):
             (result,) = self.api.call("POST", "checks", plain | TRACED | fields)["items"]
-            self.assertEqual([PAGE + one.split("-")[1] for one in recorder.headers], [result["trace_url"]] * requests)
+            self.assertEqual(
+                [PAGE + one.split("-")[1] for one in recorder.headers],
+                [result["trace_url"]] * requests,
+            )
             recorder.headers.clear()
         self.assertNotIn("trace_id", self.api.call("POST", "checks", plain)["items"][0])
         self.assertEqual(recorder.headers, [None])
@@ -181,4 +225,7 @@ class Tracing(FleetCase):
             ("single braces", {"trace_url": PAGE + "{{trace_id}}"}),
             ("password", {"trace_url": "https://a:b@traces.example.com/{trace_id}"}),
         ):
-            self.assertIn(rule.encode(), self.api.exchange("POST", "/api/v1/monitors", plain | TRACED | fields)[1])
+            self.assertIn(
+                rule.encode(),
+                self.api.exchange("POST", "/api/v1/monitors", plain | TRACED | fields)[1],
+            )

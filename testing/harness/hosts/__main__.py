@@ -29,7 +29,9 @@ def install(host: Host) -> re.Match[str]:
     began = time.monotonic()
     output = host.shell(without_build(blocks("README.md", "## Install it")[0]))
     printed = PRINTED.search(output)
-    require(f"one command prints an address after {time.monotonic() - began:.0f} s", printed, output)
+    require(
+        f"one command prints an address after {time.monotonic() - began:.0f} s", printed, output
+    )
     assert printed
     return printed
 
@@ -38,23 +40,49 @@ def register(printed: re.Match[str]) -> Api:
     api = Api(printed[1])
     api.call("POST", "auth/register", OWNER | {"setup_code": printed[2]})
     api.log_in()
-    wait_for("the own agent", lambda: any(agent["last_heartbeat_at"] for agent in api.items("agents")), DEADLINE)
+    wait_for(
+        "the own agent",
+        lambda: any(agent["last_heartbeat_at"] for agent in api.items("agents")),
+        DEADLINE,
+    )
     return api
 
 
 def quick_start() -> None:
     with new_host("first") as host:
         register(install(host))
-        host.shell("set -x\n" + first_alert.ALLOW_LOOPBACK + first_alert.script(OWNER["email"], OWNER["password"]) + REFUSED_RELOAD)
+        host.shell(
+            "set -x\n"
+            + first_alert.ALLOW_LOOPBACK
+            + first_alert.script(OWNER["email"], OWNER["password"])
+            + REFUSED_RELOAD
+        )
         print("manual: the quick start leads to the first alert and its resolution", flush=True)
 
 
 def browse(host: Host, printed: re.Match[str]) -> Api:
-    variables = {"ADDRESS": printed[0], "CONTAINER": host.name, "GATEWAY": host.gateway, "MODULES": f"{TREE}/control-plane/console"}
-    variables |= {"EMAIL": OWNER["email"], "PASSWORD": OWNER["password"], "PATH": f"{TREE}/.test/node/bin:{os.environ['PATH']}"}
+    variables = {
+        "ADDRESS": printed[0],
+        "CONTAINER": host.name,
+        "GATEWAY": host.gateway,
+        "MODULES": f"{TREE}/control-plane/console",
+    }
+    variables |= {
+        "EMAIL": OWNER["email"],
+        "PASSWORD": OWNER["password"],
+        "PATH": f"{TREE}/.test/node/bin:{os.environ['PATH']}",
+    }
     began = time.monotonic()
-    run("env", *(f"{name}={value}" for name, value in variables.items()), "node", TREE / "testing/scenarios/console/installed.mjs")
-    print(f"manual: a browser leads to the first alert in {time.monotonic() - began:.0f} s", flush=True)
+    run(
+        "env",
+        *(f"{name}={value}" for name, value in variables.items()),
+        "node",
+        TREE / "testing/scenarios/console/installed.mjs",
+    )
+    print(
+        f"manual: a browser leads to the first alert in {time.monotonic() - began:.0f} s",
+        flush=True,
+    )
     api = Api(printed[1])
     api.log_in()
     return api
@@ -70,20 +98,38 @@ def regions() -> None:
 def parts() -> None:
     """The three packages start nothing and need no code. The package `hyperverge` leaves such a host alone."""
     with new_host("parts") as host:
-        host.shell(without_build(blocks("docs/operations/install.md", "## Each package by itself")[0]))
-        output = host.shell("apt-get install --yes ./target/packages/one-host/*.deb; systemctl restart hyperverge-control-plane")
-        wait_for("the restart", lambda: host.call("curl --fail http://127.0.0.1:4000/ready")[0] == 0, DEADLINE)
+        host.shell(
+            without_build(blocks("docs/operations/install.md", "## Each package by itself")[0])
+        )
+        output = host.shell(
+            "apt-get install --yes ./target/packages/one-host/*.deb; systemctl restart hyperverge-control-plane"
+        )
+        wait_for(
+            "the restart",
+            lambda: host.call("curl --fail http://127.0.0.1:4000/ready")[0] == 0,
+            DEADLINE,
+        )
         is_closed = not Api(f"{host.address}:4000").accepts("/ready")
-        require("an existing installation stays as it is", "No changes were made" in output and is_closed, output)
+        require(
+            "an existing installation stays as it is",
+            "No changes were made" in output and is_closed,
+            output,
+        )
 
 
 def taken_port() -> None:
     """A failed start says why, and a second installation prints the address."""
     with new_host("taken") as host:
-        host.shell("systemd-run --unit other python3 -m http.server 4000; curl --retry 9 --retry-connrefused http://127.0.0.1:4000/")
+        host.shell(
+            "systemd-run --unit other python3 -m http.server 4000; curl --retry 9 --retry-connrefused http://127.0.0.1:4000/"
+        )
         command = without_build(blocks("README.md", "## Install it")[0])
         output = host.shell(command)
-        require("a failed start names its cause", "Address already in use" in output and "check-config" in output, output)
+        require(
+            "a failed start names its cause",
+            "Address already in use" in output and "check-config" in output,
+            output,
+        )
         host.shell("systemctl stop other")
         output = host.shell(command.replace("install", "install --reinstall"))
         require("a reinstallation prints the address", PRINTED.search(output), output)
@@ -91,7 +137,10 @@ def taken_port() -> None:
 
 def container() -> None:
     # The guide's names are also those of a real installation, which this would delete.
-    taken = run("podman", "ps", "--all", "--format", "{{.Names}}").split() + run("podman", "volume", "ls", "--quiet").split()
+    taken = (
+        run("podman", "ps", "--all", "--format", "{{.Names}}").split()
+        + run("podman", "volume", "ls", "--quiet").split()
+    )
     require("this host has no container or volume `hyperverge`", "hyperverge" not in taken)
     run("env", "ENGINE=podman", TREE / "scripts/images")
     try:
@@ -101,10 +150,16 @@ def container() -> None:
         wait_for("the address", lambda: "#setup=" in run("podman", "logs", "hyperverge"), DEADLINE)
         printed = PRINTED.search(run("podman", "logs", "hyperverge"))
         assert printed
-        require("one container has an agent and gives a line", "sha256sum" in line.new_line(register(printed), "second"))
+        require(
+            "one container has an agent and gives a line",
+            "sha256sum" in line.new_line(register(printed), "second"),
+        )
         run("podman", "exec", "hyperverge", "hyperverge-agent", "status")
         run("podman", "stop", "hyperverge")
-        require("it stops cleanly", run("podman", "inspect", "--format", "{{.State.ExitCode}}", "hyperverge") == "0")
+        require(
+            "it stops cleanly",
+            run("podman", "inspect", "--format", "{{.State.ExitCode}}", "hyperverge") == "0",
+        )
     finally:
         run("podman", "rm", "--force", "--ignore", "hyperverge")
         run("podman", "volume", "rm", "--force", "hyperverge")

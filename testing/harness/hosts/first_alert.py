@@ -36,7 +36,9 @@ def wait_until(command: str) -> str:
 
 
 def script(email: str, password: str) -> str:
-    login, create_monitor, create_channel, break_check, explain, fix_check = blocks("docs/guides/quick-start.md")
+    login, create_monitor, create_channel, break_check, explain, fix_check = blocks(
+        "docs/guides/quick-start.md"
+    )
     steps = [
         START_SERVER,
         f"export HYPERVERGE_PASSWORD='{password}'\n",

@@ -37,7 +37,12 @@ class Form:
 
 def run(*command, **options):
     return subprocess.run(
-        [str(word) for word in command], capture_output=True, text=True, check=False, timeout=DEADLINE, **options
+        [str(word) for word in command],
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=DEADLINE,
+        **options,
     )
 
 
@@ -56,13 +61,34 @@ def free_port():
 
 class ServerCase(unittest.TestCase):
     def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-servers-")))
+        self.folder = Path(
+            self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-servers-"))
+        )
         self.folder.chmod(0o777)
-        self.certificate, self.key, self.stranger = (self.folder / name for name in ("cert.pem", "key.pem", "other.pem"))
-        for certificate, key in ((self.certificate, self.key), (self.stranger, self.folder / "other.key")):
+        self.certificate, self.key, self.stranger = (
+            self.folder / name for name in ("cert.pem", "key.pem", "other.pem")
+        )
+        for certificate, key in (
+            (self.certificate, self.key),
+            (self.stranger, self.folder / "other.key"),
+        ):
             names = ("-subj", f"/CN={certificate.stem}", "-addext", f"subjectAltName=IP:{HOST}")
-            self.must("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-out", certificate, "-keyout", key, *names)
-        self.trusted, self.untrusted = ({"ca": file.read_text()} for file in (self.certificate, self.stranger))
+            self.must(
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "rsa:2048",
+                "-nodes",
+                "-out",
+                certificate,
+                "-keyout",
+                key,
+                *names,
+            )
+        self.trusted, self.untrusted = (
+            {"ca": file.read_text()} for file in (self.certificate, self.stranger)
+        )
 
     def must(self, *command, **options):
         done = run(*command, **options)
@@ -73,7 +99,9 @@ class ServerCase(unittest.TestCase):
         log = self.folder / f"server-{time.monotonic_ns()}.log"
         with log.open("wb") as file:
             words = [str(word) for word in command]
-            process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=file, stderr=file, **options)
+            process = subprocess.Popen(
+                words, stdin=subprocess.DEVNULL, stdout=file, stderr=file, **options
+            )
         self.addCleanup(lambda: (process.terminate(), process.wait(DEADLINE)))
         wait_for(words[0], lambda: process.poll() is not None or ready(), DEADLINE)
         self.assertIsNone(process.poll(), log.read_text())
@@ -93,7 +121,9 @@ class ServerCase(unittest.TestCase):
                 self.assertEqual((outcome, reason), (expected, form.reason), what)
                 self.assertNotIn("s3cret", message)
                 time.sleep(pause)
-        self.assertEqual(form.client(), works, "the server treats its own client differently after the checks")
+        self.assertEqual(
+            form.client(), works, "the server treats its own client differently after the checks"
+        )
 
     def compare_all(self, server, forms):
         for form in forms:

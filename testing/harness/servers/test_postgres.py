@@ -29,17 +29,51 @@ class Postgres(ServerCase):
         """PostgreSQL refuses to run as root."""
         self.programs, self.port, data = programs, free_port(), self.folder / "data"
         shutil.chown(self.key, "postgres")
-        self.must(programs / "initdb", "--no-sync", "--encoding=UTF8", "--locale=C", data, user="postgres", cwd=self.folder)
+        self.must(
+            programs / "initdb",
+            "--no-sync",
+            "--encoding=UTF8",
+            "--locale=C",
+            data,
+            user="postgres",
+            cwd=self.folder,
+        )
         rules = "".join(f"host all {user} all {method}\n" for user, method in METHODS.items())
         (data / "pg_hba.conf").write_text(f"local all all trust\n{rules}")
-        settings = {"listen_addresses": HOST, "port": self.port, "unix_socket_directories": self.folder, "fsync": "off"}
+        settings = {
+            "listen_addresses": HOST,
+            "port": self.port,
+            "unix_socket_directories": self.folder,
+            "fsync": "off",
+        }
         settings |= {"ssl": "on", "ssl_cert_file": self.certificate, "ssl_key_file": self.key}
-        sql = (programs / "psql", "-XAt", "-h", self.folder, "-p", self.port, "-U", "postgres", "-c")
+        sql = (
+            programs / "psql",
+            "-XAt",
+            "-h",
+            self.folder,
+            "-p",
+            self.port,
+            "-U",
+            "postgres",
+            "-c",
+        )
         options = [f"--{name}={value}" for name, value in settings.items()]
-        self.start(programs / "postgres", "-D", data, *options, user="postgres", cwd=self.folder, ready=succeeds(*sql, "SELECT 1"))
+        self.start(
+            programs / "postgres",
+            "-D",
+            data,
+            *options,
+            user="postgres",
+            cwd=self.folder,
+            ready=succeeds(*sql, "SELECT 1"),
+        )
         for user in METHODS:
             stored = "md5" if user == "md5" else "scram-sha-256"
-            self.must(*sql, f"SET password_encryption = '{stored}'; CREATE USER {user} PASSWORD '{PASSWORDS.get(user, PASSWORD)}'")
+            self.must(
+                *sql,
+                f"SET password_encryption = '{stored}'; CREATE USER {user} PASSWORD '{PASSWORDS.get(user, PASSWORD)}'",
+            )
         return "PostgreSQL " + self.must(*sql, "SHOW server_version")
 
     def form(self, port, login, reason=None, authority=None):
@@ -51,24 +85,38 @@ class Postgres(ServerCase):
             monitor["tls"] = {"ca": authority.read_text()}
             place += f" sslmode=verify-ca sslrootcert={authority}"
         environment = os.environ | {"PGPASSWORD": login["password"]}
-        return Form(monitor, succeeds(self.programs / "psql", "-Xw", place, "-c", "SELECT 1", env=environment), reason)
+        return Form(
+            monitor,
+            succeeds(self.programs / "psql", "-Xw", place, "-c", "SELECT 1", env=environment),
+            reason,
+        )
 
     def forms(self, port, methods):
         forms = []
         for (user, method), security in product(methods.items(), ("none", "starttls")):
-            login = {"security": security, "username": user, "password": PASSWORDS.get(user, PASSWORD)}
+            login = {
+                "security": security,
+                "username": user,
+                "password": PASSWORDS.get(user, PASSWORD),
+            }
             refused = None if method == "trust" else "postgres_login"
             pair = [self.form(port, login), self.form(port, login | {"password": WRONG}, refused)]
             # A check never sends the password itself without TLS.
             if (method, security) == ("password", "none"):
-                pair = [Form(one.monitor, one.client, "unsupported_spec", is_unsupported=True) for one in pair]
+                pair = [
+                    Form(one.monitor, one.client, "unsupported_spec", is_unsupported=True)
+                    for one in pair
+                ]
             forms += pair
         return [
             *forms,
             self.form(port, login | {"database": "nowhere"}, "postgres_login"),
             self.form(port, login | {"username": "nobody"}, "postgres_login"),
             self.form(port, login, "tls_self_signed", self.stranger),
-            Form({"kind": "postgres", "target": f"{HOST}:{port}"}, succeeds(self.programs / "pg_isready", "-h", HOST, "-p", port)),
+            Form(
+                {"kind": "postgres", "target": f"{HOST}:{port}"},
+                succeeds(self.programs / "pg_isready", "-h", HOST, "-p", port),
+            ),
         ]
 
     def debians(self):
@@ -84,7 +132,11 @@ class Postgres(ServerCase):
         self.open(self.debians())
         (self.folder / "users").write_text(f'"scram" "{PASSWORD}"\n')
         version = self.must("pgbouncer", "--version").splitlines()[0]
-        for method, name in (("md5", "md5"), ("scram-sha-256", "scram-sha-256"), ("password", "plain")):
+        for method, name in (
+            ("md5", "md5"),
+            ("scram-sha-256", "scram-sha-256"),
+            ("password", "plain"),
+        ):
             port, file = free_port(), self.folder / f"{name}.ini"
             file.write_text(
                 f"[databases]\npostgres = host={HOST} port={self.port}\n[pgbouncer]\nlisten_addr = {HOST}\nlisten_port = {port}\n"

@@ -27,12 +27,17 @@ def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, n
         voters = [
             region
             for region in regions
-            if is_assigned(region, settings) and requests[region][0].at <= at < revoked.get(region, inf)
+            if is_assigned(region, settings)
+            and requests[region][0].at <= at < revoked.get(region, inf)
         ]
         votes = [tracks[region].at(at) for region in voters]
         state = verdict(votes, settings, reading)
         if is_lasting and state in ("unknown", "none") and "down" in votes:
-            return verdict(["down" if vote in ("unknown", "none") else vote for vote in votes], settings, reading)
+            return verdict(
+                ["down" if vote in ("unknown", "none") else vote for vote in votes],
+                settings,
+                reading,
+            )
         return state
 
     edits = [reading.moment(one.call) for one in log.revisions]
@@ -40,26 +45,42 @@ def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, n
     first_checks = [seen[0].at for seen in requests.values()]
     times = [*edits, *changes, *first_checks, *revoked.values()]
 
-    unconfirmed = Track.sampled(times, lambda at: "up" if verdict_at(at, False) == verdict_at(at, True) else "down")
+    unconfirmed = Track.sampled(
+        times, lambda at: "up" if verdict_at(at, False) == verdict_at(at, True) else "down"
+    )
     min_length = UNCONFIRMED_AFTER + (GAP_DOUBT if reading is Reading.EARLY else -GAP_DOUBT)
-    lasting = [span for span in unconfirmed.spans("down", Span(min(times), now)) if span.length >= min_length]
-    return Track.sampled(times, lambda at: verdict_at(at, any(span.contains(at) for span in lasting)))
+    lasting = [
+        span
+        for span in unconfirmed.spans("down", Span(min(times), now))
+        if span.length >= min_length
+    ]
+    return Track.sampled(
+        times, lambda at: verdict_at(at, any(span.contains(at) for span in lasting))
+    )
 
 
 def is_assigned(region: str, settings: Settings) -> bool:
     return "*" in settings.regions or region in settings.regions
 
 
-def counts(request: Request, log: MonitorLog, installation: InstallationLog, reading: Reading) -> bool:
+def counts(
+    request: Request, log: MonitorLog, installation: InstallationLog, reading: Reading
+) -> bool:
     settings = log.settings_at(request.at, reading)
     may_be_lost = any(
         region == request.region and stop.start - UNSENT_RESULTS <= request.at <= stop.end
         for region, stop in installation.agent_stops
     )
-    return settings.enabled and is_assigned(request.region, settings) and not (may_be_lost and reading is Reading.LATE)
+    return (
+        settings.enabled
+        and is_assigned(request.region, settings)
+        and not (may_be_lost and reading is Reading.LATE)
+    )
 
 
-def region_track(requests: Sequence[Request], log: MonitorLog, reading: Reading, now: float) -> Track:
+def region_track(
+    requests: Sequence[Request], log: MonitorLog, reading: Reading, now: float
+) -> Track:
     """The state of one region. A pause ends its streak, and it is `none` until its next check."""
     pauses = [reading.moment(one.call) for one in log.revisions if not one.settings.enabled]
     doubt = GAP_DOUBT if reading is Reading.EARLY else -GAP_DOUBT
@@ -84,7 +105,11 @@ def region_track(requests: Sequence[Request], log: MonitorLog, reading: Reading,
 def streak_needed(state: State, answer: State, settings: Settings) -> int:
     if state == "unknown":
         return 1 if answer == "up" else settings.fail_after
-    return settings.fail_after if SEVERITY.index(answer) > SEVERITY.index(state) else settings.recover_after
+    return (
+        settings.fail_after
+        if SEVERITY.index(answer) > SEVERITY.index(state)
+        else settings.recover_after
+    )
 
 
 def verdict(votes: Sequence[State], settings: Settings, reading: Reading) -> State:

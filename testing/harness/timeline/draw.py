@@ -114,33 +114,57 @@ def draw(
             monitors.append(draw_monitor(random, name, faults, events, local, pace))
         monitors += draw_jobs(random, f"r{number}", has_edits=event not in ABSENCES)
         # Early enough that a long event is over about when the last fault is.
-        event_at = FIRST_INSTALLATION_EVENT + random.uniform(0, BETWEEN_FAULTS[1] * (per_monitor - 1))
+        event_at = FIRST_INSTALLATION_EVENT + random.uniform(
+            0, BETWEEN_FAULTS[1] * (per_monitor - 1)
+        )
         rounds.append(RoundPlan(seed, number, event, event_at * pace.stretch, monitors, pace))
     return rounds
 
 
-def draw_monitor(random: Random, name: str, count: int, events: list[str], local: LocalOutages, pace: Pace) -> MonitorPlan:
+def draw_monitor(
+    random: Random, name: str, count: int, events: list[str], local: LocalOutages, pace: Pace
+) -> MonitorPlan:
     regions = tuple(sorted(random.sample(REGIONS, min(EVENTS[event].regions for event in events))))
     is_fast = random.random() < SHARE_OF_FAST_MONITORS
     faults: list[Fault] = []
     for _ in range(count):
-        start = faults[-1].span.end + pace.draw(random, BETWEEN_FAULTS) if faults else pace.draw(random, FIRST_FAULT)
+        start = (
+            faults[-1].span.end + pace.draw(random, BETWEEN_FAULTS)
+            if faults
+            else pace.draw(random, FIRST_FAULT)
+        )
         if is_fast:
-            faults.append(Fault("short", Span(start, start + pace.draw(random, SHORT_FAULT_SECONDS)), "down"))
+            faults.append(
+                Fault("short", Span(start, start + pace.draw(random, SHORT_FAULT_SECONDS)), "down")
+            )
         else:
             faults.append(draw_fault(random, start, regions, local, pace))
     interval = pace.short_fault_interval if is_fast else pace.interval
     is_slow = any(fault.kind == "slow" for fault in faults)
     timeout = min(interval, DEFAULT_TIMEOUT)
-    settings = Settings(name, {"team": "shop"}, interval, timeout, warns_if_slow=is_slow, stale_after=pace.stale_after)
+    settings = Settings(
+        name,
+        {"team": "shop"},
+        interval,
+        timeout,
+        warns_if_slow=is_slow,
+        stale_after=pace.stale_after,
+    )
     is_named = len(regions) < len(REGIONS) or random.random() < 0.25
-    settings = replace(settings, regions=regions if is_named else ("*",), quorum=random.choice(QUORUMS))
+    settings = replace(
+        settings, regions=regions if is_named else ("*",), quorum=random.choice(QUORUMS)
+    )
     events = sorted(events, key=lambda event: EVENTS[event].ends_monitor)
-    cues = [Cue(event, draw_moment(random, one.span, pace), one.span) for event, one in zip(events[::-1], faults[::-1])]
+    cues = [
+        Cue(event, draw_moment(random, one.span, pace), one.span)
+        for event, one in zip(events[::-1], faults[::-1])
+    ]
     return MonitorPlan(settings, faults, cues[::-1])
 
 
-def draw_fault(random: Random, start: float, regions: Sequence[str], local: LocalOutages, pace: Pace) -> Fault:
+def draw_fault(
+    random: Random, start: float, regions: Sequence[str], local: LocalOutages, pace: Pace
+) -> Fault:
     [kind] = random.choices(list(FAULT_WEIGHTS), list(FAULT_WEIGHTS.values()))
     span = Span(start, start + pace.draw(random, FAULT_SECONDS))
     two, one = tuple(sorted(random.sample(regions, 2))), random.choice(regions)
@@ -168,7 +192,11 @@ def draw_jobs(random: Random, prefix: str, has_edits: bool) -> list[MonitorPlan]
     # By then, a job that has stopped is past its deadline.
     edit_at = stop + JOB_INTERVAL + JOB_GRACE + 1
     edited = [
-        MonitorPlan(job(name, interval), [Fault("job-stops", gap, "down")], [Cue(f"{name}-job-interval", edit_at, gap)])
+        MonitorPlan(
+            job(name, interval),
+            [Fault("job-stops", gap, "down")],
+            [Cue(f"{name}-job-interval", edit_at, gap)],
+        )
         for name, interval in (("longer", JOB_INTERVAL), ("shorter", LONG_JOB_INTERVAL))
     ]
     return [

@@ -34,7 +34,9 @@ def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, n
 
     edits = [reading.moment(one.call) for one in log.revisions]
     edges = [at for span in excuses for at in (span.start, span.end)]
-    return Track.sampled((at for at in [*starts, *deadlines, *edits, *edges] if at <= now), verdict_at)
+    return Track.sampled(
+        (at for at in [*starts, *deadlines, *edits, *edges] if at <= now), verdict_at
+    )
 
 
 def deadline(log: MonitorLog, reported_at: float, reading: Reading) -> float:

@@ -27,7 +27,12 @@ def request(installation: Installation, name: str, span: Span) -> None:
         SELECT organisation_id, id, {literal}, '{recipient}', {int(span.start * 1000)}, {int(span.end * 1000)}, 0, {now}
         FROM report_schedules WHERE name = '{name}'"""
     if is_sqlite:
-        with closing(sqlite3.connect(url.removeprefix("sqlite://"), timeout=REQUEST_DEADLINE)) as database, database:
+        with (
+            closing(
+                sqlite3.connect(url.removeprefix("sqlite://"), timeout=REQUEST_DEADLINE)
+            ) as database,
+            database,
+        ):
             database.execute(sql)
     else:
         query(url, sql)
@@ -37,9 +42,15 @@ def received(installation: Installation, name: str, span: Span) -> dict[str, His
     """The rows of the mail's table, by target. `None` until it has arrived."""
     for mail in list(installation.mailbox.mails):
         if f"{name}@" in mail["to"]:
-            [table] = (part.get_content() for part in mail.iter_attachments() if part.get_content_type() == "text/csv")
+            [table] = (
+                part.get_content()
+                for part in mail.iter_attachments()
+                if part.get_content_type() == "text/csv"
+            )
             return {
-                row["target"]: History(span, {state: float(row[f"{state}_seconds"]) for state in STATES}, None)
+                row["target"]: History(
+                    span, {state: float(row[f"{state}_seconds"]) for state in STATES}, None
+                )
                 for row in csv.DictReader(table.splitlines())
                 if row["monitor"].startswith(f"{name}-")
             }

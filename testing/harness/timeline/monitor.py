@@ -34,7 +34,9 @@ class Monitor:
             # Jobs with the same target would be grouped.
             body["target"] = settings.name
         else:
-            body["target"] = f"http://{installation.servers.listen(next(installation.target_hosts), target(self.log))}/"
+            body["target"] = (
+                f"http://{installation.servers.listen(next(installation.target_hosts), target(self.log))}/"
+            )
         start = time.time()
         self.target = str(body["target"])
         self.id = self.api.create("monitors", body)
@@ -52,7 +54,9 @@ class Monitor:
     def is_warm(self) -> bool:
         seen = [request.region for request in self.log.requests]
         regions = [region for region in REGIONS if is_assigned(region, self.settings)]
-        return self.settings.is_job or all(seen.count(region) >= WARM_UP_CHECKS for region in regions)
+        return self.settings.is_job or all(
+            seen.count(region) >= WARM_UP_CHECKS for region in regions
+        )
 
     def edit(self, settings: Settings) -> None:
         """Sends the fields that differ. The caller holds `installation.present`."""
@@ -66,19 +70,31 @@ class Monitor:
     def delete(self) -> None:
         start = time.time()
         self.api.call("DELETE", f"monitors/{self.id}")
-        self.log.revisions.append(Revision(self.note(start, "deleted"), replace(self.settings, enabled=False)))
+        self.log.revisions.append(
+            Revision(self.note(start, "deleted"), replace(self.settings, enabled=False))
+        )
         self.log.deleted = True
 
     def suppress(self, suppression: Suppression) -> None:
         # On a busy machine the round may have begun. A window must not begin in the past.
         earliest, label = time.time() + SUPPRESSION_LEAD, suppression.label
-        span = Span(max(suppression.span.start, earliest), max(suppression.span.end, earliest + SUPPRESSION_LEAD))
+        span = Span(
+            max(suppression.span.start, earliest),
+            max(suppression.span.end, earliest + SUPPRESSION_LEAD),
+        )
         matchers = {"labels": dict([label])} if label else {"monitors": [self.settings.name]}
-        body = {"matchers": matchers, "starts_at": to_text(span.start), "ends_at": to_text(span.end)}
+        body = {
+            "matchers": matchers,
+            "starts_at": to_text(span.start),
+            "ends_at": to_text(span.end),
+        }
         if suppression.kind == "silence":
             self.api.create("silences", {**body, "comment": "a known problem"})
         else:
-            self.api.create("maintenance-windows", {**body, "name": f"{self.first_name}-{len(self.log.suppressions)}"})
+            self.api.create(
+                "maintenance-windows",
+                {**body, "name": f"{self.first_name}-{len(self.log.suppressions)}"},
+            )
         self.log.suppressions.append(replace(suppression, span=span))
         self.log.notes.append(Note(span, f"{suppression.kind} for {matchers}"))
 
@@ -90,7 +106,9 @@ class Monitor:
             due = time.time() + first_wait
             while not (self.retired.is_set() or INTERRUPTED.is_set()):
                 start = time.time()
-                if not any(fault.span.contains(start) for fault in self.log.faults) and self.api.accepts(path):
+                if not any(
+                    fault.span.contains(start) for fault in self.log.faults
+                ) and self.api.accepts(path):
                     self.log.reports.append(Span(start, time.time()))
                 self.retired.wait(due - time.time())
                 due += JOB_INTERVAL
@@ -100,7 +118,9 @@ class Monitor:
     def retire(self) -> None:
         """Pauses the monitor for good, and changes everything that its past must not depend on."""
         labels = {name: "retired" for name in self.settings.labels}
-        changed = replace(self.settings, name=f"{self.first_name}-retired", labels=labels, enabled=False)
+        changed = replace(
+            self.settings, name=f"{self.first_name}-retired", labels=labels, enabled=False
+        )
         self.edit(replace(changed, quorum=1, regions=REGIONS[:1], recover_after=9))
         self.retired.set()
 
@@ -115,9 +135,16 @@ def fields(settings: Settings, team: str) -> dict[str, object]:
     }
     never_flaps = {"flap": {"changes": 0}}
     if settings.is_job:
-        return {**body, "kind": "heartbeat", "heartbeat": {"grace": duration(JOB_GRACE)}, "policy": never_flaps}
+        return {
+            **body,
+            "kind": "heartbeat",
+            "heartbeat": {"grace": duration(JOB_GRACE)},
+            "policy": never_flaps,
+        }
     policy = {
-        "quorum": {"count": settings.quorum} if isinstance(settings.quorum, int) else settings.quorum,
+        "quorum": {"count": settings.quorum}
+        if isinstance(settings.quorum, int)
+        else settings.quorum,
         "fail_after": settings.fail_after,
         "recover_after": settings.recover_after,
         **({"stale_after": duration(settings.stale_after)} if settings.stale_after else {}),
@@ -125,4 +152,9 @@ def fields(settings: Settings, team: str) -> dict[str, object]:
     }
     if settings.warns_if_slow:
         body["warn"] = {"latency": duration(WARN_LATENCY)}
-    return {**body, "timeout": duration(settings.timeout), "regions": list(settings.regions), "policy": policy}
+    return {
+        **body,
+        "timeout": duration(settings.timeout),
+        "regions": list(settings.regions),
+        "policy": policy,
+    }

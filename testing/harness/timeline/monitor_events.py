@@ -96,12 +96,20 @@ def delete(scene: Scene) -> None:
         scene.monitor.delete()
 
 
-def suppress(scene: Scene, kind: Literal["maintenance", "silence"], label: str | None = None) -> None:
+def suppress(
+    scene: Scene, kind: Literal["maintenance", "silence"], label: str | None = None
+) -> None:
     """Covers the whole outage in most cases, and otherwise its beginning or its end."""
-    whole = Span(scene.outage.start - 2 * scene.pace.stretch, scene.outage.end + 10 * scene.pace.stretch)
+    whole = Span(
+        scene.outage.start - 2 * scene.pace.stretch, scene.outage.end + 10 * scene.pace.stretch
+    )
     middle = scene.outage.start + scene.outage.length / 2
-    span = scene.random.choice([whole, whole, whole, Span(whole.start, middle), Span(middle, whole.end)])
-    scene.monitor.suppress(Suppression(kind, span, (label, scene.monitor.first_name) if label else None))
+    span = scene.random.choice(
+        [whole, whole, whole, Span(whole.start, middle), Span(middle, whole.end)]
+    )
+    scene.monitor.suppress(
+        Suppression(kind, span, (label, scene.monitor.first_name) if label else None)
+    )
 
 
 def window_for_own_label(scene: Scene) -> None:
@@ -136,7 +144,11 @@ EVENTS: Mapping[str, Event] = {
 
 # The draw gives each of these a job of its own.
 JOB_EVENTS: Mapping[str, Event] = {
-    "longer-job-interval": Event(lambda scene: scene.edit(lambda old: replace(old, interval=LONG_JOB_INTERVAL))),
-    "shorter-job-interval": Event(lambda scene: scene.edit(lambda old: replace(old, interval=JOB_INTERVAL))),
+    "longer-job-interval": Event(
+        lambda scene: scene.edit(lambda old: replace(old, interval=LONG_JOB_INTERVAL))
+    ),
+    "shorter-job-interval": Event(
+        lambda scene: scene.edit(lambda old: replace(old, interval=JOB_INTERVAL))
+    ),
 }
 ALL_EVENTS = {**EVENTS, **JOB_EVENTS}

@@ -25,7 +25,9 @@ class Pace:
         return random.uniform(*seconds) * self.stretch
 
 
-FAST = Pace(interval=2, short_fault_interval=1, stretch=1, stale_after=STALE_AFTER, quiet_end=QUIET_END)
+FAST = Pace(
+    interval=2, short_fault_interval=1, stretch=1, stale_after=STALE_AFTER, quiet_end=QUIET_END
+)
 # Stored verdicts are up to a minute old, and confirmation checks decide when alerts are sent.
 DEFAULT = Pace(interval=60, short_fault_interval=60, stretch=15, stale_after=None, quiet_end=150)
 PACES: Mapping[str, Pace] = {"fast": FAST, "default": DEFAULT}

@@ -45,7 +45,9 @@ def settle(outage: PartialOutage, log: InstallationLog, seconds: float) -> list[
     while (found := problems(outage, log)) and time.monotonic() < deadline:
         sleep(SETTLE_POLL)
     outage.monitor.retire()
-    return [f"{outage.monitor.first_name}, {outage.fault.share:.0%} failing: {one}" for one in found]
+    return [
+        f"{outage.monitor.first_name}, {outage.fault.share:.0%} failing: {one}" for one in found
+    ]
 
 
 def problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
@@ -59,11 +61,15 @@ def problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
         found += share_problems(monitor, inner)
     if not log.agent_stops and not log.revocations and not log.absences:
         received = list(monitor.installation.notifications.values())
-        found += notification_problems(notifications_of(monitor.id, monitor.first_name, received), span)
+        found += notification_problems(
+            notifications_of(monitor.id, monitor.first_name, received), span
+        )
     return found
 
 
-def notifications_of(monitor_id: str, name: str, received: Sequence[Notification]) -> list[tuple[float, str]]:
+def notifications_of(
+    monitor_id: str, name: str, received: Sequence[Notification]
+) -> list[tuple[float, str]]:
     """The time and type of each message about the monitor. The update that adds it to a group counts as an opening."""
     found = []
     alerts: set[str] = set()
@@ -82,7 +88,10 @@ def share_problems(monitor: Monitor, span: Span) -> list[str]:
         return ["the history has no share of good checks"]
     failed = sum(one.answer == "down" for one in monitor.log.requests if span.contains(one.at))
     # The target also saw confirmation checks, which history leaves out.
-    is_right = 0 < checks["failed"] <= failed + EDGE_CHECKS and abs(checks["total"] - 3 * span.length) <= span.length
+    is_right = (
+        0 < checks["failed"] <= failed + EDGE_CHECKS
+        and abs(checks["total"] - 3 * span.length) <= span.length
+    )
     return [] if is_right else [f"history has the checks {checks}, and the target failed {failed}"]
 
 

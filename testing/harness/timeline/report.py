@@ -20,19 +20,26 @@ def failure(played: Round, finding: Finding) -> Iterator[str]:
     yield f"\nWRONG: {finding.plan.settings.name}, seed {plan.seed}, round {plan.number} ({plan.event})"
     yield from (f"  {check}: {problem}" for check, problem in finding.problems)
     yield f"  events (0 is the Unix time {origin:.3f}; the tolerance is {truth.tolerance:.1f} s):"
-    faults = [Note(one.span, f"fault {one.kind} {' '.join(one.regions or ())}") for one in log.faults]
+    faults = [
+        Note(one.span, f"fault {one.kind} {' '.join(one.regions or ())}") for one in log.faults
+    ]
     for note in sorted([*faults, *log.notes, *played.log.notes], key=lambda note: note.span.start):
         yield f"    {note.span.text(origin)}: {note.text}"
     yield "  what the target saw:"
     for region in sorted({request.region for request in log.requests}):
         requests = [one for one in log.requests if one.region == region]
         runs = [list(run) for _, run in groupby(requests, lambda request: request.answer)]
-        texts = (f"{len(run)} {LETTERS[run[0].answer]} {Span(run[0].at, run[-1].at).text(origin)}" for run in runs)
+        texts = (
+            f"{len(run)} {LETTERS[run[0].answer]} {Span(run[0].at, run[-1].at).text(origin)}"
+            for run in runs
+        )
         yield f"    {region}: {', '.join(texts)}"
     if truth.is_job:
         yield f"    accepted reports: {' '.join(f'{call.end - origin:.1f}' for call in log.reports)}"
     for reading, track in zip(Reading, truth.history):
-        pieces = ", ".join(f"{state} {span.text(origin)}" for span, state in track.pieces(played.span))
+        pieces = ", ".join(
+            f"{state} {span.text(origin)}" for span, state in track.pieces(played.span)
+        )
         yield f"  truth, {reading.value} reading: {pieces}"
     yield from (f"  history {section.text(origin)}" for section in answers.history)
     if answers.report:
@@ -42,7 +49,9 @@ def failure(played: Round, finding: Finding) -> Iterator[str]:
     for incident in answers.incidents:
         yield f"  incident {incident.text(origin)}"
         yield from (f"    {event}" for event in answers.timelines.get(incident.id, ()))
-    yield from (f"  notification {notification.text(origin)}" for notification in answers.notifications)
+    yield from (
+        f"  notification {notification.text(origin)}" for notification in answers.notifications
+    )
     if view := answers.page:
         yield f"  status page at {view.page.at - origin:.1f}: {view.page.headline!r}, {view.part}"
 
@@ -65,7 +74,9 @@ def summary(rounds: Sequence[Round]) -> Iterator[str]:
     """A table in Markdown, ready for docs/."""
     findings = [(played, finding) for played in rounds for finding in played.findings.values()]
     drawn = Counter(topic for pair in findings for topic in topics(*pair))
-    wrong = Counter(topic for played, one in findings if one.problems for topic in topics(played, one))
+    wrong = Counter(
+        topic for played, one in findings if one.problems for topic in topics(played, one)
+    )
     yield "\n| event | drawn | on a monitor with a wrong answer |\n|---|---|---|"
     yield from (f"| {topic} | {count} | {wrong[topic]} |" for topic, count in sorted(drawn.items()))
     outages = [outage for _, one in findings for outage in one.truth.outages]
@@ -74,4 +85,7 @@ def summary(rounds: Sequence[Round]) -> Iterator[str]:
     yield f"{sum(one.is_distinct for one in outages)} of these outages have one clear beginning and end."
     yield f"The largest error of a down time is {error:.2f} intervals."
     failed = Counter(check for _, one in findings for check in {check for check, _ in one.problems})
-    yield from (f"The check {check!r} fails for {count} monitors." for check, count in sorted(failed.items()))
+    yield from (
+        f"The check {check!r} fails for {count} monitors."
+        for check, count in sorted(failed.items())
+    )

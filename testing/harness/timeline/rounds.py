@@ -68,7 +68,9 @@ class Round:
                 running.result()
         logs = [monitor.log for monitor in self.monitors]
         quiet_end = self.plan.pace.quiet_end
-        fault_ends = [one.span.end + quiet_end for log in logs for one in log.faults if one.span.end < inf]
+        fault_ends = [
+            one.span.end + quiet_end for log in logs for one in log.faults if one.span.end < inf
+        ]
         window_ends = [one.span.end for log in logs for one in log.suppressions]
         self.span = Span(start, max([time.time() + quiet_end / 2, *fault_ends, *window_ends]))
         sleep_until(self.span.end)
@@ -79,34 +81,52 @@ class Round:
         created = {Monitor(self.installation, plan.settings): plan for plan in plans}
         self.monitors.update(created)
         for monitor in created:
-            objective = {"name": monitor.first_name, "title": monitor.id, "monitors": [monitor.first_name]}
+            objective = {
+                "name": monitor.first_name,
+                "title": monitor.id,
+                "monitors": [monitor.first_name],
+            }
             self.api.create("objectives", {**objective, "target": 99.9, "alerts": False})
 
     def publish_pages(self) -> None:
         """Monitors that will be deleted change the headline, so they share a second page with one healthy job."""
         healthy = next(monitor for monitor, plan in self.monitors.items() if not plan.faults)
         for monitor, plan in self.monitors.items():
-            is_apart = monitor is healthy or any(monitor_events.ALL_EVENTS[cue.event].ends_monitor for cue in plan.cues)
+            is_apart = monitor is healthy or any(
+                monitor_events.ALL_EVENTS[cue.event].ends_monitor for cue in plan.cues
+            )
             self.page_names[monitor] = f"round-{self.plan.number}{'-deleted' if is_apart else ''}"
         for name in sorted(set(self.page_names.values())):
-            members = [monitor.first_name for monitor, page in self.page_names.items() if page == name]
-            groups = [{"name": "All", "parts": [{"name": one, "monitors": [one]} for one in members]}]
+            members = [
+                monitor.first_name for monitor, page in self.page_names.items() if page == name
+            ]
+            groups = [
+                {"name": "All", "parts": [{"name": one, "monitors": [one]} for one in members]}
+            ]
             body = {"name": name, "title": name, "published": True, "groups": groups}
             self.page_ids.append(self.api.create("status-pages", body))
 
     def prepare(self, start: float) -> list[tuple[float, Callable[[], None]]]:
         """Sets the faults of targets and jobs, and returns the events with their times."""
-        play = functools.partial(installation_events.EVENTS[self.plan.event], self.stage, self.plan.random("installation"))
+        play = functools.partial(
+            installation_events.EVENTS[self.plan.event],
+            self.stage,
+            self.plan.random("installation"),
+        )
         actions: list[tuple[float, Callable[[], None]]] = [(start + self.plan.event_at, play)]
         for monitor, plan in self.monitors.items():
-            monitor.log.faults = [replace(fault, span=fault.span.shifted(start)) for fault in plan.faults]
+            monitor.log.faults = [
+                replace(fault, span=fault.span.shifted(start)) for fault in plan.faults
+            ]
             if plan.settings.is_job:
                 monitor.start_job(plan.first_wait)
         for monitor, plan in self.monitors.items():
             for cue in plan.cues:
                 event = monitor_events.ALL_EVENTS[cue.event]
                 random = self.plan.random(f"{monitor.first_name} {cue.event}")
-                scene = monitor_events.Scene(monitor, cue.outage.shifted(start), random, self.plan.pace)
+                scene = monitor_events.Scene(
+                    monitor, cue.outage.shifted(start), random, self.plan.pace
+                )
                 event.prepare(scene)
                 actions.append((start + cue.at, functools.partial(event.play, scene)))
         return actions
@@ -130,11 +150,16 @@ class Round:
         for monitor in right:
             finding = self.findings[monitor]
             if finding.problems:
-                finding.problems.append(("past", "the answers were right before the monitor was retired"))
+                finding.problems.append(
+                    ("past", "the answers were right before the monitor was retired")
+                )
             earlier = self.final_history.setdefault(monitor, finding.answers.history)
             if earlier != finding.answers.history:
                 finding.problems.append(
-                    ("past", f"history was {'; '.join(one.text(self.span.start) for one in earlier)}")
+                    (
+                        "past",
+                        f"history was {'; '.join(one.text(self.span.start) for one in earlier)}",
+                    )
                 )
 
     def compare_until_right(self, monitors: list[Monitor], seconds: float) -> None:
@@ -144,7 +169,9 @@ class Round:
             incidents = self.api.incidents(self.span)
             pages = {name: self.api.page(name) for name in set(self.page_names.values())}
             report = self.api.report([monitor.settings.name for monitor in monitors], self.span)
-            states = {one["title"]: one["state"] for one in self.api.items("objectives") if one["state"]}
+            states = {
+                one["title"]: one["state"] for one in self.api.items("objectives") if one["state"]
+            }
             mailed = mailed_report.received(self.installation, self.prefix, self.span) or {}
             for monitor in monitors:
                 page = pages.get(self.page_names.get(monitor, ""))
@@ -163,30 +190,42 @@ class Round:
         page: Page | None,
         reported: tuple[ReportedMonitor | None, str | None, History | None],
     ) -> Finding:
-        truth = Truth(monitor.log, self.log, self.span, self.installation.servers.stalls, time.time())
+        truth = Truth(
+            monitor.log, self.log, self.span, self.installation.servers.stalls, time.time()
+        )
         exists = not monitor.log.deleted
         history = [self.api.history(monitor.id, section) for section in truth.sections() if exists]
         incidents = [one for one in all_incidents if one.monitor == monitor.id]
         groups = {one.group for one in incidents if one.group}
         open_groups = groups & {one.group for one in all_incidents if not one.is_resolved}
         received = list(self.installation.notifications.values())
-        notifications = [one for one in received if one.monitor == monitor.id or one.group in groups]
+        notifications = [
+            one for one in received if one.monitor == monitor.id or one.group in groups
+        ]
         notified = {one.incident for one in notifications}
         timelines = {
-            one.id: self.api.timeline(one.id) for one in incidents if one.verdict == "down" and one.id not in notified
+            one.id: self.api.timeline(one.id)
+            for one in incidents
+            if one.verdict == "down" and one.id not in notified
         }
         view = None
         if page is not None:
             lifetime = Span(monitor.log.revisions[0].call.start - 1, page.at)
             view = PageView(
-                page, page.parts[monitor.first_name], self.api.history(monitor.id, lifetime) if exists else None
+                page,
+                page.parts[monitor.first_name],
+                self.api.history(monitor.id, lifetime) if exists else None,
             )
-        answers = Answers(history, incidents, notifications, open_groups, timelines, view, *reported)
+        answers = Answers(
+            history, incidents, notifications, open_groups, timelines, view, *reported
+        )
         of_team = [one for one in list(self.alerting.alerts) if one.team == monitor.team]
         problems = [("alert", problem) for problem in alerts.problems(truth, answers, of_team)]
         if self.is_mailed and not answers.mailed:
             problems.append(("mailed report", "no mailed report has the monitor"))
-        return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers) + problems)
+        return Finding(
+            self.monitors[monitor], truth, answers, checks.problems(truth, answers) + problems
+        )
 
 
 def run_at(at: float, action: Callable[[], None]) -> None:

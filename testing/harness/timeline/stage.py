@@ -17,7 +17,11 @@ from .pace import Pace
 class Stage:
     def __init__(self, installation: Installation, pace: Pace) -> None:
         """Returns to one agent in each of the usual regions, and starts a new log."""
-        self.installation, self.api, self.agents = installation, installation.api, installation.agents
+        self.installation, self.api, self.agents = (
+            installation,
+            installation.api,
+            installation.agents,
+        )
         self.pace = pace
         for region in sorted(self.agents.keys() - set(REGIONS)):
             installation.revoke(self.agents[region])
@@ -36,7 +40,9 @@ class Stage:
             start = time.time()
             with self.installation.control_plane_absent(kill):
                 yield
-            self.log.absences.append(self.note(start, f"the control plane is {'killed' if kill else 'stopped'}"))
+            self.log.absences.append(
+                self.note(start, f"the control plane is {'killed' if kill else 'stopped'}")
+            )
 
     @contextmanager
     def agents_absent(self, regions: tuple[str, ...], kill: bool) -> Iterator[None]:
@@ -62,11 +68,16 @@ class Stage:
             wait_for("the new agent to connect", installation.agents_are_online, START_DEADLINE)
             if drains:
                 self.api.call("POST", f"agents/{old.id}/drain")
-                wait_for("the draining", lambda: not installation.shown(old)["monitors"], START_DEADLINE)
+                wait_for(
+                    "the draining", lambda: not installation.shown(old)["monitors"], START_DEADLINE
+                )
         finally:
             old.stop(kill=False)
         installation.revoke(old)
-        self.note(start, f"the agent of {region} is {'drained and ' if drains else ''}replaced by one on {transport}")
+        self.note(
+            start,
+            f"the agent of {region} is {'drained and ' if drains else ''}replaced by one on {transport}",
+        )
 
     def rotate_keys(self, region: str) -> None:
         """Replaces each key of the control plane but that of our session, and the key of one agent."""
@@ -76,7 +87,9 @@ class Stage:
         self.agents[region].run("rotate-key")
 
         def all_have_learned() -> bool:
-            return not any(agent["old_keys"] for agent in self.api.items("agents", state="enrolled"))
+            return not any(
+                agent["old_keys"] for agent in self.api.items("agents", state="enrolled")
+            )
 
         wait_for("the agents to learn the keys", all_have_learned, START_DEADLINE)
         for kind in kinds:

@@ -27,7 +27,9 @@ def checked(settings: Settings = SETTINGS, **regions: str) -> MonitorLog:
     return MonitorLog([Revision(Span(0, 0), settings)], requests=requests)
 
 
-def seconds(state: State, log: MonitorLog, end: float, installation: InstallationLog | None = None) -> Bounds:
+def seconds(
+    state: State, log: MonitorLog, end: float, installation: InstallationLog | None = None
+) -> Bounds:
     truth = Truth(log, installation or InstallationLog(), Span(0, end), [], end)
     return time_in(state, truth.history, truth.span)
 
@@ -49,16 +51,24 @@ class Checks(TestCase):
         self.assertEqual(seconds("unknown", log, 23), Bounds(12, 12))
 
     def test_long_failure_beside_a_region_without_data_is_an_outage(self) -> None:
-        self.assertEqual(seconds("down", checked(a=".." + "x" * 130 + "..", b=".."), 134), Bounds(130, 130))
-        self.assertEqual(seconds("down", checked(a=".." + "x" * 110 + "..", b=".."), 114), Bounds(0, 0))
+        self.assertEqual(
+            seconds("down", checked(a=".." + "x" * 130 + "..", b=".."), 134), Bounds(130, 130)
+        )
+        self.assertEqual(
+            seconds("down", checked(a=".." + "x" * 110 + "..", b=".."), 114), Bounds(0, 0)
+        )
 
     def test_revoked_region_loses_its_vote(self) -> None:
         log = checked(replace(SETTINGS, quorum="all"), a="....xxx..", b="...")
         self.assertEqual(seconds("down", log, 9), Bounds(0, 0))
-        self.assertEqual(seconds("down", log, 9, InstallationLog(revocations={"b": Span(3, 3)})), Bounds(3, 3))
+        self.assertEqual(
+            seconds("down", log, 9, InstallationLog(revocations={"b": Span(3, 3)})), Bounds(3, 3)
+        )
 
     def test_numeric_quorum_is_not_lowered(self) -> None:
-        self.assertEqual(seconds("down", checked(replace(SETTINGS, quorum=2), a="..xxx.."), 7), Bounds(0, 0))
+        self.assertEqual(
+            seconds("down", checked(replace(SETTINGS, quorum=2), a="..xxx.."), 7), Bounds(0, 0)
+        )
 
     def test_pause_ends_outage_within_its_call(self) -> None:
         log = checked(a="..xxxxxx")
@@ -69,13 +79,21 @@ class Checks(TestCase):
         log = checked(a="..xxxxxx..")
         log.suppressions.append(Suppression("maintenance", Span(1, 9), ("rack", "a")))
         log.revisions.append(Revision(Span(5, 5), replace(SETTINGS, labels={"rack": "b"})))
-        self.assertEqual((seconds("maintenance", log, 10), seconds("down", log, 10)), (Bounds(4, 4), Bounds(3, 3)))
+        self.assertEqual(
+            (seconds("maintenance", log, 10), seconds("down", log, 10)),
+            (Bounds(4, 4), Bounds(3, 3)),
+        )
 
     def test_outage_that_an_edit_brings_back_has_no_clear_end(self) -> None:
         def distinct(edited_at: float) -> list[bool]:
-            log = checked(replace(SETTINGS, quorum="all"), a="..xxx.....", b="..xxxx....", c="..xxxx....")
+            log = checked(
+                replace(SETTINGS, quorum="all"), a="..xxx.....", b="..xxxx....", c="..xxxx...."
+            )
             log.revisions.append(Revision(Span(edited_at, edited_at), SETTINGS))
-            return [one.is_distinct for one in Truth(log, InstallationLog(), Span(0, 10), [], 10).outages]
+            return [
+                one.is_distinct
+                for one in Truth(log, InstallationLog(), Span(0, 10), [], 10).outages
+            ]
 
         self.assertEqual((distinct(5.4), distinct(8)), ([False, False], [True]))
 
@@ -83,7 +101,19 @@ class Checks(TestCase):
 class PartialOutages(TestCase):
     def test_group_messages_count_for_the_monitors_that_they_name(self) -> None:
         def message(at: float, kind: str, *members: str) -> Notification:
-            return Notification(at, kind, "alert", "lead", "down", Span(0, 9), False, "group", frozenset(members), "", False)
+            return Notification(
+                at,
+                kind,
+                "alert",
+                "lead",
+                "down",
+                Span(0, 9),
+                False,
+                "group",
+                frozenset(members),
+                "",
+                False,
+            )
 
         received = [
             message(1, "incident.opened", "other"),
@@ -98,13 +128,17 @@ class PartialOutages(TestCase):
 class Jobs(TestCase):
     def test_job_without_reports_is_never_up(self) -> None:
         log = checked(JOB)
-        self.assertEqual((seconds("up", log, 20), seconds("down", log, 20)), (Bounds(0, 0), Bounds(4, 4)))
+        self.assertEqual(
+            (seconds("up", log, 20), seconds("down", log, 20)), (Bounds(0, 0), Bounds(4, 4))
+        )
 
     def test_absence_excuses_missing_reports(self) -> None:
         log = checked(JOB)
         log.reports += [Span(1, 1), Span(37, 37)]
         self.assertEqual(seconds("down", log, 40), Bounds(20, 20))
-        self.assertEqual(seconds("down", log, 40, InstallationLog(absences=[Span(3, 30)])), Bounds(0, 0))
+        self.assertEqual(
+            seconds("down", log, 40, InstallationLog(absences=[Span(3, 30)])), Bounds(0, 0)
+        )
 
     def test_edit_moves_only_a_deadline_that_has_not_passed(self) -> None:
         for edited_at, down in ((10, 0), (20, 23)):

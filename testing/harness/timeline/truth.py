@@ -29,11 +29,18 @@ class Outage:
 
 class Truth:
     def __init__(
-        self, log: MonitorLog, installation: InstallationLog, span: Span, stalls: Sequence[Span], now: float
+        self,
+        log: MonitorLog,
+        installation: InstallationLog,
+        span: Span,
+        stalls: Sequence[Span],
+        now: float,
     ) -> None:
         self.log, self.installation, self.span = log, installation, span
         self.is_job = log.revisions[0].settings.is_job
-        self.interval = JOB_PRECISION if self.is_job else max(one.settings.interval for one in log.revisions)
+        self.interval = (
+            JOB_PRECISION if self.is_job else max(one.settings.interval for one in log.revisions)
+        )
         self.stalled = sum(stall.overlap(span) for stall in stalls)
         self.tolerance = TOLERANCE * self.interval + self.stalled
         calculate = job_truth.verdicts if self.is_job else check_truth.verdicts
@@ -43,18 +50,26 @@ class Truth:
 
     def sections(self) -> list[Span]:
         """The round, cut between the faults, so that the errors of two outages cannot cancel out."""
-        return split(self.span, ((one.span.end + other.span.start) / 2 for one, other in pairwise(self.log.faults)))
+        return split(
+            self.span,
+            ((one.span.end + other.span.start) / 2 for one, other in pairwise(self.log.faults)),
+        )
 
     def is_suppressed(self, at: float, reading: Reading, kinds: Sequence[str]) -> bool:
         labels = self.log.settings_at(at, reading).labels.items()
         return any(
-            one.kind in kinds and one.span.contains(at) and (one.label is None or one.label in labels)
+            one.kind in kinds
+            and one.span.contains(at)
+            and (one.label is None or one.label in labels)
             for one in self.log.suppressions
         )
 
     def suppression_edges(self, reading: Reading) -> list[float]:
         edits = [reading.moment(one.call) for one in self.log.revisions]
-        return [*edits, *(at for one in self.log.suppressions for at in (one.span.start, one.span.end))]
+        return [
+            *edits,
+            *(at for one in self.log.suppressions for at in (one.span.start, one.span.end)),
+        ]
 
     def suppressed_during(self, span: Span) -> set[bool]:
         """`{True}` if notifications were suppressed all the time, `{False}` if they never were."""
@@ -67,7 +82,11 @@ class Truth:
     def with_maintenance(self, verdicts: Track, reading: Reading) -> Track:
         def state_at(at: float) -> State:
             state = verdicts.at(at)
-            return "maintenance" if state != "none" and self.is_suppressed(at, reading, ("maintenance",)) else state
+            return (
+                "maintenance"
+                if state != "none" and self.is_suppressed(at, reading, ("maintenance",))
+                else state
+            )
 
         return Track.sampled([*verdicts.times, *self.suppression_edges(reading)], state_at)
 
@@ -83,9 +102,13 @@ class Truth:
             # The incident of an outage without a clear end may still be open when the next one begins.
             starts_clearly = not outages or self.ends_clearly(outages[-1].span)
             is_whole = all(len(pieces) == 1 for pieces in readings)
-            is_distinct = starts_clearly and is_whole and self.ends_clearly(span) and not self.is_lost(span)
+            is_distinct = (
+                starts_clearly and is_whole and self.ends_clearly(span) and not self.is_lost(span)
+            )
             is_certain = min(lengths) >= self.time_to_notice(span) and not self.is_lost(span)
-            outages.append(Outage(span, Bounds(min(lengths), max(lengths)), is_certain, is_distinct))
+            outages.append(
+                Outage(span, Bounds(min(lengths), max(lengths)), is_certain, is_distinct)
+            )
         return outages
 
     def ends_clearly(self, outage: Span) -> bool:
@@ -94,20 +117,30 @@ class Truth:
         if all(track.at(outage.end) == "none" for track in self.verdicts):
             return True
         # While a region has no data, the monitor is `unknown` until all the others have seen the recovery.
-        ends = [(track, piece.end) for track in self.verdicts for piece in track.spans("down", outage)[-1:]]
+        ends = [
+            (track, piece.end)
+            for track in self.verdicts
+            for piece in track.spans("down", outage)[-1:]
+        ]
         ends += [(track, outage.end) for track in self.verdicts]
         is_up_soon = all(track.at(end + self.interval) == "up" for track, end in ends)
         # An edit of the quorum can bring the outage back while the regions recover. No recovery was confirmed in
         # between, so both parts share one incident.
         after = Span(outage.end, outage.end + self.interval)
         relapses = any(track.spans("down", after) for track in self.verdicts)
-        return is_up_soon and not relapses and not any(fault.span.contains(outage.end) for fault in self.log.faults)
+        return (
+            is_up_soon
+            and not relapses
+            and not any(fault.span.contains(outage.end) for fault in self.log.faults)
+        )
 
     def is_lost(self, outage: Span) -> bool:
         """Whether the monitor may have been deleted before the results of the outage arrived."""
         deleted_at = self.log.revisions[-1].call.end
         notified_by = min(outage.end + self.tolerance + DELIVERY, deleted_at)
-        return self.log.deleted and any(one.start < notified_by for one in self.installation.absences)
+        return self.log.deleted and any(
+            one.start < notified_by for one in self.installation.absences
+        )
 
     def time_to_notice(self, outage: Span) -> float:
         if self.is_job:

@@ -4,7 +4,8 @@ import { BASE, finish, inspectBothSizes, newPage } from "./browser.mjs";
 import { call, list, press, type } from "./steps.mjs";
 
 const { EMAIL, PASSWORD, TARGET } = process.env;
-const endpoint = (name) => `  - {name: ${name}, url: "${TARGET}\${PAGE}", conditions: ["[STATUS] == 200"]}\n`;
+const endpoint = (name) =>
+  `  - {name: ${name}, url: "${TARGET}\${PAGE}", conditions: ["[STATUS] == 200"]}\n`;
 
 async function register(page) {
   await page.goto(`${BASE}/`);
@@ -28,7 +29,9 @@ async function startShowsCommands(page) {
 }
 
 async function preview(page, text) {
-  await page.getByLabel(/^Files/).setInputFiles({ name: "config.yaml", mimeType: "text/yaml", buffer: Buffer.from(text) });
+  await page
+    .getByLabel(/^Files/)
+    .setInputFiles({ name: "config.yaml", mimeType: "text/yaml", buffer: Buffer.from(text) });
   await press(page, "Preview");
 }
 
@@ -46,7 +49,10 @@ async function importKeepsWhatExists(page) {
   await inspectBothSizes(page, "import");
   await press(page, "Import 1 resource");
   await page.getByText("1 resource imported.").waitFor();
-  assert.deepEqual((await list("/monitors")).map(({ target }) => target).sort(), [`${TARGET}health`, `${TARGET}mine`]);
+  assert.deepEqual((await list("/monitors")).map(({ target }) => target).sort(), [
+    `${TARGET}health`,
+    `${TARGET}mine`,
+  ]);
 }
 
 async function pasteUrls(page) {
@@ -54,25 +60,43 @@ async function pasteUrls(page) {
   await page.getByLabel("Format").selectOption("urls");
   await page.getByLabel("Or paste URLs").fill(`${TARGET}logout Farewell\nno address`);
   await press(page, "Preview");
-  await page.locator(".card", { hasText: "Warnings" }).getByText("may have side effects (logout)").waitFor();
+  await page
+    .locator(".card", { hasText: "Warnings" })
+    .getByText("may have side effects (logout)")
+    .waitFor();
   await page.locator(".card", { hasText: "Not imported" }).getByText("line 2").waitFor();
   await press(page, "Import 1 resource");
   await page.getByText("1 resource imported.").waitFor();
 }
 
 async function importCollection(page) {
-  const file = (name, json) => ({ name, mimeType: "application/json", buffer: Buffer.from(JSON.stringify(json)) });
-  const item = [{ name: "Cart", request: "{{base}}{{page}}" }, { name: "Buy", request: { method: "POST", url: "{{base}}buy" } }, { name: "Old", request: "{{base}}old" }];
+  const file = (name, json) => ({
+    name,
+    mimeType: "application/json",
+    buffer: Buffer.from(JSON.stringify(json)),
+  });
+  const item = [
+    { name: "Cart", request: "{{base}}{{page}}" },
+    { name: "Buy", request: { method: "POST", url: "{{base}}buy" } },
+    { name: "Old", request: "{{base}}old" },
+  ];
   await page.goto(`${BASE}/ui/import`);
   await page.getByLabel("Format").selectOption("postman");
-  await page.getByLabel(/^Files/).setInputFiles(file("store.json", { info: { name: "Store" }, item }));
-  await page.getByLabel(/^Environments/).setInputFiles(file("test.json", { values: [{ key: "base", value: TARGET }] }));
+  await page
+    .getByLabel(/^Files/)
+    .setInputFiles(file("store.json", { info: { name: "Store" }, item }));
+  await page
+    .getByLabel(/^Environments/)
+    .setInputFiles(file("test.json", { values: [{ key: "base", value: TARGET }] }));
   await type(page, /^Exclude/, "Old");
   await press(page, "Preview");
   await type(page, /^page/, "cart");
   await page.getByLabel("Buy (POST /buy)").check();
   await press(page, "Preview");
-  await page.locator(".card", { hasText: "Writes sent on every check" }).getByText("Buy (POST /buy)").waitFor();
+  await page
+    .locator(".card", { hasText: "Writes sent on every check" })
+    .getByText("Buy (POST /buy)")
+    .waitFor();
   await page.getByLabel("Buy (POST /buy)").uncheck();
   await press(page, "Preview");
   await page.locator(".imported li", { hasText: "store-buy" }).getByText("paused").waitFor();
@@ -80,7 +104,10 @@ async function importCollection(page) {
   await press(page, "Import 2 resources");
   await page.getByText("2 resources imported.").waitFor();
   const imported = (await list("/monitors")).filter(({ labels }) => labels?.api === "store");
-  assert.deepEqual(imported.map(({ target, enabled }) => [target, enabled]).sort(), [[`${TARGET}buy`, false], [`${TARGET}cart`, true]]);
+  assert.deepEqual(imported.map(({ target, enabled }) => [target, enabled]).sort(), [
+    [`${TARGET}buy`, false],
+    [`${TARGET}cart`, true],
+  ]);
 }
 
 async function rename(page) {

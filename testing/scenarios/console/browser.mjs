@@ -25,7 +25,8 @@ export async function newPage(options) {
   page.on("pageerror", (error) => problems.push(`${page.url()}: ${error}`));
   page.on("console", (message) => {
     const isRefusal = REFUSALS.some((status) => message.text().includes(status));
-    if (message.type() === "error" && !isRefusal && !message.text().startsWith(PLAIN_HTTP)) problems.push(`${page.url()}: ${message.text()}`);
+    if (message.type() === "error" && !isRefusal && !message.text().startsWith(PLAIN_HTTP))
+      problems.push(`${page.url()}: ${message.text()}`);
   });
   return page;
 }
@@ -63,14 +64,24 @@ export async function openAs(owner, role, team) {
 
 /** Runs in the page. The elements that end at its right edge, which are those that make it wide. */
 function elementsAtEdge() {
-  const isAtEdge = (element) => Math.abs(element.getBoundingClientRect().right - document.documentElement.scrollWidth) < 1;
-  return [...document.querySelectorAll("body *")].filter(isAtEdge).map((element) => element.outerHTML.slice(0, 120)).slice(0, 3).join(" ");
+  const isAtEdge = (element) =>
+    Math.abs(element.getBoundingClientRect().right - document.documentElement.scrollWidth) < 1;
+  return [...document.querySelectorAll("body *")]
+    .filter(isAtEdge)
+    .map((element) => element.outerHTML.slice(0, 120))
+    .slice(0, 3)
+    .join(" ");
 }
 
 /** Notes a problem if the page scrolls sideways or breaks a rule of accessibility. */
 export async function inspect(page, name) {
-  const beyond = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-  if (beyond > 0) problems.push(`${name} scrolls sideways by ${beyond} px: ${await page.evaluate(elementsAtEdge)}`);
+  const beyond = await page.evaluate(
+    () => document.documentElement.scrollWidth - document.documentElement.clientWidth,
+  );
+  if (beyond > 0)
+    problems.push(
+      `${name} scrolls sideways by ${beyond} px: ${await page.evaluate(elementsAtEdge)}`,
+    );
   await page.evaluate(AXE);
   const { violations } = await page.evaluate((runOnly) => globalThis.axe.run({ runOnly }), RULES);
   for (const { id, nodes } of violations) problems.push(`${name} ${id}: ${nodes[0].html}`);

@@ -44,27 +44,50 @@ const main = page.locator("main");
 
 async function requireContent(address, texts, accepted = []) {
   try {
-    for (const text of [...texts, "is generated sample data"]) await main.getByText(text).filter({ visible: true }).first().waitFor(WITHIN);
-    const isFull = (allowed) => [...document.querySelectorAll("main .nothing")].every((card) => allowed.includes(card.textContent));
+    for (const text of [...texts, "is generated sample data"])
+      await main.getByText(text).filter({ visible: true }).first().waitFor(WITHIN);
+    const isFull = (allowed) =>
+      [...document.querySelectorAll("main .nothing")].every((card) =>
+        allowed.includes(card.textContent),
+      );
     await page.waitForFunction(isFull, accepted, WITHIN);
   } catch (error) {
     const empty = JSON.stringify(await main.locator(".nothing").allTextContents());
-    throw new Error(`${address} lacks one of ${texts}, or has the empty cards ${empty}:\n${await main.innerText()}`, { cause: error });
+    throw new Error(
+      `${address} lacks one of ${texts}, or has the empty cards ${empty}:\n${await main.innerText()}`,
+      { cause: error },
+    );
   }
 }
 
-const navigation = await page.locator("nav > a").evaluateAll((links) => links.map((link) => link.pathname.slice("/ui".length)));
-assert.deepEqual(navigation.filter((address) => !PAGES[address]), [], "the demo must fill each new page");
+const navigation = await page
+  .locator("nav > a")
+  .evaluateAll((links) => links.map((link) => link.pathname.slice("/ui".length)));
+assert.deepEqual(
+  navigation.filter((address) => !PAGES[address]),
+  [],
+  "the demo must fill each new page",
+);
 for (const [address, texts] of Object.entries(PAGES)) {
   await page.goto(`${BASE}/ui${address}`);
   await requireContent(address, texts);
-  const tabs = await main.getByRole("group", { name: "Section", exact: true }).getByRole("button").count();
+  const tabs = await main
+    .getByRole("group", { name: "Section", exact: true })
+    .getByRole("button")
+    .count();
   const known = Object.keys(PAGES).filter((other) => other.split("?")[0] === address.split("?")[0]);
   assert.ok(tabs <= known.length, `the demo must fill each part of ${address}`);
 }
 await page.goto(`${BASE}/ui/`);
 const links = new Map();
-for (const [name] of MONITOR_PAGES) links.set(name, await main.locator('a[href*="/ui/monitors/"]', { hasText: name }).first().getAttribute("href", WITHIN));
+for (const [name] of MONITOR_PAGES)
+  links.set(
+    name,
+    await main
+      .locator('a[href*="/ui/monitors/"]', { hasText: name })
+      .first()
+      .getAttribute("href", WITHIN),
+  );
 for (const [name, end, texts, accepted] of MONITOR_PAGES) {
   await page.goto(`${BASE}${links.get(name).split("?")[0]}${end}`);
   await requireContent(`${name}${end}`, texts, accepted);
@@ -72,11 +95,18 @@ for (const [name, end, texts, accepted] of MONITOR_PAGES) {
 
 await page.goto(`${BASE}/ui/incidents`);
 await main.getByRole("link", { name: /invoices.*\(generated\)/ }).click(WITHIN);
-await requireContent("a generated incident", ["Status by region", "Elevated error rates", "Sample comment", "on-call-mail"]);
+await requireContent("a generated incident", [
+  "Status by region",
+  "Elevated error rates",
+  "Sample comment",
+  "on-call-mail",
+]);
 
 await page.goto(REPORT);
 const report = page.frameLocator("main iframe");
-for (const text of ["Example Shop (demo)", "Customers can check out", /^Time to recover$/]) await report.getByText(text).first().waitFor(WITHIN);
+for (const text of ["Example Shop (demo)", "Customers can check out", /^Time to recover$/])
+  await report.getByText(text).first().waitFor(WITHIN);
 await page.goto(STATUS);
-for (const text of ["Example Shop (demo)", "Card payments", "Elevated error rates"]) await page.getByText(text).filter({ visible: true }).first().waitFor(WITHIN);
+for (const text of ["Example Shop (demo)", "Card payments", "Elevated error rates"])
+  await page.getByText(text).filter({ visible: true }).first().waitFor(WITHIN);
 await finish();

@@ -6,7 +6,12 @@ import { fillFields, saveMonitor } from "./monitor-form.mjs";
 import { call } from "./steps.mjs";
 
 for (const name of ["eu", "us"]) await call("POST", "/regions", { name });
-await call("POST", "/channels", { name: "hook", kind: "webhook", config: { url: `${BASE}/health` }, enabled: false });
+await call("POST", "/channels", {
+  name: "hook",
+  kind: "webhook",
+  config: { url: `${BASE}/health` },
+  enabled: false,
+});
 await call("POST", "/monitors", { name: "parent", target: BASE, enabled: false });
 const page = await open();
 
@@ -43,5 +48,15 @@ async function create(fields) {
 
 assert.equal((await create({ Target: " a.test/up " })).target, "https://a.test/up");
 assert.equal((await create({ "Check type": "tls", Target: "b.test" })).target, "b.test:443");
-assert.deepEqual((await create({ "Check type": "dns", Target: "c.test", Record: "TXT", "Expected answer 1": "a, b" })).expect.answers, ["a, b"]);
+assert.deepEqual(
+  (
+    await create({
+      "Check type": "dns",
+      Target: "c.test",
+      Record: "TXT",
+      "Expected answer 1": "a, b",
+    })
+  ).expect.answers,
+  ["a, b"],
+);
 await finish();

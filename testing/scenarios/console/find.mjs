@@ -23,7 +23,8 @@ for (const [path, body] of Object.entries({
   "report-schedules": { name: "for-the-board", to: ["board@example.com"] },
   secrets: { name: "SHOP_KEY", hosts: ["example.com"], value: "a value of many letters" },
   "api-tokens": { name: "deploy-robot", role: "viewer" },
-})) rows.set(body.name ?? body.comment, (await call("POST", `/${path}`, body)).id);
+}))
+  rows.set(body.name ?? body.comment, (await call("POST", `/${path}`, body)).id);
 const [agent] = (await call("GET", "/agents")).items;
 const me = await call("GET", "/me");
 rows.set(`agent ${agent.host_name}`, agent.id).set(me.email, me.id);
@@ -44,10 +45,20 @@ async function find(page, text, address) {
 const page = await open();
 for (const [name, id] of rows) {
   await find(page, name, `#${id}`);
-  await page.waitForFunction((wanted) => {
-    const { top, bottom } = document.activeElement.getBoundingClientRect();
-    return document.activeElement.matches(`[id="${wanted}"][data-target]`) && bottom > 0 && top < innerHeight;
-  }, id, WITHIN).catch((cause) => assert.fail(`the row of ${name} is not shown: ${cause}`));
+  await page
+    .waitForFunction(
+      (wanted) => {
+        const { top, bottom } = document.activeElement.getBoundingClientRect();
+        return (
+          document.activeElement.matches(`[id="${wanted}"][data-target]`) &&
+          bottom > 0 &&
+          top < innerHeight
+        );
+      },
+      id,
+      WITHIN,
+    )
+    .catch((cause) => assert.fail(`the row of ${name} is not shown: ${cause}`));
 }
 await inspectBothSizes(page, "found-row");
 await find(page, "orders", `/ui/monitors/${monitor.id}`);
@@ -78,13 +89,21 @@ await find(page, "SSO", "/ui/manual/guides/single-sign-on");
 // A dialog's close event comes in a later task, and a busy browser handles the next key first.
 await ask(page, "orders");
 await page.getByRole("option", { name: /orders-api/ }).evaluate(async (option) => {
-  const closed = new Promise((resolve) => option.closest("dialog").addEventListener("close", resolve));
+  const closed = new Promise((resolve) =>
+    option.closest("dialog").addEventListener("close", resolve),
+  );
   option.click();
   await Promise.resolve();
-  document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "k", ctrlKey: true, bubbles: true }));
+  document.body.dispatchEvent(
+    new KeyboardEvent("keydown", { key: "k", ctrlKey: true, bubbles: true }),
+  );
   await closed;
 });
-assert.equal(await page.getByRole("dialog", { name: "Search" }).count(), 1, "the earlier dialog's close event closed this one");
+assert.equal(
+  await page.getByRole("dialog", { name: "Search" }).count(),
+  1,
+  "the earlier dialog's close event closed this one",
+);
 await page.keyboard.press("Escape");
 
 await ask(page, "order");
@@ -94,9 +113,14 @@ await page.getByRole("option", { name: /orders-api/, selected: true }).waitFor()
 await page.keyboard.press("Escape");
 
 REFUSALS.push("503");
-await page.route("**/api/v1/routes?*", (route) => route.fulfill({ status: 503, json: { detail: "the database is busy" } }));
+await page.route("**/api/v1/routes?*", (route) =>
+  route.fulfill({ status: 503, json: { detail: "the database is busy" } }),
+);
 await ask(page, "pager");
-await page.getByRole("alert").getByText("Could not search: routes. The database is busy.").waitFor();
+await page
+  .getByRole("alert")
+  .getByText("Could not search: routes. The database is busy.")
+  .waitFor();
 await page.getByRole("option", { name: "pager Webhook Channel" }).waitFor();
 await inspectBothSizes(page, "find-failed");
 
@@ -112,9 +136,12 @@ await inspectBothSizes(viewer, "shortcuts");
 await viewer.keyboard.press("Escape");
 
 // In either order of the list, the first or the last of these is on its second page.
-for (let number = 0; number <= PAGE_SIZE; number += 1) await call("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
+for (let number = 0; number <= PAGE_SIZE; number += 1)
+  await call("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
 await ask(viewer, "rack 0 moves");
 await viewer.getByRole("option", { name: "rack 0 moves", selected: true }).waitFor(WITHIN);
 await viewer.getByRole("combobox", { name: "Search" }).fill(`rack ${PAGE_SIZE} moves`);
-await viewer.getByRole("option", { name: `rack ${PAGE_SIZE} moves`, selected: true }).waitFor(WITHIN);
+await viewer
+  .getByRole("option", { name: `rack ${PAGE_SIZE} moves`, selected: true })
+  .waitFor(WITHIN);
 await finish();

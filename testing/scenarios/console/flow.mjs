@@ -1,7 +1,16 @@
 // Types a flow of three steps and a dialogue, tries them, and changes and removes the flow.
 import assert from "node:assert/strict";
 import { BASE, WITHIN, finish, inspectBothSizes, open } from "./browser.mjs";
-import { check, createMonitor, fillFields, fillMonitor, removeMonitor, saveMonitor, serve, unfold } from "./monitor-form.mjs";
+import {
+  check,
+  createMonitor,
+  fillFields,
+  fillMonitor,
+  removeMonitor,
+  saveMonitor,
+  serve,
+  unfold,
+} from "./monitor-form.mjs";
 import { press } from "./steps.mjs";
 
 const LOGIN = '{"password": "open, sesame"}';
@@ -10,7 +19,10 @@ const ORDER = "order-4711";
 let cancelled = 0;
 
 const shop = await serve(({ method, url, headers, body }) => {
-  if (url === "/login") return body === LOGIN && headers["content-type"] === "application/json" ? { token: TICKET } : null;
+  if (url === "/login")
+    return body === LOGIN && headers["content-type"] === "application/json"
+      ? { token: TICKET }
+      : null;
   if (headers.authorization !== `Bearer ${TICKET}`) return null;
   if (url === "/orders") return { id: ORDER, state: "open", items: [{ "unit-price": 9.5 }] };
   return method === "DELETE" && url === `/orders/${ORDER}` ? { cancelled: ++cancelled } : null;
@@ -31,14 +43,32 @@ async function addStep(number, fields) {
 async function createFlow() {
   await fillMonitor(page, { "Check type": "flow", Target: shop, Title: "Checkout" });
   assert.ok(!hasEditor());
-  await fillFields(step(1), { "Step name": "sign in", Method: "POST", Path: "login", Body: LOGIN, "Extract variable 1: key": "token", "Extract variable 1: value": "response.json().token" });
+  await fillFields(step(1), {
+    "Step name": "sign in",
+    Method: "POST",
+    Path: "login",
+    Body: LOGIN,
+    "Extract variable 1: key": "token",
+    "Extract variable 1: value": "response.json().token",
+  });
   assert.ok(hasEditor());
-  await addStep(2, { "Step name": "order", Path: "/orders", "Auth type": "bearer", "Bearer token": "{{token}}" });
+  await addStep(2, {
+    "Step name": "order",
+    Path: "/orders",
+    "Auth type": "bearer",
+    "Bearer token": "{{token}}",
+  });
   await check(page, "Test passed.");
   await press(page, "Extract id");
   await press(page, "9.5");
   await page.getByText("Settings have changed since this test.").waitFor(WITHIN);
-  await addStep(3, { "Step name": "cancel", Method: "DELETE", Path: `${shop}/orders/{{id}}`, "Header 1: key": "Authorization", "Header 1: value": "Bearer {{token}}" });
+  await addStep(3, {
+    "Step name": "cancel",
+    Method: "DELETE",
+    Path: `${shop}/orders/{{id}}`,
+    "Header 1: key": "Authorization",
+    "Header 1: value": "Bearer {{token}}",
+  });
   await step(3).getByLabel("Cleanup step").check();
   await check(page, "Test passed.");
   await page.getByRole("figure", { name: "Step durations" }).getByText("cancel").waitFor(WITHIN);
@@ -60,7 +90,10 @@ async function changeFlow() {
   await inspectBothSizes(page, "flow-dark");
   await press(step(2), "Remove assertion 2");
   const flow = await saveMonitor(page);
-  assert.deepEqual(flow.flow.steps.map((one) => one.assert), [undefined, ['response.json().items[0]["unit-price"] == 9.5']]);
+  assert.deepEqual(
+    flow.flow.steps.map((one) => one.assert),
+    [undefined, ['response.json().items[0]["unit-price"] == 9.5']],
+  );
   await check(page, "Check passed.");
   await removeMonitor(page, flow);
 }

@@ -16,7 +16,9 @@ let status = 200;
 const server = createServer(async (request, response) => {
   if (request.method === "POST") messages.emit((await json(request)).type);
   response.writeHead(request.method === "POST" ? 200 : status).end();
-}).listen(0, GATEWAY).unref();
+})
+  .listen(0, GATEWAY)
+  .unref();
 await once(server, "listening");
 const url = `http://${GATEWAY}:${server.address().port}/`;
 
@@ -38,7 +40,9 @@ await press("Check now");
 await ticked("Add a monitor");
 await page.getByLabel("URL").fill(`${url}hook`);
 await press("Add and send a test");
-onHost(`sed -i '/^.egress/,/^$/ s|^#allow = .*|${await shownLine("Set up notifications")}|' /etc/hyperverge/control-plane.toml; systemctl reload hyperverge-control-plane`);
+onHost(
+  `sed -i '/^.egress/,/^$/ s|^#allow = .*|${await shownLine("Set up notifications")}|' /etc/hyperverge/control-plane.toml; systemctl reload hyperverge-control-plane`,
+);
 await press("Resend test");
 await page.getByText("Setup complete").waitFor(WITHIN);
 status = 500;

@@ -11,13 +11,16 @@ export async function serve(answer) {
   const server = createServer(async (request, response) => {
     const { method, url, headers } = request;
     const json = answer({ method, url, headers, body: await text(request) }, response);
-    response.writeHead(json ? 200 : 401, { "Content-Type": "application/json" }).end(typeof json === "string" ? json : JSON.stringify(json ?? {}));
+    response
+      .writeHead(json ? 200 : 401, { "Content-Type": "application/json" })
+      .end(typeof json === "string" ? json : JSON.stringify(json ?? {}));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   return `http://127.0.0.1:${server.address().port}`;
 }
 
-export const unfold = (within, section) => within.locator("summary").getByText(section, { exact: true }).click();
+export const unfold = (within, section) =>
+  within.locator("summary").getByText(section, { exact: true }).click();
 
 /** Types into fields key by key, and chooses in lists. It finds each by the beginning of its label. */
 export async function fillFields(within, fields) {
@@ -43,7 +46,9 @@ export async function check(page, sentence) {
 
 /** Saves the form, and returns the stored monitor. */
 export async function saveMonitor(page, button = "Save") {
-  const sent = page.waitForResponse((response) => response.request().method() !== "GET" && response.url().includes("/monitors"));
+  const sent = page.waitForResponse(
+    (response) => response.request().method() !== "GET" && response.url().includes("/monitors"),
+  );
   await press(page, button);
   const monitor = await (await sent).json();
   assert.ok(monitor.id, JSON.stringify(monitor));
@@ -65,4 +70,5 @@ export async function createMonitor(page) {
 }
 
 /** The error that a field shows. */
-export const refusalOf = (scope, label) => scope.locator(".field.refused", { hasText: label }).getByRole("alert").innerText(WITHIN);
+export const refusalOf = (scope, label) =>
+  scope.locator(".field.refused", { hasText: label }).getByRole("alert").innerText(WITHIN);

@@ -7,7 +7,8 @@ import { NARROW, WITHIN, finish, inspect, inspectBothSizes, open } from "./brows
 import { call, list, pressAndAgree } from "./steps.mjs";
 
 const messages = new EventEmitter();
-const next = async (type) => (await once(messages, type, { signal: AbortSignal.timeout(WITHIN.timeout) }))[0];
+const next = async (type) =>
+  (await once(messages, type, { signal: AbortSignal.timeout(WITHIN.timeout) }))[0];
 let status = 200;
 // The target, and the receiver of the webhooks.
 const server = createServer(async (request, response) => {
@@ -20,10 +21,23 @@ const server = createServer(async (request, response) => {
 await once(server, "listening");
 const url = `http://127.0.0.1:${server.address().port}/`;
 
-for (const name of ["pager", "manager"]) await call("POST", "/channels", { name, kind: "webhook", config: { url }, default: false });
-await call("POST", "/routes", { name: "tills", match: { labels: { team: "tills" } }, channels: ["pager"], escalate: [{ after: "30m", channels: ["manager"] }] });
+for (const name of ["pager", "manager"])
+  await call("POST", "/channels", { name, kind: "webhook", config: { url }, default: false });
+await call("POST", "/routes", {
+  name: "tills",
+  match: { labels: { team: "tills" } },
+  channels: ["pager"],
+  escalate: [{ after: "30m", channels: ["manager"] }],
+});
 const policy = { flap: { changes: 2, within: "30m", settle: "10m" } };
-await call("POST", "/monitors", { name: "till", target: url, interval: "1s", timeout: "1s", labels: { team: "tills" }, policy });
+await call("POST", "/monitors", {
+  name: "till",
+  target: url,
+  interval: "1s",
+  timeout: "1s",
+  labels: { team: "tills" },
+  policy,
+});
 const opened = next("incident.opened");
 status = 503;
 const signedIn = await open({ viewport: NARROW, hasTouch: true, isMobile: true });
@@ -52,8 +66,13 @@ await shows(`Acknowledged by ${process.env.EMAIL}`);
 await tap("Silence for 1h");
 await shows("Silenced until");
 assert.equal((await call("GET", incident)).state, "acknowledged");
-const [silence] = (await list("/silences?active=true")).filter((one) => incident.endsWith(one.incident_id));
-assert.equal(Math.round((Date.parse(silence.ends_at) - Date.parse(silence.starts_at)) / 60_000), 60);
+const [silence] = (await list("/silences?active=true")).filter((one) =>
+  incident.endsWith(one.incident_id),
+);
+assert.equal(
+  Math.round((Date.parse(silence.ends_at) - Date.parse(silence.starts_at)) / 60_000),
+  60,
+);
 await inspect(page, "on-call-silenced");
 
 await pressAndAgree(page, "Unacknowledge");

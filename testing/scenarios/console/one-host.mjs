@@ -23,7 +23,8 @@ async function textOf(file, words = "") {
 
 export const written = (name) => textOf(join(DATA_DIR, "one-host", name));
 
-const command = (...words) => execFileSync(AGENT, [...words, "--config", AGENT_CONFIG], { stdio: "pipe" });
+const command = (...words) =>
+  execFileSync(AGENT, [...words, "--config", AGENT_CONFIG], { stdio: "pipe" });
 
 async function runAgent() {
   const log = join(LOGS, "agent-local.log");
@@ -34,7 +35,10 @@ async function runAgent() {
 
 /** It may reach no private address yet. */
 export async function startAgent() {
-  writeFileSync(AGENT_CONFIG, `state_dir = ${JSON.stringify(join(DATA_DIR, "agent"))}\n[server]\nlisten = "127.0.0.1:0"\n`);
+  writeFileSync(
+    AGENT_CONFIG,
+    `state_dir = ${JSON.stringify(join(DATA_DIR, "agent"))}\n[server]\nlisten = "127.0.0.1:0"\n`,
+  );
   command("enroll", await written("agent-token"));
   await runAgent();
 }
@@ -46,7 +50,9 @@ export async function stopAgent() {
 
 /** Does what the line says, without sudo and systemd. */
 export async function runOnAgentHost(line) {
-  const [, words] = /^sudo hyperverge-agent (.+) && sudo systemctl restart hyperverge-agent$/.exec(line) ?? assert.fail(line);
+  const [, words] =
+    /^sudo hyperverge-agent (.+) && sudo systemctl restart hyperverge-agent$/.exec(line) ??
+    assert.fail(line);
   command(...words.split(" "));
   await stopAgent();
   await runAgent();

@@ -14,14 +14,31 @@ const server = createServer(async (request, response) => {
 });
 await once(server.listen(0, "127.0.0.1"), "listening");
 const url = `http://127.0.0.1:${server.address().port}/`;
-const notified = (kind) => once(server, `incident.${kind}`, { signal: AbortSignal.timeout(WITHIN.timeout) });
+const notified = (kind) =>
+  once(server, `incident.${kind}`, { signal: AbortSignal.timeout(WITHIN.timeout) });
 
-const channel = await call("POST", "/channels", { name: "desk", kind: "webhook", config: { url }, default: false });
-const route = await call("POST", "/routes", { name: "tickets", match: { labels: { team: "tickets" } }, channels: ["desk"] });
+const channel = await call("POST", "/channels", {
+  name: "desk",
+  kind: "webhook",
+  config: { url },
+  default: false,
+});
+const route = await call("POST", "/routes", {
+  name: "tickets",
+  match: { labels: { team: "tickets" } },
+  channels: ["desk"],
+});
 const opened = notified("opened");
-await call("POST", "/monitors", { name: "tickets-api", target: url, interval: "1s", timeout: "1s", labels: { team: "tickets" } });
+await call("POST", "/monitors", {
+  name: "tickets-api",
+  target: url,
+  interval: "1s",
+  timeout: "1s",
+  labels: { team: "tickets" },
+});
 const page = await open();
-const line = (text) => page.locator("li.channel", { has: page.getByText(text, { exact: true }) }).first();
+const line = (text) =>
+  page.locator("li.channel", { has: page.getByText(text, { exact: true }) }).first();
 
 async function pickerPrefersWhatExists() {
   await page.getByRole("link", { name: "tickets-api" }).first().waitFor(WITHIN);
@@ -31,10 +48,19 @@ async function pickerPrefersWhatExists() {
 }
 
 async function monthlyWindowShowsItsLengthAndThatItCoversNothing() {
-  const times = { starts_at: "2099-07-15T02:00:00Z", ends_at: "2099-07-15T03:30:00Z", repeats: { monthly: ["15"], time_zone: "UTC" } };
-  await call("POST", "/maintenance-windows", { name: "Patching", matchers: { monitors: ["tickets"] }, ...times });
+  const times = {
+    starts_at: "2099-07-15T02:00:00Z",
+    ends_at: "2099-07-15T03:30:00Z",
+    repeats: { monthly: ["15"], time_zone: "UTC" },
+  };
+  await call("POST", "/maintenance-windows", {
+    name: "Patching",
+    matchers: { monitors: ["tickets"] },
+    ...times,
+  });
   await page.reload();
-  for (const text of ["of each month, for 1h 30m", "currently has no effect"]) await line("Patching").getByText(text).waitFor();
+  for (const text of ["of each month, for 1h 30m", "currently has no effect"])
+    await line("Patching").getByText(text).waitFor();
 }
 
 async function cancelledQuestionDeletesNothing() {
@@ -70,11 +96,17 @@ async function renamedChannelGetsItsAllClear() {
   const resolved = notified("resolved");
   status = 200;
   await resolved;
-  assert.deepEqual((await list(`/deliveries?channel=${channel.id}`)).map(({ kind }) => kind), ["resolved", "opened"]);
+  assert.deepEqual(
+    (await list(`/deliveries?channel=${channel.id}`)).map(({ kind }) => kind),
+    ["resolved", "opened"],
+  );
 }
 
 async function invitationNamesTheInviter() {
-  const { invitation } = await call("POST", "/people", { email: "guest@example.com", role: "viewer" });
+  const { invitation } = await call("POST", "/people", {
+    email: "guest@example.com",
+    role: "viewer",
+  });
   const guest = await newPage();
   await guest.goto(`${BASE}/ui/join${new URL(invitation).hash}`);
   await guest.getByText(`${process.env.EMAIL} has invited you`).waitFor();

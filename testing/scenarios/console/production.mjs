@@ -24,7 +24,13 @@ await owner.getByRole("button", { name: "Remove" }).waitFor(WITHIN);
 await click(owner, "Readiness");
 await owner.getByText("0 of 5 ready").waitFor(WITHIN);
 await inspectBothSizes(owner, "readiness");
-for (const [item, heading] of [["HTTPS", /HTTPS/], ["Recent backup", /Schedule backups/], ["Tested channel", /Notifications/], ["Fallback", /fallback/i], ["Regions", /Regions/]]) {
+for (const [item, heading] of [
+  ["HTTPS", /HTTPS/],
+  ["Recent backup", /Schedule backups/],
+  ["Tested channel", /Notifications/],
+  ["Fallback", /fallback/i],
+  ["Regions", /Regions/],
+]) {
   await owner.getByRole("link", { name: `Fix: ${item}` }).click();
   await owner.getByRole("heading", { name: heading }).first().waitFor(WITHIN);
   await owner.goBack();
@@ -35,7 +41,11 @@ async function setUpTwoFactor(page) {
   await click(page, "Set up 2FA");
   const secret = await page.locator(".qr + p code").innerText(WITHIN);
   await inspectBothSizes(page, "two-factor-setup");
-  const code = execFileSync(HYPERVERGE_TEST_PYTHON, ["-c", "import pyotp, sys; print(pyotp.TOTP(sys.argv[1]).now())", secret]);
+  const code = execFileSync(HYPERVERGE_TEST_PYTHON, [
+    "-c",
+    "import pyotp, sys; print(pyotp.TOTP(sys.argv[1]).now())",
+    secret,
+  ]);
   await page.getByLabel("2FA code").fill(String(code).trim());
   await click(page, "Enable 2FA");
   await page.getByText("2FA is enabled").waitFor(WITHIN);

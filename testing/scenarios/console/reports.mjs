@@ -12,7 +12,8 @@ const page = await open({ timezoneId: "Asia/Kolkata" });
 const viewer = await openAs(page, "viewer");
 const { monitor, target } = await json(process.stdin);
 
-const press = (name, within = page) => within.getByRole("button", { name, exact: true }).press("Enter");
+const press = (name, within = page) =>
+  within.getByRole("button", { name, exact: true }).press("Enter");
 const see = (words, within = page) => within.getByText(words).first().waitFor(WITHIN);
 const field = (label) => page.getByLabel(new RegExp(`^${label}`)).first();
 
@@ -48,8 +49,17 @@ await see("must be a percentage below 100", page.locator(".field.refused"));
 await fill({ Target: "99,5 %" });
 await press("Create SLO");
 const worst = page.locator(".objective").first();
-for (const words of ["Missed", "99.5% uptime over 30d", "Used: 30m. The error budget is exhausted.", "measured 100%"]) await see(words, worst);
-assert.deepEqual((await page.locator(".objective .badge").allInnerTexts()).map((word) => word.trim()), ["Missed", "No data"]);
+for (const words of [
+  "Missed",
+  "99.5% uptime over 30d",
+  "Used: 30m. The error budget is exhausted.",
+  "measured 100%",
+])
+  await see(words, worst);
+assert.deepEqual(
+  (await page.locator(".objective .badge").allInnerTexts()).map((word) => word.trim()),
+  ["Missed", "No data"],
+);
 await press("Edit", worst);
 await fill({ Title: "Ordering" });
 await inspectBothSizes(page, "objectives");
@@ -76,7 +86,11 @@ await see(REASON, report);
 await page.getByLabel("Table to export as CSV").selectOption("corrections");
 for (const format of ["HTML", "CSV", "JSON"]) {
   const file = await download(format);
-  assert.deepEqual(["Orders", "shop-origin", target].map((words) => file.includes(words)), [true, false, false], format);
+  assert.deepEqual(
+    ["Orders", "shop-origin", target].map((words) => file.includes(words)),
+    [true, false, false],
+    format,
+  );
 }
 assert.equal(await report.locator("dl").evaluate((list) => getComputedStyle(list).display), "grid");
 await inspectBothSizes(page, "report");

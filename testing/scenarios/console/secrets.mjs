@@ -16,17 +16,21 @@ const [TOKEN, NEXT_TOKEN] = ["first-token-of-the-shop", "second-token-of-the-sho
 const received = new EventEmitter();
 const shop = await serve(({ url, headers: { authorization } }) => {
   received.emit(String(authorization));
-  return url === "/hook" || [TOKEN, NEXT_TOKEN].some((token) => authorization === `Bearer ${token}`) ? {} : null;
+  return url === "/hook" || [TOKEN, NEXT_TOKEN].some((token) => authorization === `Bearer ${token}`)
+    ? {}
+    : null;
 });
 
 const list = (page) => page.goto(`${BASE}/ui/secrets`);
-const line = (page, name) => page.locator("li.secret", { has: page.getByText(name, { exact: true }) });
+const line = (page, name) =>
+  page.locator("li.secret", { has: page.getByText(name, { exact: true }) });
 const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click();
 
 async function add(page, fields) {
   const form = page.locator("details", { hasText: "Add a secret" });
   if (fields.Source) await press(form, "Use a secret manager");
-  for (const [label, value] of Object.entries(fields)) await form.getByRole("textbox", { name: new RegExp(`^${label}`) }).fill(value);
+  for (const [label, value] of Object.entries(fields))
+    await form.getByRole("textbox", { name: new RegExp(`^${label}`) }).fill(value);
   await press(form, "Add");
 }
 
@@ -59,8 +63,15 @@ async function useInMonitor(page) {
   await page.getByText("Copied").waitFor(WITHIN);
   const reference = await page.evaluate(() => navigator.clipboard.readText());
   assert.equal(reference, "{{secret.SHOP}}");
-  await fillMonitor(page, { Target: await serve(() => ({})), Name: "shop", "Auth type": "bearer", "Bearer token": reference });
-  await page.locator(`datalist option[value="${reference}"]`).waitFor({ state: "attached", ...WITHIN });
+  await fillMonitor(page, {
+    Target: await serve(() => ({})),
+    Name: "shop",
+    "Auth type": "bearer",
+    "Bearer token": reference,
+  });
+  await page
+    .locator(`datalist option[value="${reference}"]`)
+    .waitFor({ state: "attached", ...WITHIN });
   await press(page, "Create monitor");
   assert.match(await refusalOf(page, "Bearer token"), /outside its allowed hosts/);
   await page.getByLabel("Target").fill(shop);
@@ -70,7 +81,10 @@ async function useInMonitor(page) {
   await page.getByRole("link", { name: "Edit" }).click();
   assert.equal(await page.getByLabel("Bearer token").inputValue(), reference);
   await page.getByLabel("Bearer token").clear();
-  assert.ok(await page.getByLabel("Bearer token").isVisible(), "the section stays open without its last value");
+  assert.ok(
+    await page.getByLabel("Bearer token").isVisible(),
+    "the section stays open without its last value",
+  );
 }
 
 async function useInChannel(page) {
@@ -89,7 +103,9 @@ async function useInChannel(page) {
 }
 
 async function expectButtons(page, name, buttons) {
-  await line(page, name).getByRole("button", { name: buttons.at(-1) }).waitFor(WITHIN);
+  await line(page, name)
+    .getByRole("button", { name: buttons.at(-1) })
+    .waitFor(WITHIN);
   assert.deepEqual(await line(page, name).getByRole("button").allInnerTexts(), buttons);
 }
 
@@ -148,7 +164,9 @@ async function loseSource(page) {
   await page.getByRole("heading", { name: "Secrets from files" }).waitFor(WITHIN);
   await inspectBothSizes(page, "secrets-incident");
   await page.getByRole("link", { name: "View secrets" }).click();
-  await line(page, "HOOK").getByText(/Refresh failing for .+: .+/).waitFor(WITHIN);
+  await line(page, "HOOK")
+    .getByText(/Refresh failing for .+: .+/)
+    .waitFor(WITHIN);
   assert.equal(await page.locator("li.secret").count(), 1);
   await page.getByLabel("Filter secrets").clear();
   await inspectBothSizes(page, "secrets-failing");
@@ -160,5 +178,14 @@ async function loseSource(page) {
 }
 
 const owner = await open({ permissions: ["clipboard-read", "clipboard-write"] });
-for (const step of [create, useInMonitor, useInChannel, rotateAsEditor, readAsViewer, changeAndDelete, loseSource]) await step(owner);
+for (const step of [
+  create,
+  useInMonitor,
+  useInChannel,
+  rotateAsEditor,
+  readAsViewer,
+  changeAndDelete,
+  loseSource,
+])
+  await step(owner);
 await finish();

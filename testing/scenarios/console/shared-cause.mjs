@@ -15,14 +15,27 @@ let isBroken = false;
 const shop = await serve(({ method }) => (isBroken && method === "GET" ? null : {}));
 await call("POST", "/channels", { name: "pager", kind: "webhook", config: { url: shop } });
 for (let number = 0; number < MONITOR_COUNT; number += 1) {
-  await call("POST", "/monitors", { name: `shop-${number}`, target: `${shop}/${number}`, interval: "2s", timeout: "2s", runbook: RUNBOOK });
+  await call("POST", "/monitors", {
+    name: `shop-${number}`,
+    target: `${shop}/${number}`,
+    interval: "2s",
+    timeout: "2s",
+    runbook: RUNBOOK,
+  });
 }
-const expectCount = (selector, count) => page.waitForFunction(([wanted, length]) => document.querySelectorAll(wanted).length === length, [selector, count], WITHIN);
+const expectCount = (selector, count) =>
+  page.waitForFunction(
+    ([wanted, length]) => document.querySelectorAll(wanted).length === length,
+    [selector, count],
+    WITHIN,
+  );
 
 async function dashboardShowsOneCause() {
   await page.getByText(`All ${MONITOR_COUNT} monitors are up`).waitFor(WITHIN);
   isBroken = true;
-  await page.locator(".banner.down", { hasText: "shop-2 and 3 more · Alert sent · Not acknowledged" }).waitFor(UNTIL_GROUPED);
+  await page
+    .locator(".banner.down", { hasText: "shop-2 and 3 more · Alert sent · Not acknowledged" })
+    .waitFor(UNTIL_GROUPED);
   await expectCount(".banner, .differences > li", 1);
   await expectCount(".matrix .row:not(.top)", 1);
   await inspectBothSizes(page, "cause-dashboard");
@@ -36,23 +49,44 @@ async function dashboardShowsOneCause() {
 
 async function monitorPageLeadsToIncidentFacts() {
   await page.getByRole("link", { name: "shop-4", exact: true }).click();
-  await page.locator(".head + .open-incidents a", { hasText: /shop-4 is down.*Alert sent/ }).click(WITHIN);
-  await page.locator(".headline").getByRole("link", { name: `${shop}/4` }).waitFor(WITHIN);
-  assert.equal(await page.getByRole("link", { name: "Open runbook" }).getAttribute("href"), RUNBOOK);
+  await page
+    .locator(".head + .open-incidents a", { hasText: /shop-4 is down.*Alert sent/ })
+    .click(WITHIN);
+  await page
+    .locator(".headline")
+    .getByRole("link", { name: `${shop}/4` })
+    .waitFor(WITHIN);
+  assert.equal(
+    await page.getByRole("link", { name: "Open runbook" }).getAttribute("href"),
+    RUNBOOK,
+  );
   await page.locator(".evidence").getByText("Response body (excerpt)").waitFor(WITHIN);
   await inspectBothSizes(page, "cause-incident");
   return page.url().split("/").at(-1);
 }
 
 async function unsilencingEndsEverySilence(incidentId) {
-  const scopes = [{ incident_id: incidentId }, { matchers: { monitors: ["*"] } }, { incident_id: incidentId }, { matchers: { monitors: ["shop-4"] } }, { matchers: { monitors: ["other"] } }];
+  const scopes = [
+    { incident_id: incidentId },
+    { matchers: { monitors: ["*"] } },
+    { incident_id: incidentId },
+    { matchers: { monitors: ["shop-4"] } },
+    { matchers: { monitors: ["other"] } },
+  ];
   for (const [index, scope] of scopes.entries()) {
-    await call("POST", "/silences", { comment: `silence ${index}`, ends_at: new Date(Date.now() + (index + 1) * 3_600_000).toISOString(), ...scope });
+    await call("POST", "/silences", {
+      comment: `silence ${index}`,
+      ends_at: new Date(Date.now() + (index + 1) * 3_600_000).toISOString(),
+      ...scope,
+    });
   }
   await press(page, "End silence");
   await press(page.getByRole("alertdialog", { name: "silence 1" }), "End silence");
   await page.getByText("Not silenced").waitFor(WITHIN);
-  assert.deepEqual((await list("/silences?active=true")).map(({ comment }) => comment), ["silence 4"]);
+  assert.deepEqual(
+    (await list("/silences?active=true")).map(({ comment }) => comment),
+    ["silence 4"],
+  );
 }
 
 async function signInReturnsToIncident(incidentId) {

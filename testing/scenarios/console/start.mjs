@@ -11,7 +11,8 @@ const { EMAIL, PASSWORD } = process.env;
 const MOST_CLICKS = 12;
 const receiver = new EventEmitter();
 const webhook = await serve(({ body }) => ({ heard: receiver.emit("message", JSON.parse(body)) }));
-const nextMessage = async () => (await once(receiver, "message", { signal: AbortSignal.timeout(WITHIN.timeout) }))[0];
+const nextMessage = async () =>
+  (await once(receiver, "message", { signal: AbortSignal.timeout(WITHIN.timeout) }))[0];
 let isBroken = false;
 const target = await serve(() => (isBroken ? undefined : {}));
 const step = (page, name) => page.locator(".step", { has: page.getByRole("heading", { name }) });
@@ -106,11 +107,29 @@ async function formShowsNewRegion(page) {
 
 /** No test can count on a private name, so the answer is made up here. */
 async function privateNameAsksForItsNetwork(page) {
-  const message = "db.internal resolves to an address that this agent's host does not allow ([egress])";
-  const items = [{ region: "local", outcome: "policy", reason: "policy_address", message, blocked_destination: "db.internal", phases: {} }];
-  await page.route(/\/checks\?/, (route) => route.fulfill({ body: `${JSON.stringify({ verdict: "unknown", items, missing: [] })}\n` }), { times: 1 });
+  const message =
+    "db.internal resolves to an address that this agent's host does not allow ([egress])";
+  const items = [
+    {
+      region: "local",
+      outcome: "policy",
+      reason: "policy_address",
+      message,
+      blocked_destination: "db.internal",
+      phases: {},
+    },
+  ];
+  await page.route(
+    /\/checks\?/,
+    (route) =>
+      route.fulfill({ body: `${JSON.stringify({ verdict: "unknown", items, missing: [] })}\n` }),
+    { times: 1 },
+  );
   await press(page, "Check from every region");
-  for (const [typed, shown] of [["10.0.0.0/8", "10.0.0.0/8"], ["10.0.0.7; id", "ADDRESS"]]) {
+  for (const [typed, shown] of [
+    ["10.0.0.0/8", "10.0.0.0/8"],
+    ["10.0.0.7; id", "ADDRESS"],
+  ]) {
     await page.getByLabel("IP address or CIDR range").fill(typed);
     await page.getByText(`sudo hyperverge-agent allow ${shown} &&`).waitFor();
   }
@@ -122,10 +141,18 @@ async function newMonitorIsNeverUpWithoutChecks(page) {
   await page.evaluate(() => {
     globalThis.contradictions = [];
     const look = () => {
-      const denial = /No checks yet|not been checked yet|No checks in this period|first check pending/.exec(document.querySelector("main").textContent);
-      if (denial && document.querySelector(".head .badge.up")) globalThis.contradictions.push(denial[0]);
+      const denial =
+        /No checks yet|not been checked yet|No checks in this period|first check pending/.exec(
+          document.querySelector("main").textContent,
+        );
+      if (denial && document.querySelector(".head .badge.up"))
+        globalThis.contradictions.push(denial[0]);
     };
-    new MutationObserver(look).observe(document.body, { subtree: true, childList: true, characterData: true });
+    new MutationObserver(look).observe(document.body, {
+      subtree: true,
+      childList: true,
+      characterData: true,
+    });
   });
   isBroken = false;
   await page.getByLabel("Target").fill(target);
@@ -141,7 +168,10 @@ async function lineAddsRegion(page) {
   await page.getByRole("link", { name: "Regions", exact: true }).click();
   await press(page, "Agents");
   await page.locator("input[list=regions]").fill("eu-west");
-  const [answer] = await Promise.all([page.waitForResponse((response) => response.request().method() === "POST"), press(page, "Generate install command")]);
+  const [answer] = await Promise.all([
+    page.waitForResponse((response) => response.request().method() === "POST"),
+    press(page, "Generate install command"),
+  ]);
   const { install_line, install_note } = await answer.json();
   assert.equal(await copied(page.locator(".install")), install_line);
   await page.getByText(install_note).waitFor();
@@ -151,8 +181,12 @@ async function lineAddsRegion(page) {
 await wrongCodeIsAskedFor();
 const page = await newPage({ permissions: ["clipboard-read"] });
 const count = { clicks: 0, loads: 0 };
-page.on("load", () => { count.loads += 1; });
-await page.exposeFunction("countClick", () => { count.clicks += 1; });
+page.on("load", () => {
+  count.loads += 1;
+});
+await page.exposeFunction("countClick", () => {
+  count.clicks += 1;
+});
 await page.addInitScript(() => {
   addEventListener("pointerdown", () => globalThis.countClick());
   // A new installation has plain HTTP, where pages get no clipboard.
@@ -160,7 +194,16 @@ await page.addInitScript(() => {
   delete Navigator.prototype.clipboard;
 });
 for (const act of [register, nameTarget, getTestMessage, getAlert]) await act(page);
-assert.ok(count.clicks > 0 && count.clicks <= MOST_CLICKS && count.loads === 1, JSON.stringify(count));
-for (const act of [formShowsNewRegion, privateNameAsksForItsNetwork, newMonitorIsNeverUpWithoutChecks, lineAddsRegion]) await act(page);
+assert.ok(
+  count.clicks > 0 && count.clicks <= MOST_CLICKS && count.loads === 1,
+  JSON.stringify(count),
+);
+for (const act of [
+  formShowsNewRegion,
+  privateNameAsksForItsNetwork,
+  newMonitorIsNeverUpWithoutChecks,
+  lineAddsRegion,
+])
+  await act(page);
 await stopAgent();
 await finish();

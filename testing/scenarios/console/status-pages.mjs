@@ -2,7 +2,17 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { BASE, WITHIN, browser, finish, inspect, inspectBothSizes, newPage, open, openAs } from "./browser.mjs";
+import {
+  BASE,
+  WITHIN,
+  browser,
+  finish,
+  inspect,
+  inspectBothSizes,
+  newPage,
+  open,
+  openAs,
+} from "./browser.mjs";
 import { pressAndAgree, typeExamples } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
@@ -13,7 +23,11 @@ const HOSTILE = `<img src=x onerror="${SCRIPT}"> [click](javascript:${SCRIPT})\n
 
 let token = "";
 async function call(method, path, body) {
-  const answer = await fetch(`${BASE}/api/v1/${path}`, { method, body: JSON.stringify(body), headers: { "Content-Type": "application/json", Authorization: `Bearer ${token}` } });
+  const answer = await fetch(`${BASE}/api/v1/${path}`, {
+    method,
+    body: JSON.stringify(body),
+    headers: { "Content-Type": "application/json", Authorization: `Bearer ${token}` },
+  });
   assert.ok(answer.ok, await answer.clone().text());
   return answer.json();
 }
@@ -28,7 +42,9 @@ async function type(scope, label, text) {
 }
 
 async function typeHint(scope, label) {
-  const [, example] = /(?:such as|for example,) (.*?)\.( |$)/i.exec(await field(scope, label).locator(".hint").innerText());
+  const [, example] = /(?:such as|for example,) (.*?)\.( |$)/i.exec(
+    await field(scope, label).locator(".hint").innerText(),
+  );
   await type(scope, label, `${example}\n`);
 }
 
@@ -62,7 +78,10 @@ async function createWindow(page) {
   await control(page, "Labels").clear();
   await click(page, "Remove db");
   await page.getByText("Matches 1 monitor: cards").waitFor(WITHIN);
-  for (const [label, hour] of [["From", "02"], ["Until", "04"]]) {
+  for (const [label, hour] of [
+    ["From", "02"],
+    ["Until", "04"],
+  ]) {
     await control(page, label).pressSequentially("07012099");
     await page.keyboard.press("ArrowRight");
     await page.keyboard.type(`${hour}00A`);
@@ -75,7 +94,10 @@ async function createWindow(page) {
   await click(page, "Create");
   await page.getByText("first Sunday, last Friday, day 15 of each month").waitFor(WITHIN);
   const { starts_at, ends_at } = await newest("maintenance-windows");
-  assert.deepEqual([starts_at, ends_at].map(Date.parse), ["2099-07-05T00:00Z", "2099-07-05T02:00Z"].map(Date.parse));
+  assert.deepEqual(
+    [starts_at, ends_at].map(Date.parse),
+    ["2099-07-05T00:00Z", "2099-07-05T02:00Z"].map(Date.parse),
+  );
 }
 
 async function saveUnchanged(page, text, path) {
@@ -121,12 +143,19 @@ async function createPage(page, site) {
   await page.frameLocator("iframe").getByText("Degraded performance").first().waitFor(WITHIN);
   await control(page, "Status").selectOption("automatic");
   for (const label of ["IP allowlist", "Allow embedding on"]) await typeHint(page, label);
-  await control(page, "Logo").setInputFiles({ name: "logo.svg", mimeType: "image/svg+xml", buffer: Buffer.from(LOGO) });
+  await control(page, "Logo").setInputFiles({
+    name: "logo.svg",
+    mimeType: "image/svg+xml",
+    buffer: Buffer.from(LOGO),
+  });
   await page.frameLocator("iframe").locator("header img").waitFor(WITHIN);
   await look(page, "page-form");
   await submit(page, "Save");
   const { parts, groups, response_times } = await newest("status-pages");
-  assert.deepEqual([parts[0].monitors, groups, response_times], [["cards", "db"], [], [{ region: "eu-west", label: "Europe" }]]);
+  assert.deepEqual(
+    [parts[0].monitors, groups, response_times],
+    [["cards", "db"], [], [{ region: "eu-west", label: "Europe" }]],
+  );
   await saveUnchanged(page, "/status/store", "status-pages");
   await control(page, "Custom domain").clear();
   await type(page, "IP allowlist", "127.0.0.1\n");
@@ -154,7 +183,10 @@ async function writePosts(page) {
   assert.equal(await control(page, "Impact").inputValue(), "degraded");
   await type(page, "Message", HOSTILE);
   await submit(page, "Post");
-  assert.deepEqual((await newest("status-posts")).updates.map(({ state }) => state), ["found", "found"]);
+  assert.deepEqual(
+    (await newest("status-posts")).updates.map(({ state }) => state),
+    ["found", "found"],
+  );
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
   await page.goto(`${BASE}/ui/status-pages`);
   await click(page, "New post");
@@ -170,27 +202,48 @@ async function writePosts(page) {
 /** The public page is cached, and a visitor gets the older version while the next one is rendered. */
 async function published(what, isThere) {
   const deadline = Date.now() + WITHIN.timeout;
-  while (!(await isThere(await fetch(PUBLIC)))) assert.ok(Date.now() < deadline, `the public page lacks ${what}`);
+  while (!(await isThere(await fetch(PUBLIC))))
+    assert.ok(Date.now() < deadline, `the public page lacks ${what}`);
 }
-const publishedText = (text) => published(text, async (answer) => (await answer.text()).includes(text));
+const publishedText = (text) =>
+  published(text, async (answer) => (await answer.text()).includes(text));
 
 async function visit(page) {
   const at = new Date(Date.now() - 10 * 86_400_000).toISOString();
-  await call("POST", "status-posts", { page: "store", kind: "incident", title: "Slow refunds", parts: ["Payments API"], starts_at: at, updates: [{ at, state: "over", text: "Refunds are fast again." }] });
+  await call("POST", "status-posts", {
+    page: "store",
+    kind: "incident",
+    title: "Slow refunds",
+    parts: ["Payments API"],
+    starts_at: at,
+    updates: [{ at, state: "over", text: "Refunds are fast again." }],
+  });
   await publishedText("Slow refunds");
   await page.goto(PUBLIC);
-  assert.equal(await page.getByRole("link", { name: "a link" }).getAttribute("href"), "https://example.com/");
-  assert.deepEqual(await page.locator(".posts title").allTextContents(), ["Slow refunds", "Card payments failing"]);
+  assert.equal(
+    await page.getByRole("link", { name: "a link" }).getAttribute("href"),
+    "https://example.com/",
+  );
+  assert.deepEqual(await page.locator(".posts title").allTextContents(), [
+    "Slow refunds",
+    "Card payments failing",
+  ]);
   await page.locator(".posts a").first().click();
   await page.getByText("Refunds are fast again.").waitFor(WITHIN);
   await page.getByText("Database upgrade").click();
   await look(page, "public");
-  for (const channels of [[255, 255, 0], [0, 0, 128]]) {
+  for (const channels of [
+    [255, 255, 0],
+    [0, 0, 128],
+  ]) {
     const colour = Buffer.from(channels).toString("hex");
     await call("PATCH", "status-pages/store", { colour });
     await publishedText(colour);
     await page.reload();
-    assert.equal(await page.evaluate(() => getComputedStyle(document.documentElement).borderTopColor), `rgb(${channels.join(", ")})`);
+    assert.equal(
+      await page.evaluate(() => getComputedStyle(document.documentElement).borderTopColor),
+      `rgb(${channels.join(", ")})`,
+    );
     await look(page, `public-${colour}`, inspect);
   }
 }
@@ -207,7 +260,11 @@ async function runsNoScript() {
 }
 
 async function framingSite() {
-  const server = createServer((_, response) => response.writeHead(200, { "Content-Type": "text/html" }).end(`<iframe src="${PUBLIC}"></iframe>`));
+  const server = createServer((_, response) =>
+    response
+      .writeHead(200, { "Content-Type": "text/html" })
+      .end(`<iframe src="${PUBLIC}"></iframe>`),
+  );
   await once(server.listen(0, "127.0.0.1"), "listening");
   return `http://127.0.0.1:${server.address().port}`;
 }
@@ -248,7 +305,10 @@ async function protect(page) {
   await published("the status 401", (answer) => answer.status === 401);
   const visitor = await newPage({ javaScriptEnabled: false });
   await visitor.goto(PUBLIC);
-  for (const [password, answer] of [["a guess", "Incorrect password. Try again."], ["open sesame", "Subscribe to updates"]]) {
+  for (const [password, answer] of [
+    ["a guess", "Incorrect password. Try again."],
+    ["open sesame", "Subscribe to updates"],
+  ]) {
     await visitor.getByLabel("Password").fill(password);
     await click(visitor, "View status page");
     await visitor.getByText(answer).waitFor(WITHIN);
@@ -269,7 +329,11 @@ async function replaceLogo(page) {
   await submit(page, "Save");
   assert.equal((await newest("status-pages")).logo, null);
   await edit();
-  await control(page, "Logo").setInputFiles({ name: "large.svg", mimeType: "image/svg+xml", buffer: Buffer.from(LOGO.padEnd(200_000)) });
+  await control(page, "Logo").setInputFiles({
+    name: "large.svg",
+    mimeType: "image/svg+xml",
+    buffer: Buffer.from(LOGO.padEnd(200_000)),
+  });
   await page.getByAltText("Logo preview").evaluate((image) => image.decode());
   await submit(page, "Save");
   assert.match((await newest("status-pages")).logo, /^data:image\/png/);
@@ -300,15 +364,27 @@ async function removeAll(page) {
   await published("the status 404", (answer) => answer.status === 404);
   await page.goto(`${BASE}/ui/maintenance`);
   await pressAndAgree(page, "Remove");
-  await page.getByRole("button", { name: "Remove", exact: true }).waitFor({ ...WITHIN, state: "detached" });
+  await page
+    .getByRole("button", { name: "Remove", exact: true })
+    .waitFor({ ...WITHIN, state: "detached" });
   assert.equal((await newest("maintenance-windows")).state, "expired");
 }
 
 token = (await call("POST", "auth/login", { email: EMAIL, password: PASSWORD })).access_token;
 const site = await framingSite();
 await call("POST", "monitors", { name: "db", target: site, interval: "2s" });
-await call("POST", "monitors", { name: "cards", target: site, interval: "2s", expect: { status: 204 }, labels: { team: "payments" } });
-const page = await open({ timezoneId: "America/New_York", locale: "en-US", reducedMotion: "reduce" });
+await call("POST", "monitors", {
+  name: "cards",
+  target: site,
+  interval: "2s",
+  expect: { status: 204 },
+  labels: { team: "payments" },
+});
+const page = await open({
+  timezoneId: "America/New_York",
+  locale: "en-US",
+  reducedMotion: "reduce",
+});
 await createWindow(page);
 await changeWindow(page);
 await silence(page);

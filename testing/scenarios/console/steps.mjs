@@ -5,7 +5,11 @@ const { BASE, EMAIL, PASSWORD } = process.env;
 const headers = { "Content-Type": "application/json" };
 
 async function request(method, path, body) {
-  const response = await fetch(`${BASE}/api/v1${path}`, { method, headers, body: JSON.stringify(body) });
+  const response = await fetch(`${BASE}/api/v1${path}`, {
+    method,
+    headers,
+    body: JSON.stringify(body),
+  });
   const text = await response.text();
   assert.ok(response.ok, `${method} ${path}: ${text}`);
   return text && JSON.parse(text);
@@ -36,7 +40,10 @@ export async function type(within, label, text) {
 export async function typeExamples(within) {
   // A field may lose its example once it has a value.
   for (const field of await within.locator(".field[data-example]").elementHandles()) {
-    const [control, example] = [await field.$("input, textarea"), await field.getAttribute("data-example")];
+    const [control, example] = [
+      await field.$("input, textarea"),
+      await field.getAttribute("data-example"),
+    ];
     await control.fill(example);
   }
 }

@@ -7,7 +7,8 @@ import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.
 import { createMonitor, fillMonitor, serve } from "./monitor-form.mjs";
 import { call, list, pick, press } from "./steps.mjs";
 
-const ACTIONS = /^(Edit|Delete|Clone|Pause|Silence|Acknowledge|Send|Rotate|Disable|End|Remove|Check from|Run traceroute|New post|Add$|Add an update)/;
+const ACTIONS =
+  /^(Edit|Delete|Clone|Pause|Silence|Acknowledge|Send|Rotate|Disable|End|Remove|Check from|Run traceroute|New post|Add$|Add an update)/;
 const alerts = new EventEmitter();
 let isUp = true;
 const target = await serve(({ url }) => (isUp && url !== "/index" ? {} : null));
@@ -20,11 +21,35 @@ async function createOtherTeam() {
   const team = "search";
   const labels = { team };
   const ends_at = new Date(Date.now() + 3_600_000).toISOString();
-  await call("POST", "/monitors", { name: "index", target: `${target}/index`, interval: "3s", timeout: "3s", labels });
-  await call("POST", "/channels", { name: "search-hook", team, kind: "webhook", config: { url: `${webhook}/search` } });
-  await call("POST", "/routes", { name: "search-route", match: { labels }, channels: ["search-hook"] });
-  await call("POST", "/silences", { comment: "search-silence", matchers: { labels: { ...labels, tier: "2" } }, ends_at });
-  await call("POST", "/secrets", { name: "search-secret", team, hosts: [target], value: "a made-up value" });
+  await call("POST", "/monitors", {
+    name: "index",
+    target: `${target}/index`,
+    interval: "3s",
+    timeout: "3s",
+    labels,
+  });
+  await call("POST", "/channels", {
+    name: "search-hook",
+    team,
+    kind: "webhook",
+    config: { url: `${webhook}/search` },
+  });
+  await call("POST", "/routes", {
+    name: "search-route",
+    match: { labels },
+    channels: ["search-hook"],
+  });
+  await call("POST", "/silences", {
+    comment: "search-silence",
+    matchers: { labels: { ...labels, tier: "2" } },
+    ends_at,
+  });
+  await call("POST", "/secrets", {
+    name: "search-secret",
+    team,
+    hosts: [target],
+    value: "a made-up value",
+  });
   await call("POST", "/status-pages", { name: team, title: "Search", team });
   await call("POST", "/status-posts", { page: team, kind: "incident", title: "search-post" });
   await call("POST", "/objectives", { name: "search-slo", labels, target: 99 });
@@ -38,7 +63,9 @@ async function expectNoActions(page, path, text) {
   await (await account).finished();
   const main = page.locator("main");
   await main.getByText(text).first().waitFor(WITHIN);
-  const offered = main.getByRole("button", { name: ACTIONS }).or(main.getByRole("link", { name: ACTIONS }));
+  const offered = main
+    .getByRole("button", { name: ACTIONS })
+    .or(main.getByRole("link", { name: ACTIONS }));
   assert.deepEqual(await offered.allInnerTexts(), [], path);
 }
 
@@ -59,7 +86,11 @@ async function readOtherTeam(page) {
   await page.goto(`${BASE}/ui/incidents`);
   await page.locator(".incident-list").getByText("index").first().waitFor(WITHIN);
   const [incident] = await list("/incidents?team=search");
-  await expectNoActions(page, `/incidents/${incident.id}`, "This incident does not belong to your teams.");
+  await expectNoActions(
+    page,
+    `/incidents/${incident.id}`,
+    "This incident does not belong to your teams.",
+  );
 }
 
 async function setUpAlerting(page) {
@@ -78,7 +109,10 @@ async function setUpAlerting(page) {
   await form.getByLabel("Name").fill("pay-route");
   await pick(form, "Notify", "pay-hook");
   await press(form, "Create route");
-  await page.locator("li", { hasText: "pay-route" }).getByRole("button", { name: "Edit" }).waitFor(WITHIN);
+  await page
+    .locator("li", { hasText: "pay-route" })
+    .getByRole("button", { name: "Edit" })
+    .waitFor(WITHIN);
 
   await fillMonitor(page, { Target: target, Name: "checkout" });
   await createMonitor(page);
@@ -101,14 +135,21 @@ async function acknowledgeAlert(page) {
   await page.goto(`${BASE}/ui/incidents`);
   await press(page, "My teams");
   await inspectBothSizes(page, "teams-incidents");
-  await page.locator(`.incident-list a[href*="${incident.id}"], .incident-list a[href*="${incident.group?.lead}"]`).first().click();
+  await page
+    .locator(
+      `.incident-list a[href*="${incident.id}"], .incident-list a[href*="${incident.group?.lead}"]`,
+    )
+    .first()
+    .click();
   await press(page, "Acknowledge");
   await page.getByRole("button", { name: "Unacknowledge" }).waitFor(WITHIN);
   await press(page, "Silence for 1h");
   await press(page, "End silence");
   await page.getByText("Not silenced").waitFor(WITHIN);
   await inspectBothSizes(page, "teams-incident");
-  const states = (await list("/incidents?subject=monitor")).map(({ team, state }) => `${team} ${state}`);
+  const states = (await list("/incidents?subject=monitor")).map(
+    ({ team, state }) => `${team} ${state}`,
+  );
   assert.deepEqual(states.sort(), ["payments acknowledged", "search open"]);
 }
 
@@ -116,5 +157,6 @@ await createOtherTeam();
 const owner = await open();
 const page = await openAs(owner, "team editor", "payments");
 await inspectBothSizes(owner, "teams-users");
-for (const step of [readOtherTeam, setUpAlerting, filterDashboard, acknowledgeAlert]) await step(page);
+for (const step of [readOtherTeam, setUpAlerting, filterDashboard, acknowledgeAlert])
+  await step(page);
 await finish();

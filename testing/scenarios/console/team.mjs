@@ -12,7 +12,8 @@ const receiver = createServer((request, response) => {
 });
 await new Promise((listening) => receiver.listen(0, "127.0.0.1", listening));
 const RECEIVER = `http://127.0.0.1:${receiver.address().port}`;
-const line = (page, name) => page.locator("li.channel", { has: page.getByText(name, { exact: true }) });
+const line = (page, name) =>
+  page.locator("li.channel", { has: page.getByText(name, { exact: true }) });
 
 async function submit(form, button, act = press) {
   await act(form, button);
@@ -21,10 +22,19 @@ async function submit(form, button, act = press) {
 
 async function firstPageIsSmall(page) {
   await page.getByRole("link", { name: "shop" }).first().waitFor();
-  const scripts = await page.evaluate(() => performance.getEntriesByType("resource").map(({ name }) => name).filter((name) => name.endsWith(".js")));
+  const scripts = await page.evaluate(() =>
+    performance
+      .getEntriesByType("resource")
+      .map(({ name }) => name)
+      .filter((name) => name.endsWith(".js")),
+  );
   let bytes = 0;
-  for (const url of new Set(scripts)) bytes += gzipSync(await (await fetch(url)).arrayBuffer()).length;
-  assert.ok(bytes > 0 && bytes <= 100_000, `the first page loads ${bytes} bytes of compressed script`);
+  for (const url of new Set(scripts))
+    bytes += gzipSync(await (await fetch(url)).arrayBuffer()).length;
+  assert.ok(
+    bytes > 0 && bytes <= 100_000,
+    `the first page loads ${bytes} bytes of compressed script`,
+  );
 }
 
 /** A preview judges the settings and sends nothing, so no example is ever stored or called. */
@@ -38,7 +48,11 @@ async function channelExamplesAreAccepted(page) {
     const answered = page.waitForResponse((response) => response.request().method() === "POST");
     await press(form, "Add");
     const response = await answered;
-    assert.deepEqual((await response.json()).errors.map(({ field }) => field), ["name"], await response.text());
+    assert.deepEqual(
+      (await response.json()).errors.map(({ field }) => field),
+      ["name"],
+      await response.text(),
+    );
     const sent = response.request().postDataJSON();
     await call("POST", "/channels/preview", { kind: sent.kind, config: sent.config });
   }
@@ -48,7 +62,10 @@ async function channelExamplesAreAccepted(page) {
 async function changeDestination(page) {
   const channel = line(page, "on-call");
   const form = channel.locator("form").first();
-  for (const [label, text, path] of [["Remind every", "15m", "/on-call"], ["URL", `${RECEIVER}/moved`, "/moved"]]) {
+  for (const [label, text, path] of [
+    ["Remind every", "15m", "/on-call"],
+    ["URL", `${RECEIVER}/moved`, "/moved"],
+  ]) {
     await page.reload();
     await press(channel, "Edit");
     await type(form, label, text);
@@ -67,17 +84,42 @@ async function channelOptionsAreSaved(page) {
   await channel.getByLabel("Send recovery notifications").uncheck();
   await channel.getByLabel("Include a response excerpt").check();
   await submit(channel.locator("form").first(), "Save");
-  const { send_resolved, include_response } = (await list("/channels")).find(({ name }) => name === "on-call");
+  const { send_resolved, include_response } = (await list("/channels")).find(
+    ({ name }) => name === "on-call",
+  );
   assert.deepEqual([send_resolved, include_response], [false, true]);
 }
 
 async function unchangedChannelsStay(page) {
   const configs = {
-    custom: { url: `${RECEIVER}/own`, method: "PUT", headers: { "X-Key": "a:b" }, body: { text: "{{headline}}", tags: [1] }, resolved_body: { over: true } },
-    twilio: { url: RECEIVER, account_sid: "AC1", api_key: "SK1", token: "abc", from: "+15550100000", to: ["+15550100001", "+15550100002"], call: true },
+    custom: {
+      url: `${RECEIVER}/own`,
+      method: "PUT",
+      headers: { "X-Key": "a:b" },
+      body: { text: "{{headline}}", tags: [1] },
+      resolved_body: { over: true },
+    },
+    twilio: {
+      url: RECEIVER,
+      account_sid: "AC1",
+      api_key: "SK1",
+      token: "abc",
+      from: "+15550100000",
+      to: ["+15550100001", "+15550100002"],
+      call: true,
+    },
   };
   for (const [kind, config] of Object.entries(configs)) {
-    const { id } = await call("POST", "/channels", { name: kind, kind, config, enabled: false, default: false, send_resolved: false, include_response: true, time_zone: "Asia/Tokyo" });
+    const { id } = await call("POST", "/channels", {
+      name: kind,
+      kind,
+      config,
+      enabled: false,
+      default: false,
+      send_resolved: false,
+      include_response: true,
+      time_zone: "Asia/Tokyo",
+    });
     const stored = async () => ({ ...(await call("GET", `/channels/${id}`)), revision: 0 });
     const before = await stored();
     await page.reload();
@@ -107,7 +149,10 @@ async function createRoute(page) {
   await inspectBothSizes(page, "route-form");
   await submit(form, "Create route");
   const [route] = await list("/routes");
-  assert.deepEqual([route.channels, route.match.labels, route.match.severity], [["on-call"], { team: "web" }, ["critical"]]);
+  assert.deepEqual(
+    [route.channels, route.match.labels, route.match.severity],
+    [["on-call"], { team: "web" }, ["critical"]],
+  );
   assert.deepEqual(route.escalate, [{ after: "15m", channels: ["managers"] }]);
   assert.equal(route.hours[0].time_zone, "Europe/Berlin");
 }
@@ -151,7 +196,11 @@ async function changeMany(page) {
   await page.goto(`${BASE}/ui/`);
   for (const name of ["shop", "blog"]) await page.getByRole("checkbox", { name }).check();
   const bar = page.getByRole("group", { name: "Selected monitors" });
-  for (const [part, label, text] of [["Regions", "Check from", "eu-west"], ["Channels", "Notify", "managers, on-call"], ["Labels", "Remove labels", "team"]]) {
+  for (const [part, label, text] of [
+    ["Regions", "Check from", "eu-west"],
+    ["Channels", "Notify", "managers, on-call"],
+    ["Labels", "Remove labels", "team"],
+  ]) {
     await press(bar, "Edit…");
     await press(bar, part);
     await pick(bar, label, text);
@@ -165,25 +214,54 @@ async function changeMany(page) {
   const { regions, notify, labels = {} } = await call("GET", "/monitors/blog");
   assert.deepEqual([regions, notify, labels], [["eu-west"], ["managers", "on-call"], {}]);
   await submit(bar, "Delete", pressAndAgree);
-  assert.deepEqual((await list("/monitors")).map(({ name }) => name), ["db"]);
+  assert.deepEqual(
+    (await list("/monitors")).map(({ name }) => name),
+    ["db"],
+  );
 }
 
 async function viewerSeesNoChange(owner) {
   const page = await openAs(owner, "viewer");
-  const changes = /^(Add|New|Edit|Change|Delete|Import|Clone|Pause|Resume|Silence|Send|Disable|Drain|Revoke|Check from|Run traceroute|Generate install command|Write|Plan)\b/;
+  const changes =
+    /^(Add|New|Edit|Change|Delete|Import|Clone|Pause|Resume|Silence|Send|Disable|Drain|Revoke|Check from|Run traceroute|Generate install command|Write|Plan)\b/;
   const { id } = await call("GET", "/monitors/shop");
-  for (const path of ["/notifications", "/", `/monitors/${id}`, "/regions?view=agents", "/maintenance", "/status-pages"]) {
+  for (const path of [
+    "/notifications",
+    "/",
+    `/monitors/${id}`,
+    "/regions?view=agents",
+    "/maintenance",
+    "/status-pages",
+  ]) {
     await page.goto(`${BASE}/ui${path}`, { waitUntil: "networkidle" });
     await page.getByRole("heading", { level: 1 }).waitFor();
     const controls = await page.locator("main :is(button, a.button, summary)").allInnerTexts();
-    assert.deepEqual(controls.filter((text) => changes.test(text)), [], `controls of a viewer at ${path}`);
+    assert.deepEqual(
+      controls.filter((text) => changes.test(text)),
+      [],
+      `controls of a viewer at ${path}`,
+    );
   }
   await page.context().close();
 }
 
-for (const name of ["on-call", "managers"]) await call("POST", "/channels", { name, kind: "slack_webhook", config: { url: `${RECEIVER}/${name}` } });
-for (const [name, team] of [["shop", "web"], ["blog", "web"], ["db", "core"]]) {
-  await call("POST", "/monitors", { name, kind: "http", target: process.env.TARGET, labels: { team } });
+for (const name of ["on-call", "managers"])
+  await call("POST", "/channels", {
+    name,
+    kind: "slack_webhook",
+    config: { url: `${RECEIVER}/${name}` },
+  });
+for (const [name, team] of [
+  ["shop", "web"],
+  ["blog", "web"],
+  ["db", "core"],
+]) {
+  await call("POST", "/monitors", {
+    name,
+    kind: "http",
+    target: process.env.TARGET,
+    labels: { team },
+  });
 }
 const page = await open();
 await firstPageIsSmall(page);

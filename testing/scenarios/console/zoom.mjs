@@ -14,17 +14,24 @@ async function dragMouse(page, from, to, y) {
 
 async function dragFinger(page, from, to, y) {
   const session = await page.context().newCDPSession(page);
-  for (const [type, x] of [["touchStart", from], ["touchMove", (from + to) / 2], ["touchMove", to], ["touchEnd"]]) {
+  for (const [type, x] of [
+    ["touchStart", from],
+    ["touchMove", (from + to) / 2],
+    ["touchMove", to],
+    ["touchEnd"],
+  ]) {
     await session.send("Input.dispatchTouchEvent", { type, touchPoints: x ? [{ x, y }] : [] });
   }
 }
 
 async function pressKeys(page) {
   await page.getByRole("slider").first().focus();
-  for (const key of ["End", "PageDown", "PageDown", "Shift+PageDown", "Enter"]) await page.keyboard.press(key);
+  for (const key of ["End", "PageDown", "PageDown", "Shift+PageDown", "Enter"])
+    await page.keyboard.press(key);
 }
 
-const periodOf = (address) => ["from", "to"].map((end) => Number(new URL(address).searchParams.get(end)));
+const periodOf = (address) =>
+  ["from", "to"].map((end) => Number(new URL(address).searchParams.get(end)));
 
 /** `address` has a `from` and a `to`, with checks between them. `page` has a touch screen. */
 export async function zoom(page, address) {
@@ -39,9 +46,15 @@ export async function zoom(page, address) {
     await page.waitForURL((url) => periodOf(url)[1] < last, WITHIN);
     const [from, to] = periodOf(page.url());
     assert.ok(from > first, `${gesture.name} shows ${from} to ${to}`);
-    await page.waitForFunction(([earliest, latest]) => {
-      const times = [...document.querySelectorAll("[aria-label=Checks] time")].map((time) => Date.parse(time.dateTime));
-      return times.length > 0 && times.every((at) => at >= earliest && at <= latest);
-    }, [from - LATE_MS, to + LATE_MS], WITHIN);
+    await page.waitForFunction(
+      ([earliest, latest]) => {
+        const times = [...document.querySelectorAll("[aria-label=Checks] time")].map((time) =>
+          Date.parse(time.dateTime),
+        );
+        return times.length > 0 && times.every((at) => at >= earliest && at <= latest);
+      },
+      [from - LATE_MS, to + LATE_MS],
+      WITHIN,
+    );
   }
 }

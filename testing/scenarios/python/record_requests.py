@@ -23,10 +23,28 @@ from typing import Any
 
 ANY_STRING = "<string>"
 # Wording may change between versions, and credentials differ between runs.
-VARIABLE_FIELDS = {"detail", "rule", "warnings", "disabled_reason", "instance", "install_line", "install_note",
-                   "secret", "token", "public_key", "invitation", "mail_error", "created_by", "actor", "origin", "next_cursor"}
+VARIABLE_FIELDS = {
+    "detail",
+    "rule",
+    "warnings",
+    "disabled_reason",
+    "instance",
+    "install_line",
+    "install_note",
+    "secret",
+    "token",
+    "public_key",
+    "invitation",
+    "mail_error",
+    "created_by",
+    "actor",
+    "origin",
+    "next_cursor",
+}
 # Matches IDs and times from the server's clock. Requests use times in 2020 or 2998, which are compared exactly.
-VARIABLE_VALUE = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-7|^(?!2020|2998)\d{4}-\d\d-\d\dT|^\"\d+\W\w+\"$")
+VARIABLE_VALUE = re.compile(
+    r"[0-9a-f]{8}-[0-9a-f]{4}-7|^(?!2020|2998)\d{4}-\d\d-\d\dT|^\"\d+\W\w+\"$"
+)
 RECORDED_HEADERS = ("etag", "location", "idempotent-replayed")
 START_TIMEOUT_SECONDS = 60
 
@@ -43,9 +61,13 @@ def send(port: int, request: str, headers: dict[str, str], body: object) -> Resp
     with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
         if body is not None:
             headers = {"content-type": "application/json", **headers}
-        connection.request(method, f"/api/v1{path}", None if body is None else json.dumps(body), headers)
+        connection.request(
+            method, f"/api/v1{path}", None if body is None else json.dumps(body), headers
+        )
         response = connection.getresponse()
-        recorded = {name: response.headers[name] for name in RECORDED_HEADERS if name in response.headers}
+        recorded = {
+            name: response.headers[name] for name in RECORDED_HEADERS if name in response.headers
+        }
         return Response(response.status, recorded, json.loads(response.read() or "null"))
 
 
@@ -55,7 +77,11 @@ def mask(value: object, field: str = "") -> object:
         return {name: mask(item, name) for name, item in value.items()}
     if isinstance(value, list):
         return [mask(item, field) for item in value]
-    if isinstance(value, str) and value != "__redacted__" and (field in VARIABLE_FIELDS or VARIABLE_VALUE.search(value)):
+    if (
+        isinstance(value, str)
+        and value != "__redacted__"
+        and (field in VARIABLE_FIELDS or VARIABLE_VALUE.search(value))
+    ):
         return ANY_STRING
     return value
 
@@ -73,7 +99,9 @@ def wait_until_listening(port: int) -> None:
 @contextmanager
 def serve(bin_dir: Path, config: Path, roles: str) -> Iterator[None]:
     binary = bin_dir / "hyperverge-control-plane"
-    with subprocess.Popen([binary, "serve", "--roles", roles, "--config", config], env={}) as process:
+    with subprocess.Popen(
+        [binary, "serve", "--roles", roles, "--config", config], env={}
+    ) as process:
         try:
             yield
         finally:
@@ -116,11 +144,15 @@ def record(bin_dir: Path, file: Path) -> None:
         latest_id = ""
         for exchange in exchanges:
             headers = {"authorization": f"Bearer {token}", **exchange.get("headers", {})}
-            response = send(port, exchange["request"].replace("{id}", latest_id), headers, exchange.get("body"))
+            response = send(
+                port, exchange["request"].replace("{id}", latest_id), headers, exchange.get("body")
+            )
             if response.status == 201:
                 latest_id = response.body.get("id", "")
             exchange["response"] = mask(vars(response))
-    file.write_text("".join(json.dumps(exchange, separators=(",", ":")) + "\n" for exchange in exchanges))
+    file.write_text(
+        "".join(json.dumps(exchange, separators=(",", ":")) + "\n" for exchange in exchanges)
+    )
 
 
 if __name__ == "__main__":

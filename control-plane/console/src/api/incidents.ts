@@ -13,26 +13,46 @@ const MAX_LOADED_MEMBERS = 2000;
 const MEMBERS_REFRESH_SECONDS = 15;
 const NO_MEMBERS: Incident[] = [];
 
-export const useOpenIncidents = (): Loaded<PageIncident> => useLoad("/incidents", { query: { state: "unresolved", collapse: true, limit: MOST } }, REFRESH_SECONDS);
+export const useOpenIncidents = (): Loaded<PageIncident> =>
+  useLoad(
+    "/incidents",
+    { query: { state: "unresolved", collapse: true, limit: MOST } },
+    REFRESH_SECONDS,
+  );
 
-export const OpenIncidents = createContext<Pick<Loaded<PageIncident>, "data" | "error">>({ data: undefined, error: "" });
+export const OpenIncidents = createContext<Pick<Loaded<PageIncident>, "data" | "error">>({
+  data: undefined,
+  error: "",
+});
 
 /** The open incidents of these comma-separated teams, or all of them if `team` is empty. */
 export function useTeamIncidents(team: string): Pick<Loaded<PageIncident>, "data" | "error"> {
   const everybody = useContext(OpenIncidents);
-  const selected = useLoad("/incidents", team ? { query: { state: "unresolved", collapse: true, limit: MOST, team } } : null, REFRESH_SECONDS);
+  const selected = useLoad(
+    "/incidents",
+    team ? { query: { state: "unresolved", collapse: true, limit: MOST, team } } : null,
+    REFRESH_SECONDS,
+  );
   return team ? selected : everybody;
 }
 
 /** Loads the unresolved incidents in the groups that `causes` represent. */
 export function useGroupMembers(causes: Incident[]): Incident[] {
   let total = 0;
-  const groups = causes.flatMap((incident) => sharedCause(incident) ?? []).slice(0, MAX_LOADED_GROUPS).filter(({ unresolved_count = 0 }) => {
-    total += unresolved_count;
-    return total <= MAX_LOADED_MEMBERS;
-  });
+  const groups = causes
+    .flatMap((incident) => sharedCause(incident) ?? [])
+    .slice(0, MAX_LOADED_GROUPS)
+    .filter(({ unresolved_count = 0 }) => {
+      total += unresolved_count;
+      return total <= MAX_LOADED_MEMBERS;
+    });
   const key = groups.map(({ id, unresolved_count }) => `${id} ${unresolved_count}`).join();
-  const read = async (): Promise<Incident[]> => (await Promise.all(groups.map(({ id }) => all("/incidents", { group: id, state: "unresolved" })))).flat();
+  const read = async (): Promise<Incident[]> =>
+    (
+      await Promise.all(
+        groups.map(({ id }) => all("/incidents", { group: id, state: "unresolved" })),
+      )
+    ).flat();
   const { data, error } = useRead(key || null, read, MEMBERS_REFRESH_SECONDS);
 
   // Keep the previous members while a changed group loads, so that its row doesn't flicker.

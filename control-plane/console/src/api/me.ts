@@ -10,7 +10,8 @@ const EVERY_MS = 30_000;
 export const me = signal<Me | undefined>(undefined);
 
 /** Whether the person has at least this role. False until that is known. */
-export const may = (role: Role): boolean => me.value !== undefined && roleValues.indexOf(me.value.role) >= roleValues.indexOf(role);
+export const may = (role: Role): boolean =>
+  me.value !== undefined && roleValues.indexOf(me.value.role) >= roleValues.indexOf(role);
 
 /** Whether the user may change a resource of this team. */
 export const mayEdit = (team: Team): boolean => canEdit(me.value, team);
@@ -19,12 +20,14 @@ export const mayEdit = (team: Team): boolean => canEdit(me.value, team);
 export const mayCreate = (): boolean => may("editor") || isTeamEditor(me.value);
 
 /** Whether a form may offer a channel, secret or private region of this team. */
-export const mayUse = (team: Team): boolean => team === "*" || !isTeamEditor(me.value) || mayEdit(team);
+export const mayUse = (team: Team): boolean =>
+  team === "*" || !isTeamEditor(me.value) || mayEdit(team);
 
 export const usesTeams = (): boolean => Boolean(me.value?.all_teams?.length);
 
 /** The team that a team editor's new resources start with. */
-export const defaultTeam = (): string | undefined => (isTeamEditor(me.value) ? me.value?.teams?.[0] : undefined);
+export const defaultTeam = (): string | undefined =>
+  isTeamEditor(me.value) ? me.value?.teams?.[0] : undefined;
 
 export function defaultLabels(): Record<string, string> {
   const team = defaultTeam();

@@ -18,7 +18,10 @@ interface Ranged<T> {
 /** Each request turns a preset into a time anew, so that the range moves with the clock. */
 function times(range: Range): { from: string; to?: string } {
   const { from, to } = periodOf(range, now());
-  return { from: new Date(from).toISOString(), to: typeof range === "string" ? undefined : new Date(to).toISOString() };
+  return {
+    from: new Date(from).toISOString(),
+    to: typeof range === "string" ? undefined : new Date(to).toISOString(),
+  };
 }
 
 /** Keeps the previous data until the next arrives, so that a chart keeps the focus while it zooms. */
@@ -29,8 +32,19 @@ function useKept<T>(key: unknown[], read: () => Promise<T>): Ranged<T> {
   return { data: kept.current, isCurrent, error, isBusy: !data && !error };
 }
 
-export const useComparison = (range: Range, filters: Params<"/region-comparison">["query"]): Ranged<PageMonitorComparison> =>
-  useKept([range, filters], () => answer(api.GET("/region-comparison", { params: { query: { ...filters, ...times(range) } } })));
+export const useComparison = (
+  range: Range,
+  filters: Params<"/region-comparison">["query"],
+): Ranged<PageMonitorComparison> =>
+  useKept([range, filters], () =>
+    answer(api.GET("/region-comparison", { params: { query: { ...filters, ...times(range) } } })),
+  );
 
 export const useSeries = (range: Range, id: string, points: number): Ranged<MonitorSeries> =>
-  useKept([range, id, points], () => answer(api.GET("/monitors/{id}/series", { params: { path: { id }, query: { points, ...times(range) } } })));
+  useKept([range, id, points], () =>
+    answer(
+      api.GET("/monitors/{id}/series", {
+        params: { path: { id }, query: { points, ...times(range) } },
+      }),
+    ),
+  );

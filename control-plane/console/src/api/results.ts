@@ -7,10 +7,18 @@ import type { PageCheckResult } from "./types";
 const EMPTY_PAGES = 20;
 
 /** The first page that has results. */
-export async function firstResults({ path, query }: Params<"/monitors/{id}/results">): Promise<PageCheckResult> {
-  const read = (cursor?: string): Promise<PageCheckResult> => answer(api.GET("/monitors/{id}/results", { params: { path, query: { ...query, cursor } } }));
+export async function firstResults({
+  path,
+  query,
+}: Params<"/monitors/{id}/results">): Promise<PageCheckResult> {
+  const read = (cursor?: string): Promise<PageCheckResult> =>
+    answer(api.GET("/monitors/{id}/results", { params: { path, query: { ...query, cursor } } }));
   let page = await read(query?.cursor);
-  for (let skipped = 0; page.items.length === 0 && page.next_cursor && skipped < EMPTY_PAGES; skipped += 1) {
+  for (
+    let skipped = 0;
+    page.items.length === 0 && page.next_cursor && skipped < EMPTY_PAGES;
+    skipped += 1
+  ) {
     page = await read(page.next_cursor);
   }
   return page;

@@ -2,8 +2,25 @@
 import { ORDER, type State } from "../words";
 
 /** Among equal matches, an earlier kind comes first. */
-export const KINDS = ["Monitor", "Page", "Setting", "Region", "Channel", "Route", "SLO", "Status page", "Maintenance window", "Silence", "Report schedule",
-  "Secret", "Agent", "User", "API token", "Incident", "Manual"] as const;
+export const KINDS = [
+  "Monitor",
+  "Page",
+  "Setting",
+  "Region",
+  "Channel",
+  "Route",
+  "SLO",
+  "Status page",
+  "Maintenance window",
+  "Silence",
+  "Report schedule",
+  "Secret",
+  "Agent",
+  "User",
+  "API token",
+  "Incident",
+  "Manual",
+] as const;
 export type Kind = (typeof KINDS)[number];
 
 export interface Entry {
@@ -45,12 +62,21 @@ const MAX_OF_A_KIND = 6;
 const MAX_INCIDENTS = 3;
 
 /** `Orders API` and `orders-api` are the same name. */
-const plain = (text: string): string => text.toLowerCase().replace(/[\s._/:,()-]+/g, " ").trim();
+const plain = (text: string): string =>
+  text
+    .toLowerCase()
+    .replace(/[\s._/:,()-]+/g, " ")
+    .trim();
 
 export function index(entry: Entry): Indexed {
   const names = [entry.name, ...(entry.aliases ?? [])].map(plain);
   const keywords = (entry.keywords ?? []).map(plain);
-  return { entry, names, keywords, all: ` ${[...names, ...keywords, plain(entry.note ?? entry.topics ?? "")].join(" ")}` };
+  return {
+    entry,
+    names,
+    keywords,
+    all: ` ${[...names, ...keywords, plain(entry.note ?? entry.topics ?? "")].join(" ")}`,
+  };
 }
 
 /** The entry that has exactly this name. */
@@ -66,10 +92,16 @@ const BY_NAME = 3;
 const MANUAL = { title: 10, heading: 20, text: 30 };
 
 /** The lower, the better. Undefined if a word of `text` is missing. */
-function distance({ entry, names, keywords, all }: Indexed, text: string, words: string[]): number | undefined {
+function distance(
+  { entry, names, keywords, all }: Indexed,
+  text: string,
+  words: string[],
+): number | undefined {
   const isInText = words.every((word) => all.includes(word));
   // "channel ops" finds the channel, but "channel" alone does not list them all.
-  const isWithKind = (): boolean => words.some((word) => all.includes(word)) && words.every((word) => all.includes(word) || entry.kind.toLowerCase().includes(word));
+  const isWithKind = (): boolean =>
+    words.some((word) => all.includes(word)) &&
+    words.every((word) => all.includes(word) || entry.kind.toLowerCase().includes(word));
   if (!isInText && !(words.length > 1 && isWithKind())) return undefined;
   const far = [
     names.includes(text),
@@ -96,9 +128,16 @@ export function rank(entries: readonly Indexed[], typed: string): Matches {
   const found: { entry: Entry; far: number; kind: number }[] = [];
   for (const one of text ? entries : []) {
     const far = distance(one, text, words);
-    if (far !== undefined) found.push({ entry: one.entry, far, kind: KINDS.indexOf(one.entry.kind) });
+    if (far !== undefined)
+      found.push({ entry: one.entry, far, kind: KINDS.indexOf(one.entry.kind) });
   }
-  found.sort((a, b) => a.far - b.far || a.kind - b.kind || urgency(a.entry) - urgency(b.entry) || a.entry.name.length - b.entry.name.length);
+  found.sort(
+    (a, b) =>
+      a.far - b.far ||
+      a.kind - b.kind ||
+      urgency(a.entry) - urgency(b.entry) ||
+      a.entry.name.length - b.entry.name.length,
+  );
   const shown: Entry[] = [];
   const seen = new Set<string>();
   const counts = new Map<Kind, number>();
@@ -109,5 +148,9 @@ export function rank(entries: readonly Indexed[], typed: string): Matches {
     counts.set(entry.kind, count);
     if (count <= (entry.kind === "Incident" ? MAX_INCIDENTS : MAX_OF_A_KIND)) shown.push(entry);
   }
-  return { shown, more: seen.size - shown.length, isExact: found[0]?.far === EXACT && found[0].entry.kind !== "Incident" };
+  return {
+    shown,
+    more: seen.size - shown.length,
+    isExact: found[0]?.far === EXACT && found[0].entry.kind !== "Incident",
+  };
 }

@@ -8,13 +8,21 @@ import { clock, date, fullWithSeconds, plural } from "../time";
 import { EVENT } from "../words";
 import "./decisions.css";
 
-const BY_PEOPLE: Record<string, string> = { acknowledged: "Acknowledged", unacknowledged: "Unacknowledged", comment: "Note" };
+const BY_PEOPLE: Record<string, string> = {
+  acknowledged: "Acknowledged",
+  unacknowledged: "Unacknowledged",
+  comment: "Note",
+};
 
 const title = ({ kind, flapping_until }: ExplainedDecision): string =>
-  flapping_until ? "Flapping" : (EVENT[kind] ?? BY_PEOPLE[kind] ?? kind.replace(/^./, (letter) => letter.toUpperCase()));
+  flapping_until
+    ? "Flapping"
+    : (EVENT[kind] ?? BY_PEOPLE[kind] ?? kind.replace(/^./, (letter) => letter.toUpperCase()));
 
 const quorum = (decision?: ExplainedDecision): string =>
-  decision?.vote && decision.vote.seats > 1 ? `Quorum: ${decision.vote.needed} of ${plural(decision.vote.seats, "region")}` : "";
+  decision?.vote && decision.vote.seats > 1
+    ? `Quorum: ${decision.vote.needed} of ${plural(decision.vote.seats, "region")}`
+    : "";
 
 function tone({ kind, vote }: ExplainedDecision): string {
   if (kind in BY_PEOPLE) return "person";
@@ -34,12 +42,19 @@ export function Decisions({ decisions }: { decisions: ExplainedDecision[] }): JS
             <li key={decision.number} class={tone(decision)}>
               <time dateTime={decision.at} title={fullWithSeconds(decision.at)}>
                 {clock(decision.at)}
-                {before && date(before.at) !== date(decision.at) && <small>{date(decision.at)}</small>}
+                {before && date(before.at) !== date(decision.at) && (
+                  <small>{date(decision.at)}</small>
+                )}
               </time>
               <div>
-                <h3>{title(decision)} {decision.vote && decision.vote.seats > 1 && <VoteGlyphs vote={decision.vote} />}</h3>
+                <h3>
+                  {title(decision)}{" "}
+                  {decision.vote && decision.vote.seats > 1 && <VoteGlyphs vote={decision.vote} />}
+                </h3>
                 <p>{decision.summary}</p>
-                {[...changed, ...otherReasons(decision)].map((why) => <small key={why}>{why}</small>)}
+                {[...changed, ...otherReasons(decision)].map((why) => (
+                  <small key={why}>{why}</small>
+                ))}
               </div>
             </li>
           );

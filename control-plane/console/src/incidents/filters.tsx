@@ -6,9 +6,26 @@ import { TeamFilter } from "../parts/team-filter";
 import { href, narrow, query } from "../routes";
 import { FILTER_NAMES } from "./query";
 
-const DATES = [["from", "From"], ["to", "To"]] as const;
-const STATES = [["", "All"], ["unresolved", "Open"], ["resolved", "Resolved"]] as const;
-const SUBJECTS = [["", "All types"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["latency", "Latency"], ["objective", "SLOs"], ["database", "Installation"], ["channel", "Channels"], ["secret", "Secrets"]] as const;
+const DATES = [
+  ["from", "From"],
+  ["to", "To"],
+] as const;
+const STATES = [
+  ["", "All"],
+  ["unresolved", "Open"],
+  ["resolved", "Resolved"],
+] as const;
+const SUBJECTS = [
+  ["", "All types"],
+  ["monitor", "Monitors"],
+  ["agent", "Agents"],
+  ["region", "Regions"],
+  ["latency", "Latency"],
+  ["objective", "SLOs"],
+  ["database", "Installation"],
+  ["channel", "Channels"],
+  ["secret", "Secrets"],
+] as const;
 
 const filterValue = (name: string): string => query.value.get(name) ?? "";
 const setFilter = (name: string, value: string): void => narrow({ [name]: value, cursor: null });
@@ -17,17 +34,43 @@ export const hasFilters = (): boolean => FILTER_NAMES.some(filterValue);
 
 export const IncidentFilters = (): JSX.Element => (
   <div class="filter incident-filter">
-    <input id="filter" type="search" aria-label="Search incidents" placeholder="Search incidents" value={filterValue("text")}
-      onInput={(event) => setFilter("text", event.currentTarget.value)} />
+    <input
+      id="filter"
+      type="search"
+      aria-label="Search incidents"
+      placeholder="Search incidents"
+      value={filterValue("text")}
+      onInput={(event) => setFilter("text", event.currentTarget.value)}
+    />
     <LabelFilter value={filterValue("label")} />
     <TeamFilter />
-    <Tabs label="Status" value={filterValue("state")} options={STATES} choose={(state) => setFilter("state", state)} />
-    <select aria-label="Incident type" value={filterValue("subject")} onChange={(event) => setFilter("subject", event.currentTarget.value)}>
-      {SUBJECTS.map(([subject, label]) => <option key={subject} value={subject}>{label}</option>)}
+    <Tabs
+      label="Status"
+      value={filterValue("state")}
+      options={STATES}
+      choose={(state) => setFilter("state", state)}
+    />
+    <select
+      aria-label="Incident type"
+      value={filterValue("subject")}
+      onChange={(event) => setFilter("subject", event.currentTarget.value)}
+    >
+      {SUBJECTS.map(([subject, label]) => (
+        <option key={subject} value={subject}>
+          {label}
+        </option>
+      ))}
     </select>
     <div class="date-range">
       {DATES.map(([name, label]) => (
-        <label key={name}>{label} <input type="date" value={filterValue(name)} onInput={(event) => setFilter(name, event.currentTarget.value)} /></label>
+        <label key={name}>
+          {label}{" "}
+          <input
+            type="date"
+            value={filterValue(name)}
+            onInput={(event) => setFilter(name, event.currentTarget.value)}
+          />
+        </label>
       ))}
     </div>
     {hasFilters() && (
@@ -50,7 +93,13 @@ function LabelFilter({ value }: { value: string }): JSX.Element {
     if (!text) apply(text);
   };
   return (
-    <input type="search" aria-label="Filter by label" placeholder="Label, e.g. team:shop" value={draft}
-      onInput={(event) => edit(event.currentTarget.value)} onChange={(event) => apply(event.currentTarget.value)} />
+    <input
+      type="search"
+      aria-label="Filter by label"
+      placeholder="Label, e.g. team:shop"
+      value={draft}
+      onInput={(event) => edit(event.currentTarget.value)}
+      onChange={(event) => apply(event.currentTarget.value)}
+    />
   );
 }

@@ -13,7 +13,12 @@ import "./headline.css";
 
 function SubjectLink({ incident }: { incident: Incident }): JSX.Element | null {
   const { kind, id, name } = incident.subject;
-  if (kind === "latency") return <li><RegionLink incident={incident} /></li>;
+  if (kind === "latency")
+    return (
+      <li>
+        <RegionLink incident={incident} />
+      </li>
+    );
   const places: Record<string, [string, string]> = {
     monitor: ["View monitor", `/monitors/${id}`],
     objective: ["View SLO", `/objectives?text=${encodeURIComponent(name)}`],
@@ -23,13 +28,27 @@ function SubjectLink({ incident }: { incident: Incident }): JSX.Element | null {
     channel: ["View channel", `/notifications#${id}`],
   };
   const [text, address] = places[kind] ?? [];
-  return address ? <li><a href={href(address)}>{text}</a></li> : null;
+  return address ? (
+    <li>
+      <a href={href(address)}>{text}</a>
+    </li>
+  ) : null;
 }
 
 /** A target is only a link if a browser can open it, which excludes placeholders and redacted secrets. */
 function Target({ target }: { target: string }): JSX.Element {
   const isLink = /^https?:\/\//i.test(target) && !/\{\{|__redacted__|\*\*\*/.test(target);
-  return <li>{isLink ? <a href={target} target="_blank" rel="noreferrer noopener">{target}</a> : <code>{target}</code>}</li>;
+  return (
+    <li>
+      {isLink ? (
+        <a href={target} target="_blank" rel="noreferrer noopener">
+          {target}
+        </a>
+      ) : (
+        <code>{target}</code>
+      )}
+    </li>
+  );
 }
 
 /** The monitor's target and runbook. A deleted monitor has neither. */
@@ -39,7 +58,13 @@ function MonitorFacts({ id }: { id: string }): JSX.Element {
   return (
     <>
       {target && <Target target={target} />}
-      {monitor?.runbook && <li><a href={monitor.runbook} target="_blank" rel="noreferrer noopener"><b>Open runbook</b></a></li>}
+      {monitor?.runbook && (
+        <li>
+          <a href={monitor.runbook} target="_blank" rel="noreferrer noopener">
+            <b>Open runbook</b>
+          </a>
+        </li>
+      )}
     </>
   );
 }
@@ -54,7 +79,11 @@ export function Headline({ incident, lead }: HeadlineProps): JSX.Element {
   const { subject, resolved_at } = incident;
   const group = sharedCause(incident);
   const isPrimary = lead?.id === incident.id;
-  const regions = resolved_at ? [] : failingRegions(incident).filter((region) => !incident.summary.split(/[\s(),:]+/).includes(region));
+  const regions = resolved_at
+    ? []
+    : failingRegions(incident).filter(
+        (region) => !incident.summary.split(/[\s(),:]+/).includes(region),
+      );
   const isMonitor = subject.kind === "monitor";
   const isDeleted = isMonitor && live.value?.items.has(subject.id) === false;
   return (
@@ -66,15 +95,28 @@ export function Headline({ incident, lead }: HeadlineProps): JSX.Element {
           {regions.length > 0 && <li>Failing in {abbreviateNames(regions)}</li>}
           <li>Started {full(incident.started_at)}</li>
           {resolved_at && <li>Ended {full(incident.recovered_at ?? resolved_at)}</li>}
-          {resolved_at && incident.acknowledged_by && <li>Acknowledged by {acknowledger(incident)}</li>}
+          {resolved_at && incident.acknowledged_by && (
+            <li>Acknowledged by {acknowledger(incident)}</li>
+          )}
           {isDeleted ? <li>This monitor has been deleted</li> : <SubjectLink incident={incident} />}
-          {group && <li><a href={href(`/incidents?group=${group.id}`)}>Part of a larger incident: {groupTitle(group)}</a></li>}
+          {group && (
+            <li>
+              <a href={href(`/incidents?group=${group.id}`)}>
+                Part of a larger incident: {groupTitle(group)}
+              </a>
+            </li>
+          )}
           {group?.state === "open" && lead && !isPrimary && (
-            <li><a href={href(`/incidents/${lead.id}`)}>Acknowledge or silence the whole group</a></li>
+            <li>
+              <a href={href(`/incidents/${lead.id}`)}>Acknowledge or silence the whole group</a>
+            </li>
           )}
         </ul>
       </div>
-      <p class="lasted"><b class="number">{lasted(incident, now())}</b> {resolved_at ? (incident.recovered_at ? "to recovery" : "in total") : "so far"}</p>
+      <p class="lasted">
+        <b class="number">{lasted(incident, now())}</b>{" "}
+        {resolved_at ? (incident.recovered_at ? "to recovery" : "in total") : "so far"}
+      </p>
     </div>
   );
 }

@@ -8,12 +8,20 @@ import { incidentTrouble } from "../overview/troubles";
 const REFRESH_SECONDS = 5;
 
 export function MonitorIncidentBanner({ id }: { id: string }): JSX.Element | null {
-  const incidents = useLoad("/incidents", { query: { monitor: id, state: "unresolved" } }, REFRESH_SECONDS).data?.items ?? [];
+  const incidents =
+    useLoad("/incidents", { query: { monitor: id, state: "unresolved" } }, REFRESH_SECONDS).data
+      ?.items ?? [];
   if (incidents.length === 0) return null;
 
   return (
     <ul class="situation open-incidents" aria-label="Open incidents">
-      {incidents.map((incident) => <TroubleLine key={incident.id} {...incidentTrouble(incident, live.value?.items.get(id))} action="View incident" />)}
+      {incidents.map((incident) => (
+        <TroubleLine
+          key={incident.id}
+          {...incidentTrouble(incident, live.value?.items.get(id))}
+          action="View incident"
+        />
+      ))}
     </ul>
   );
 }

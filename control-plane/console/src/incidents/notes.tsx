@@ -22,15 +22,29 @@ export function Notes({ id, team }: { id: string; team: Team }): JSX.Element {
     <Card title="Notes" aside={<small>Notes are included in the post-mortem.</small>}>
       <ul class="notes">
         {data?.items.map((note) => (
-          <li key={note.number}><small>{note.author.email ?? "Unknown user"} <Time at={note.at} now={now()} /></small><p>{note.text}</p></li>
+          <li key={note.number}>
+            <small>
+              {note.author.email ?? "Unknown user"} <Time at={note.at} now={now()} />
+            </small>
+            <p>{note.text}</p>
+          </li>
         ))}
       </ul>
       {mayEdit(team) ? (
         <div class="inline">
-          <textarea rows={2} aria-label="Note" value={text} onInput={(event) => setText(event.currentTarget.value)} />
-          <Action act={add} disabled={text.trim() === ""}>Add</Action>
+          <textarea
+            rows={2}
+            aria-label="Note"
+            value={text}
+            onInput={(event) => setText(event.currentTarget.value)}
+          />
+          <Action act={add} disabled={text.trim() === ""}>
+            Add
+          </Action>
         </div>
-      ) : data?.items.length === 0 && <p class="hint">No notes yet.</p>}
+      ) : (
+        data?.items.length === 0 && <p class="hint">No notes yet.</p>
+      )}
     </Card>
   );
 }

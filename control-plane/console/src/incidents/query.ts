@@ -1,8 +1,23 @@
 // Converts the incident list's URL parameters into an API query.
 
-export const FILTER_NAMES = ["text", "state", "subject", "monitor", "group", "label", "team", "from", "to"] as const;
+export const FILTER_NAMES = [
+  "text",
+  "state",
+  "subject",
+  "monitor",
+  "group",
+  "label",
+  "team",
+  "from",
+  "to",
+] as const;
 
-export type IncidentQuery = Partial<Record<"text" | "state" | "subject" | "monitor" | "group" | "label" | "team" | "since" | "until", string>>;
+export type IncidentQuery = Partial<
+  Record<
+    "text" | "state" | "subject" | "monitor" | "group" | "label" | "team" | "since" | "until",
+    string
+  >
+>;
 
 /** Returns the midnight that is `daysLater` days after the start of `date`, or undefined if the date is invalid. */
 function midnight(date: string | undefined, daysLater: number, isUtc: boolean): string | undefined {
@@ -17,8 +32,11 @@ function midnight(date: string | undefined, daysLater: number, isUtc: boolean): 
 
 /** `from` and `to` are inclusive dates in the displayed time zone. */
 export function incidentQuery(parameters: URLSearchParams, isUtc: boolean): IncidentQuery {
-  const { from, to, ...filters } = Object.fromEntries(FILTER_NAMES.map((name) => [name, parameters.get(name)?.trim() || undefined]));
+  const { from, to, ...filters } = Object.fromEntries(
+    FILTER_NAMES.map((name) => [name, parameters.get(name)?.trim() || undefined]),
+  );
   return { ...filters, since: midnight(from, 0, isUtc), until: midnight(to, 1, isUtc) };
 }
 
-export const isRangeReversed = ({ since, until }: IncidentQuery): boolean => Boolean(since && until && since >= until);
+export const isRangeReversed = ({ since, until }: IncidentQuery): boolean =>
+  Boolean(since && until && since >= until);

@@ -5,7 +5,16 @@ import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { GroupReference, Incident } from "../api/types";
-import { causeKey, causePath, groupNotificationState, groupTitle, incidentBadge, incidentState, notificationState, sharedCause } from "../incident";
+import {
+  causeKey,
+  causePath,
+  groupNotificationState,
+  groupTitle,
+  incidentBadge,
+  incidentState,
+  notificationState,
+  sharedCause,
+} from "../incident";
 import { Glyph } from "../parts/glyph";
 import { Nothing } from "../parts/page";
 import { RegionLink } from "../parts/region-link";
@@ -17,13 +26,23 @@ const MAX_MEMBERS_SHOWN = 100;
 const REFRESH_SECONDS = 10;
 
 /** If `isCollapsed`, each incident represents its whole group. */
-export const IncidentRows = ({ incidents, isCollapsed }: { incidents: Incident[]; isCollapsed: boolean }): JSX.Element => (
+export const IncidentRows = ({
+  incidents,
+  isCollapsed,
+}: {
+  incidents: Incident[];
+  isCollapsed: boolean;
+}): JSX.Element => (
   <ul class="lines">
     {incidents.map((incident) => {
       const group = isCollapsed && sharedCause(incident);
       // A resolved member can match a filter while its group is still open. It then only represents itself.
       const representsGroup = group && (group.state === "resolved" || !incident.resolved_at);
-      return representsGroup ? <GroupRow key={causeKey(incident)} incident={incident} group={group} /> : <IncidentRow key={incident.id} incident={incident} />;
+      return representsGroup ? (
+        <GroupRow key={causeKey(incident)} incident={incident} group={group} />
+      ) : (
+        <IncidentRow key={incident.id} incident={incident} />
+      );
     })}
   </ul>
 );
@@ -40,12 +59,20 @@ interface RowProps {
 const Row = ({ incident, to, heading, description, notes, children }: RowProps): JSX.Element => (
   <li class={incident.resolved_at ? undefined : `is-open ${incidentState(incident)}`}>
     <a href={href(to)}>
-      <span class="mark"><Glyph state={incidentState(incident)} label /></span>
-      <span class="what">{heading} <span class="message">{description}</span></span>
+      <span class="mark">
+        <Glyph state={incidentState(incident)} label />
+      </span>
+      <span class="what">
+        {heading} <span class="message">{description}</span>
+      </span>
       <small class="handling">{notes.join(" · ")}</small>
       <span class="number">
         <b>{lasted(incident, now())}</b>
-        <small class="message">{incident.resolved_at ? `started ${clock(incident.started_at)}` : `since ${stamp(incident.started_at, now())}`}</small>
+        <small class="message">
+          {incident.resolved_at
+            ? `started ${clock(incident.started_at)}`
+            : `since ${stamp(incident.started_at, now())}`}
+        </small>
       </span>
     </a>
     {children}
@@ -55,9 +82,19 @@ const Row = ({ incident, to, heading, description, notes, children }: RowProps):
 function IncidentRow({ incident }: { incident: Incident }): JSX.Element {
   const { id, subject, summary } = incident;
   const badge = incidentBadge(incident);
-  const heading = <><b>{subjectName(subject)}</b> {badge !== "Resolved" && <em>{badge}</em>}</>;
+  const heading = (
+    <>
+      <b>{subjectName(subject)}</b> {badge !== "Resolved" && <em>{badge}</em>}
+    </>
+  );
   return (
-    <Row incident={incident} to={`/incidents/${id}`} heading={heading} description={summary} notes={notificationState(incident, live.value?.items.get(subject.id)?.held_until)}>
+    <Row
+      incident={incident}
+      to={`/incidents/${id}`}
+      heading={heading}
+      description={summary}
+      notes={notificationState(incident, live.value?.items.get(subject.id)?.held_until)}
+    >
       {subject.kind === "latency" && <RegionLink incident={incident} class="button small" />}
     </Row>
   );
@@ -67,9 +104,17 @@ function GroupRow({ incident, group }: { incident: Incident; group: GroupReferen
   const [isExpanded, setExpanded] = useState(false);
   const count = group.incident_count ?? 0;
   return (
-    <Row incident={incident} to={causePath(incident)} heading={<b>{groupTitle(group)}</b>} description={abbreviateNames([incident.subject.name], count)} notes={groupNotificationState(group)}>
+    <Row
+      incident={incident}
+      to={causePath(incident)}
+      heading={<b>{groupTitle(group)}</b>}
+      description={abbreviateNames([incident.subject.name], count)}
+      notes={groupNotificationState(group)}
+    >
       <details class="members" onToggle={(event) => setExpanded(event.currentTarget.open)}>
-        <summary>{isExpanded ? "Hide" : "Show"} {plural(count, "incident")}</summary>
+        <summary>
+          {isExpanded ? "Hide" : "Show"} {plural(count, "incident")}
+        </summary>
         {isExpanded && <Members groupId={group.id} />}
       </details>
     </Row>
@@ -77,13 +122,26 @@ function GroupRow({ incident, group }: { incident: Incident; group: GroupReferen
 }
 
 function Members({ groupId }: { groupId: string }): JSX.Element {
-  const { data, error } = useLoad("/incidents", { query: { group: groupId, limit: MAX_MEMBERS_SHOWN } }, REFRESH_SECONDS);
-  if (!data) return <Nothing error={error} loaded={false}> </Nothing>;
+  const { data, error } = useLoad(
+    "/incidents",
+    { query: { group: groupId, limit: MAX_MEMBERS_SHOWN } },
+    REFRESH_SECONDS,
+  );
+  if (!data)
+    return (
+      <Nothing error={error} loaded={false}>
+        {" "}
+      </Nothing>
+    );
 
   return (
     <>
       <IncidentRows incidents={data.items} isCollapsed={false} />
-      {data.next_cursor && <p><a href={href(`/incidents?group=${groupId}`)}>View all incidents in this group</a></p>}
+      {data.next_cursor && (
+        <p>
+          <a href={href(`/incidents?group=${groupId}`)}>View all incidents in this group</a>
+        </p>
+      )}
     </>
   );
 }

@@ -37,7 +37,10 @@ export const HELP: readonly (readonly [page: string, manual: string])[] = [
 
 function matches(page: string, path: string, query: URLSearchParams): boolean {
   const [pattern = "", wanted] = page.split("?");
-  return new RegExp(`^${pattern.replaceAll("*", "[^/]+")}/?$`).test(path) && [...new URLSearchParams(wanted)].every(([name, value]) => query.get(name) === value);
+  return (
+    new RegExp(`^${pattern.replaceAll("*", "[^/]+")}/?$`).test(path) &&
+    [...new URLSearchParams(wanted)].every(([name, value]) => query.get(name) === value)
+  );
 }
 
 export function helpAddress(path: string, query: URLSearchParams): string | undefined {

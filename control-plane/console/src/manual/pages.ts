@@ -7,11 +7,20 @@ export interface ManualPage extends Outline {
   html: () => Promise<string>;
 }
 
-const OUTLINES = import.meta.glob<Outline>("./**/*.md", { base: "../../../../docs", query: "?outline", import: "default", eager: true });
-const TEXTS = import.meta.glob<string>("./**/*.md", { base: "../../../../docs", import: "default" });
+const OUTLINES = import.meta.glob<Outline>("./**/*.md", {
+  base: "../../../../docs",
+  query: "?outline",
+  import: "default",
+  eager: true,
+});
+const TEXTS = import.meta.glob<string>("./**/*.md", {
+  base: "../../../../docs",
+  import: "default",
+});
 
 export const MANUAL = new Map<string, ManualPage>();
 for (const [file, text] of Object.entries(TEXTS)) {
-  const html = async (): Promise<string> => (await text()).replaceAll('href="/', `href="${BASE_PATH}/`);
+  const html = async (): Promise<string> =>
+    (await text()).replaceAll('href="/', `href="${BASE_PATH}/`);
   MANUAL.set(manualAddress(file.slice("./".length)), { ...(OUTLINES[file] as Outline), html });
 }

@@ -9,7 +9,9 @@ const PICTURE = /(?<=<img src=")([^":]+)(?=")/;
 /** A module that imports the pictures, so that they become assets. */
 function pageModule(html: string): string {
   const parts = html.split(PICTURE);
-  const imports = parts.flatMap((part, at) => (at % 2 ? [`import picture${at} from ${JSON.stringify(`./${decodeURI(part)}`)};`] : []));
+  const imports = parts.flatMap((part, at) =>
+    at % 2 ? [`import picture${at} from ${JSON.stringify(`./${decodeURI(part)}`)};`] : [],
+  );
   return `${imports.join("\n")}\nexport default ${parts.map((part, at) => (at % 2 ? `picture${at}` : JSON.stringify(part))).join(" + ")};`;
 }
 
@@ -19,6 +21,10 @@ export const manual = (): Plugin => ({
     const [, file, isOutline] = PAGE.exec(id) ?? [];
     if (!file) return null;
     const { outline, html } = render(file, text);
-    return { code: isOutline ? `export default ${JSON.stringify(outline)};` : pageModule(html), map: null, moduleType: "js" };
+    return {
+      code: isOutline ? `export default ${JSON.stringify(outline)};` : pageModule(html),
+      map: null,
+      moduleType: "js",
+    };
   },
 });

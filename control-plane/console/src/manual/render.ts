@@ -38,22 +38,34 @@ const markdown = new MarkdownIt({ html: true });
 const { escapeHtml } = markdown.utils;
 const { rules } = markdown.renderer;
 // Comments disappear, and other HTML stays text.
-rules.html_inline = (tokens, at) => escapeHtml(tokens[at]?.content.replace(/<!--.*?-->/gs, "") ?? "");
+rules.html_inline = (tokens, at) =>
+  escapeHtml(tokens[at]?.content.replace(/<!--.*?-->/gs, "") ?? "");
 rules.html_block = rules.html_inline;
-rules.fence = (tokens, at) => `<pre ${SCROLLS}><code>${escapeHtml(tokens[at]?.content ?? "")}</code></pre>\n`;
+rules.fence = (tokens, at) =>
+  `<pre ${SCROLLS}><code>${escapeHtml(tokens[at]?.content ?? "")}</code></pre>\n`;
 rules.code_block = rules.fence;
 rules.table_open = () => `<div class="scrolls" ${SCROLLS}><table>`;
 rules.table_close = () => "</table></div>\n";
 rules.source_open = () => "";
-rules.source_close = (tokens, at) => ` (in the source: <code>${escapeHtml(tokens[at]?.content ?? "")}</code>)`;
+rules.source_close = (tokens, at) =>
+  ` (in the source: <code>${escapeHtml(tokens[at]?.content ?? "")}</code>)`;
 
 const plainText = (inline: Token | undefined): string =>
-  (inline?.children ?? []).filter(({ type }) => type === "text" || type === "code_inline").map(({ content }) => content).join("");
+  (inline?.children ?? [])
+    .filter(({ type }) => type === "text" || type === "code_inline")
+    .map(({ content }) => content)
+    .join("");
 
 function topicsOf(tokens: Token[]): string {
   const counts = new Map<string, number>();
-  for (const word of tokens.map(plainText).join(" ").toLowerCase().match(TOPIC) ?? []) counts.set(word, (counts.get(word) ?? 0) + 1);
-  return [...counts].filter(([, count]) => count >= TOPIC_FROM).sort((a, b) => b[1] - a[1]).slice(0, MAX_TOPICS).map(([word]) => word).join(" ");
+  for (const word of tokens.map(plainText).join(" ").toLowerCase().match(TOPIC) ?? [])
+    counts.set(word, (counts.get(word) ?? 0) + 1);
+  return [...counts]
+    .filter(([, count]) => count >= TOPIC_FROM)
+    .sort((a, b) => b[1] - a[1])
+    .slice(0, MAX_TOPICS)
+    .map(([word]) => word)
+    .join(" ");
 }
 
 /** Points a link to the console. A file that the program does not contain is named instead. */
@@ -61,7 +73,11 @@ function relink(open: Token, close: Token, file: string): void {
   const url = new URL(String(open.attrGet("href")), `file://${DOCS}${file}`);
   const path = decodeURIComponent(url.pathname);
   if (url.protocol !== "file:" || SERVED[path]) {
-    open.attrs = [["href", url.protocol === "file:" ? String(SERVED[path]) : url.href], ["target", "_blank"], ["rel", "noreferrer"]];
+    open.attrs = [
+      ["href", url.protocol === "file:" ? String(SERVED[path]) : url.href],
+      ["target", "_blank"],
+      ["rel", "noreferrer"],
+    ];
   } else if (path.startsWith(DOCS) && path.endsWith(".md")) {
     open.attrSet("href", `/ui${manualAddress(path.slice(DOCS.length))}${url.hash}`);
   } else {
@@ -99,6 +115,11 @@ export function render(file: string, text: string): Rendered {
   if (titleAt >= 0) tokens.splice(titleAt, 3);
   const title = headings.find(({ level }) => level === 1)?.text ?? file;
   const isSignpost = tokens.filter(({ level, nesting }) => level === 0 && nesting >= 0).length <= 1;
-  const outline = { title, headings: headings.filter(({ level }) => level > 1), topics: topicsOf(tokens), isSignpost };
+  const outline = {
+    title,
+    headings: headings.filter(({ level }) => level > 1),
+    topics: topicsOf(tokens),
+    isSignpost,
+  };
   return { outline, html: markdown.renderer.render(tokens, markdown.options, {}) };
 }

@@ -1,7 +1,12 @@
 // CodeMirror for bodies and JSON. In a shadow root it adopts its style sheets, which the Content-Security-Policy allows.
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
-import { HighlightStyle, bracketMatching, indentOnInput, syntaxHighlighting } from "@codemirror/language";
+import {
+  HighlightStyle,
+  bracketMatching,
+  indentOnInput,
+  syntaxHighlighting,
+} from "@codemirror/language";
 import { EditorState } from "@codemirror/state";
 import { EditorView, keymap, placeholder } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
@@ -15,7 +20,12 @@ const SHARED = [
   indentOnInput(),
   keymap.of([...defaultKeymap, ...historyKeymap]),
   EditorView.lineWrapping,
-  syntaxHighlighting(HighlightStyle.define([{ tag: tags.propertyName, color: "var(--accent)" }, { tag: [tags.number, tags.bool, tags.null], fontWeight: "600" }])),
+  syntaxHighlighting(
+    HighlightStyle.define([
+      { tag: tags.propertyName, color: "var(--accent)" },
+      { tag: [tags.number, tags.bool, tags.null], fontWeight: "600" },
+    ]),
+  ),
   EditorView.theme({
     "&": { maxHeight: "70vh", fontSize: "var(--size-2)" },
     "&.cm-focused": { outline: "none" },
@@ -45,7 +55,9 @@ export function CodeEditor(props: CodeEditorProps): JSX.Element {
       props.value.includes("\r\n") ? EditorState.lineSeparator.of("\r\n") : [],
       placeholder(props.placeholder ?? ""),
       EditorView.contentAttributes.of({ "aria-label": props.label, tabindex: "0" }),
-      EditorView.updateListener.of((update) => update.docChanged && change.current(update.state.sliceDoc())),
+      EditorView.updateListener.of(
+        (update) => update.docChanged && change.current(update.state.sliceDoc()),
+      ),
     ];
     view.current ??= new EditorView({ parent: host.current?.attachShadow({ mode: "open" }) });
     view.current.setState(EditorState.create({ doc: props.value, extensions }));

@@ -25,12 +25,25 @@ interface GroupProps {
 }
 
 /** Like `Field`, for controls that have labels of their own. */
-export function Group({ label, rule, hint, example, subject = label ?? "", children }: GroupProps): JSX.Element {
+export function Group({
+  label,
+  rule,
+  hint,
+  example,
+  subject = label ?? "",
+  children,
+}: GroupProps): JSX.Element {
   return (
     <div ref={useReveal<HTMLDivElement>(rule)} class={rule ? "field refused" : "field"}>
       {label && <span class="label">{label}</span>}
       {children}
-      {rule ? <span class="rule" role="alert">{ruleSentence(subject, rule)}</span> : <Hint text={hint} example={example} />}
+      {rule ? (
+        <span class="rule" role="alert">
+          {ruleSentence(subject, rule)}
+        </span>
+      ) : (
+        <Hint text={hint} example={example} />
+      )}
     </div>
   );
 }

@@ -18,20 +18,40 @@ export function FromCurl({ spec, change }: FromCurlProps): JSX.Element {
     const { monitor, left_out } = await answer(api.POST("/imports/curl", { body: { command } }));
     // Only the request changes. Labels, regions and channels stay as they were typed.
     const { target, http, network, timeout, enabled } = monitor as Spec;
-    change({ name: spec.name || monitor.name, target, http, network, timeout: timeout ?? spec.timeout, enabled });
+    change({
+      name: spec.name || monitor.name,
+      target,
+      http,
+      network,
+      timeout: timeout ?? spec.timeout,
+      enabled,
+    });
     setLeftOut(left_out);
   };
   return (
     <details class="more">
       <summary>Import from a curl command</summary>
-      <Field label="curl command" name="command" hint="In your browser's network panel, choose Copy as cURL.">
-        <textarea rows={4} spellcheck={false} value={command} onInput={(event) => setCommand(event.currentTarget.value)} />
+      <Field
+        label="curl command"
+        name="command"
+        hint="In your browser's network panel, choose Copy as cURL."
+      >
+        <textarea
+          rows={4}
+          spellcheck={false}
+          value={command}
+          onInput={(event) => setCommand(event.currentTarget.value)}
+        />
       </Field>
-      <Action act={fill} disabled={command.trim() === ""}>Import command</Action>
+      <Action act={fill} disabled={command.trim() === ""}>
+        Import command
+      </Action>
       {leftOut && (
         <div class="hint" role="status">
           <p>Command imported. Review the settings below.</p>
-          {leftOut.map((what) => <p key={what}>Not imported: {what}</p>)}
+          {leftOut.map((what) => (
+            <p key={what}>Not imported: {what}</p>
+          ))}
         </div>
       )}
     </details>

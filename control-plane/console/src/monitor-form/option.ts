@@ -8,9 +8,31 @@ export type Scope = Record<string, unknown>;
 export type Choice = readonly [value: unknown, label: string];
 
 /** Controls with one text. `word` loses its outer spaces, and `escaped` writes a line end as \r\n. */
-export type TextShape = "text" | "word" | "number" | "share" | "list" | "escaped" | "secret" | "pem" | "key" | "code" | "json" | "expression";
+export type TextShape =
+  | "text"
+  | "word"
+  | "number"
+  | "share"
+  | "list"
+  | "escaped"
+  | "secret"
+  | "pem"
+  | "key"
+  | "code"
+  | "json"
+  | "expression";
 export type RowShape = "rows" | "pairs" | "headers";
-export type Shape = TextShape | RowShape | "yes" | "choice" | "several" | "labels" | "channels" | "monitors" | "regions" | "steps";
+export type Shape =
+  | TextShape
+  | RowShape
+  | "yes"
+  | "choice"
+  | "several"
+  | "labels"
+  | "channels"
+  | "monitors"
+  | "regions"
+  | "steps";
 
 export interface Option {
   /** The API's field, from the scope on. */
@@ -51,30 +73,41 @@ export interface Section {
 }
 
 /** The words of an enumeration of the API, with labels for those that need one. */
-export const choicesOf = (words: readonly string[], labels: Record<string, string> = {}): Choice[] => words.map((word) => [word, labels[word] ?? word]);
+export const choicesOf = (
+  words: readonly string[],
+  labels: Record<string, string> = {},
+): Choice[] => words.map((word) => [word, labels[word] ?? word]);
 
-export const only = (kinds: readonly Kind[], options: Option[]): Option[] => options.map((option) => ({ kinds, ...option }));
+export const only = (kinds: readonly Kind[], options: Option[]): Option[] =>
+  options.map((option) => ({ kinds, ...option }));
 
-export const isSame = (one: unknown, other: unknown): boolean => JSON.stringify(one ?? null) === JSON.stringify(other ?? null);
+export const isSame = (one: unknown, other: unknown): boolean =>
+  JSON.stringify(one ?? null) === JSON.stringify(other ?? null);
 
-export const isScope = (value: unknown): value is Scope => typeof value === "object" && value !== null;
+export const isScope = (value: unknown): value is Scope =>
+  typeof value === "object" && value !== null;
 
 export const valueAt = (scope: unknown, at: string): unknown =>
-  at.split(".").reduce((inner, name) => (isScope(inner) ? inner[name] : undefined), scope) ?? undefined;
+  at.split(".").reduce((inner, name) => (isScope(inner) ? inner[name] : undefined), scope) ??
+  undefined;
 
 /** A copy with another value there, or without the field. */
 export function withValue(scope: Scope, at: string, value: unknown): Scope {
   if (value === undefined && valueAt(scope, at) === undefined) return scope;
   const [name = "", ...rest] = at.split(".");
   const { [name]: inner, ...others } = scope;
-  const next = rest.length === 0 ? value : withValue(isScope(inner) ? inner : {}, rest.join("."), value);
+  const next =
+    rest.length === 0 ? value : withValue(isScope(inner) ? inner : {}, rest.join("."), value);
   return next === undefined ? others : { ...scope, [name]: next };
 }
 
-export const getOption = (scope: Scope, option: Option): unknown => (option.get ? option.get(scope) : valueAt(scope, option.at));
+export const getOption = (scope: Scope, option: Option): unknown =>
+  option.get ? option.get(scope) : valueAt(scope, option.at);
 
 export const setOption = (scope: Scope, option: Option, value: unknown): Scope =>
-  option.set ? option.set(scope, value) : withValue(scope, option.at, value ?? (option.isRequired ? "" : undefined));
+  option.set
+    ? option.set(scope, value)
+    : withValue(scope, option.at, value ?? (option.isRequired ? "" : undefined));
 
 /** Whether the field has something else than its default. */
 export function isUsed(scope: Scope, option: Option): boolean {
@@ -87,6 +120,10 @@ export const isOf = (option: Option, kind: Kind): boolean => option.kinds?.inclu
 
 /** A field with a value stays in sight, so that the API never refuses something hidden. */
 export const shownOptions = (sections: Section[], kind: Kind, scope: Scope): Option[] =>
-  sections.flatMap(({ options }) => options).filter((option) => isOf(option, kind) && ((option.when?.(scope) ?? true) || isUsed(scope, option)));
+  sections
+    .flatMap(({ options }) => options)
+    .filter(
+      (option) => isOf(option, kind) && ((option.when?.(scope) ?? true) || isUsed(scope, option)),
+    );
 
 export const fieldsOf = ({ at, also = [] }: Option): string[] => [at, ...also];

@@ -18,14 +18,25 @@ export function wholeTarget(kind: Kind, target: string): string {
   if (kind === "websocket") return withScheme(target, "ws");
   if (/^https?:\/\//i.test(target) && URL.canParse(target)) {
     const { hostname, port, protocol } = new URL(target);
-    if (kind === "tcp" || kind === "tls") return `${hostname}:${port || (protocol === "http:" && kind === "tcp" ? 80 : 443)}`;
+    if (kind === "tcp" || kind === "tls")
+      return `${hostname}:${port || (protocol === "http:" && kind === "tcp" ? 80 : 443)}`;
     if (kind === "icmp" || kind === "dns" || kind === "domain") return hostname;
   }
   return kind === "tls" && /^([^:/]+|\[.*\])$/.test(target) ? `${target}:443` : target;
 }
 
 const nameFrom = (text: string): string =>
-  (text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase().replaceAll("ß", "ss").match(/[a-z0-9]+/g) ?? []).join("-").slice(0, NAME_LENGTH).replace(/-$/, "");
+  (
+    text
+      .normalize("NFKD")
+      .replace(/\p{M}/gu, "")
+      .toLowerCase()
+      .replaceAll("ß", "ss")
+      .match(/[a-z0-9]+/g) ?? []
+  )
+    .join("-")
+    .slice(0, NAME_LENGTH)
+    .replace(/-$/, "");
 
 const IP_OR_LOCALHOST = /^([\d.]+|\[.*\]|localhost)$/;
 const API_PREFIX = /^(api|v\d+)?$/;
@@ -37,7 +48,12 @@ const URL_KINDS: Kind[] = ["http", "flow", "websocket"];
 
 /** Splits a URL or `host:port`. Credentials and the query string are dropped. */
 export function splitTarget(target: string): { host: string; port: string; segments: string[] } {
-  const [authority = "", ...segments] = target.trim().replace(/^\w+:\/\//, "").replace(PASTED_LOGIN, "").replace(/[?#].*/, "").split("/");
+  const [authority = "", ...segments] = target
+    .trim()
+    .replace(/^\w+:\/\//, "")
+    .replace(PASTED_LOGIN, "")
+    .replace(/[?#].*/, "")
+    .split("/");
   const [, host = "", port = ""] = /^(?:.*@)?(?:www\.)?(.*?)(?::(\d+))?$/.exec(authority) ?? [];
   return { host, port, segments };
 }
@@ -67,21 +83,28 @@ function describeTarget(kind: Kind, target: string): string {
   return `${host} ${kind === "icmp" ? "ping" : kind}`;
 }
 
-export const suggestedName = ({ title, kind = "http", target = "" }: Spec): string => nameFrom(title ?? "") || nameFrom(describeTarget(kind, target));
+export const suggestedName = ({ title, kind = "http", target = "" }: Spec): string =>
+  nameFrom(title ?? "") || nameFrom(describeTarget(kind, target));
 
 /** Adds -2, -3 and so on until the name is free. */
 export function freeName(wanted: string, taken: ReadonlySet<string>): string {
   let name = wanted;
-  for (let number = 2; taken.has(name); number += 1) name = `${wanted.slice(0, NAME_LENGTH - `-${number}`.length).replace(/-$/, "")}-${number}`;
+  for (let number = 2; taken.has(name); number += 1)
+    name = `${wanted.slice(0, NAME_LENGTH - `-${number}`.length).replace(/-$/, "")}-${number}`;
   return name;
 }
 
-const isJson = (body: unknown): boolean => typeof body === "string" && /^\s*(\[|\{(?!\{))/.test(body);
+const isJson = (body: unknown): boolean =>
+  typeof body === "string" && /^\s*(\[|\{(?!\{))/.test(body);
 
 /** The header follows when a body becomes JSON, or stops being JSON. A type of your own stays. */
 export function withBody(spec: Scope, body: unknown): Scope {
   const next = withValue(spec, "http.body", body);
   if (isJson(body) === isJson(valueAt(spec, "http.body"))) return next;
-  const [name, type] = Object.entries(valueAt(spec, "http.headers") ?? {}).find(([name]) => name.toLowerCase() === "content-type") ?? ["Content-Type", JSON_TYPE];
-  return type === JSON_TYPE ? withValue(next, `http.headers.${name}`, isJson(body) ? type : undefined) : next;
+  const [name, type] = Object.entries(valueAt(spec, "http.headers") ?? {}).find(
+    ([name]) => name.toLowerCase() === "content-type",
+  ) ?? ["Content-Type", JSON_TYPE];
+  return type === JSON_TYPE
+    ? withValue(next, `http.headers.${name}`, isJson(body) ? type : undefined)
+    : next;
 }

@@ -15,7 +15,11 @@ const MARKER = "__redacted__";
 
 /** Typing replaces a stored secret, and does not add to its marker. */
 export function selectMarker({ target }: Event): void {
-  if ((target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement) && target.value === MARKER) target.select();
+  if (
+    (target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement) &&
+    target.value === MARKER
+  )
+    target.select();
 }
 
 export function Typed({ option, scope, value, problems, change }: ControlProps): JSX.Element {
@@ -37,16 +41,44 @@ export function Typed({ option, scope, value, problems, change }: ControlProps):
   const example = option.usual === undefined ? exampleOf(option) : undefined;
   const hint = text === MARKER ? "A value is saved. Enter a new value to replace it." : option.hint;
   if (as === "code" || as === "json") {
-    return <Group label={label} rule={Object.values(problems)[0]} hint={hint} example={example}><div class="code"><CodeEditor label={label} placeholder={placeholder} value={text} change={input} /></div></Group>;
+    return (
+      <Group label={label} rule={Object.values(problems)[0]} hint={hint} example={example}>
+        <div class="code">
+          <CodeEditor label={label} placeholder={placeholder} value={text} change={input} />
+        </div>
+      </Group>
+    );
   }
-  const shared = { "aria-label": label, spellcheck: false, autocomplete: "off", autocapitalize: "off", placeholder, value: text } as const;
-  const plain = hasLines.current
-    ? <textarea {...shared} rows={3} onInput={(event) => input(event.currentTarget.value)} />
-    : <input {...shared} inputMode={as === "number" ? "numeric" : undefined} onInput={(event) => input(event.currentTarget.value)} />;
+  const shared = {
+    "aria-label": label,
+    spellcheck: false,
+    autocomplete: "off",
+    autocapitalize: "off",
+    placeholder,
+    value: text,
+  } as const;
+  const plain = hasLines.current ? (
+    <textarea {...shared} rows={3} onInput={(event) => input(event.currentTarget.value)} />
+  ) : (
+    <input
+      {...shared}
+      inputMode={as === "number" ? "numeric" : undefined}
+      onInput={(event) => input(event.currentTarget.value)}
+    />
+  );
   return (
-    <div role="none" onFocusIn={selectMarker} onFocusOut={leave} onKeyDown={(event) => event.key === "Enter" && leave()}>
+    <div
+      role="none"
+      onFocusIn={selectMarker}
+      onFocusOut={leave}
+      onKeyDown={(event) => event.key === "Enter" && leave()}
+    >
       <Field label={label} name={at} also={also} problems={problems} hint={hint} example={example}>
-        {as === "secret" ? <SecretInput value={text} change={input} placeholder={placeholder} /> : plain}
+        {as === "secret" ? (
+          <SecretInput value={text} change={input} placeholder={placeholder} />
+        ) : (
+          plain
+        )}
       </Field>
     </div>
   );

@@ -10,7 +10,11 @@ export interface CauseLine {
 }
 
 /** Each cause takes the position of its first monitor. `expanded` contains group IDs. */
-export function collapseByCause(items: BoardItem[], members: Incident[], expanded: ReadonlySet<string>): (BoardItem | CauseLine)[] {
+export function collapseByCause(
+  items: BoardItem[],
+  members: Incident[],
+  expanded: ReadonlySet<string>,
+): (BoardItem | CauseLine)[] {
   if (members.length === 0) return items;
   const causeByMonitor = new Map(members.map((incident) => [incident.subject.id, incident.group]));
   const monitorsByCause = group(items, ({ id }) => causeByMonitor.get(id)?.id);

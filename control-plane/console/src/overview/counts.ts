@@ -3,6 +3,13 @@ import type { BoardCounts } from "../api/types";
 import type { State } from "../words";
 
 /** The API also counts unconfirmed failures as `up`. */
-export function countsByState({ down, degraded, unknown, up, disabled, failing_unconfirmed: failing = 0 }: BoardCounts): Record<State, number> {
+export function countsByState({
+  down,
+  degraded,
+  unknown,
+  up,
+  disabled,
+  failing_unconfirmed: failing = 0,
+}: BoardCounts): Record<State, number> {
   return { down, degraded, unknown, failing, up: up - failing, paused: disabled };
 }

@@ -20,9 +20,11 @@ export interface Present {
   isComplete: boolean;
 }
 
-export const hasLoaded = ({ data, error }: { data: unknown; error: string }): boolean => data !== undefined && !error;
+export const hasLoaded = ({ data, error }: { data: unknown; error: string }): boolean =>
+  data !== undefined && !error;
 
-export const useAgents = (): Loaded<PageAgent> => useLoad("/agents", { query: { state: "enrolled,quarantined", limit: LISTED } }, REFRESH_SECONDS);
+export const useAgents = (): Loaded<PageAgent> =>
+  useLoad("/agents", { query: { state: "enrolled,quarantined", limit: LISTED } }, REFRESH_SECONDS);
 
 /** The same map for as long as the same regions are offline. */
 export function useOffline({ data }: Loaded<PageAgent>): Offline {
@@ -36,11 +38,26 @@ export function usePresent(teams = ""): Present {
   const board = useMemo(() => known && boardOfTeams(known, teams), [known, teams]);
   const agents = useAgents();
   const loaded = useDifferences();
-  const data = useMemo(() => (teams && board && loaded.data ? differencesOf(loaded.data, board.items) : loaded.data), [loaded.data, board, teams]);
+  const data = useMemo(
+    () => (teams && board && loaded.data ? differencesOf(loaded.data, board.items) : loaded.data),
+    [loaded.data, board, teams],
+  );
   const differences = { ...loaded, data };
-  const isComplete = live.value !== null && silentSince.value === null && behindSeconds.value === null && hasLoaded(agents) && hasLoaded(differences);
+  const isComplete =
+    live.value !== null &&
+    silentSince.value === null &&
+    behindSeconds.value === null &&
+    hasLoaded(agents) &&
+    hasLoaded(differences);
   const regions = useMemo(
-    () => summarise({ regions: board?.regions ?? [], items: board?.items.values() ?? [], agents: agents.data?.items ?? [], differences: differences.data?.items ?? [], isComplete }),
+    () =>
+      summarise({
+        regions: board?.regions ?? [],
+        items: board?.items.values() ?? [],
+        agents: agents.data?.items ?? [],
+        differences: differences.data?.items ?? [],
+        isComplete,
+      }),
     [board, agents.data, differences.data, isComplete],
   );
   return { agents, differences, regions, isComplete };

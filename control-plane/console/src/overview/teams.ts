@@ -4,10 +4,15 @@ import { stateOf } from "../parts/arrange";
 import type { State } from "../words";
 
 /** `teams` is comma-separated, or empty for all monitors. */
-export function boardOfTeams<T extends { items: Map<string, BoardItem>; counts: BoardCounts }>(board: T, teams: string): T {
+export function boardOfTeams<T extends { items: Map<string, BoardItem>; counts: BoardCounts }>(
+  board: T,
+  teams: string,
+): T {
   if (!teams) return board;
   const names = teams.split(",");
-  const items = new Map([...board.items].filter(([, { labels }]) => names.includes(labels.team ?? "")));
+  const items = new Map(
+    [...board.items].filter(([, { labels }]) => names.includes(labels.team ?? "")),
+  );
   const byState = Map.groupBy(items.values(), stateOf);
   const count = (state: State): number => byState.get(state)?.length ?? 0;
   const counts = {
@@ -22,5 +27,13 @@ export function boardOfTeams<T extends { items: Map<string, BoardItem>; counts: 
 }
 
 /** Drops the regional problems that affect none of `monitors`. A problem lists only its first monitors, so a larger one is kept. */
-export const differencesOf = (page: PageRegionDifference, monitors: Map<string, BoardItem>): PageRegionDifference =>
-  ({ ...page, items: page.items.filter((item) => item.monitor_count > item.monitors.length || item.monitors.some(({ id }) => monitors.has(id))) });
+export const differencesOf = (
+  page: PageRegionDifference,
+  monitors: Map<string, BoardItem>,
+): PageRegionDifference => ({
+  ...page,
+  items: page.items.filter(
+    (item) =>
+      item.monitor_count > item.monitors.length || item.monitors.some(({ id }) => monitors.has(id)),
+  ),
+});

@@ -26,9 +26,18 @@ export const StateFigures = ({ counts, only }: FiguresProps): JSX.Element => (
     {ORDER.map((state) => {
       const count = counts && countsByState(counts)[state];
       return (
-        <button key={state} type="button" class={`stat ${count ? state : "zero"}`} aria-pressed={only === state}
-          title={state === "failing" ? UNCONFIRMED : undefined} onClick={() => narrow({ state: only === state ? null : state })}>
-          <span><Glyph state={state} /> {STATE[state]}</span> <b>{count?.toLocaleString() ?? "–"}</b>
+        <button
+          key={state}
+          type="button"
+          class={`stat ${count ? state : "zero"}`}
+          aria-pressed={only === state}
+          title={state === "failing" ? UNCONFIRMED : undefined}
+          onClick={() => narrow({ state: only === state ? null : state })}
+        >
+          <span>
+            <Glyph state={state} /> {STATE[state]}
+          </span>{" "}
+          <b>{count?.toLocaleString() ?? "–"}</b>
         </button>
       );
     })}
@@ -36,11 +45,17 @@ export const StateFigures = ({ counts, only }: FiguresProps): JSX.Element => (
 );
 
 export const RegionTiles = ({ regions }: { regions: RegionSummary[] }): JSX.Element => (
-  <ul class={`region-tiles ${regions.length > LARGE_TILES ? "many" : regions.length > BESIDE_FIGURES ? "several" : "few"}`} aria-label="Regions">
+  <ul
+    class={`region-tiles ${regions.length > LARGE_TILES ? "many" : regions.length > BESIDE_FIGURES ? "several" : "few"}`}
+    aria-label="Regions"
+  >
     {regions.map(({ name, state, headline, detail, since }) => (
       <li key={name}>
         <a class={`stat ${state}`} href={regionHref(name)}>
-          <span><Glyph state={state} /> {name}</span> <b>{headline}</b> <small>{since ? <Since at={since} /> : detail}</small>
+          <span>
+            <Glyph state={state} /> {name}
+          </span>{" "}
+          <b>{headline}</b> <small>{since ? <Since at={since} /> : detail}</small>
         </a>
       </li>
     ))}

@@ -24,16 +24,31 @@ const FORMATS: Record<ImportFormat, string> = {
 };
 
 function Importer(): JSX.Element {
-  const [draft, setDraft] = useState<ImportDraft>({ ...NO_OPTIONS, format: "uptime-kuma", files: [], variables: {} });
+  const [draft, setDraft] = useState<ImportDraft>({
+    ...NO_OPTIONS,
+    format: "uptime-kuma",
+    files: [],
+    variables: {},
+  });
   const [converted, setConverted] = useState<{ draft: ImportDraft; result: ImportResult }>();
-  const change = (part: Partial<ImportDraft>): void => setDraft((before) => ({ ...before, ...part }));
+  const change = (part: Partial<ImportDraft>): void =>
+    setDraft((before) => ({ ...before, ...part }));
   const send = async (): Promise<void> => {
     setConverted(undefined);
     const result = await answer(api.POST("/imports", { body: await requestOf(draft) }));
     setConverted({ draft, result });
-    if (result.variables.length > 0) change({ variables: { ...draft.variables, ...Object.fromEntries(result.variables.map((name) => [name, ""])) } });
+    if (result.variables.length > 0)
+      change({
+        variables: {
+          ...draft.variables,
+          ...Object.fromEntries(result.variables.map((name) => [name, ""])),
+        },
+      });
   };
-  const report = converted?.draft.files === draft.files && converted.draft.format === draft.format ? converted.result.report : [];
+  const report =
+    converted?.draft.files === draft.files && converted.draft.format === draft.format
+      ? converted.result.report
+      : [];
   const variables = Object.entries(draft.variables);
   return (
     <>
@@ -42,31 +57,75 @@ function Importer(): JSX.Element {
           {(problems) => (
             <>
               <div class="columns">
-                <SelectField label="Format" name="format" options={importFormatValues} words={FORMATS} value={draft.format} change={(format) => change({ ...NO_OPTIONS, format, variables: {} })} />
-                <Field label="Files" name="files" problems={problems} hint="Nothing is stored until you confirm the preview.">
-                  <input type="file" multiple disabled={draft.urls.trim() !== ""} onChange={(event) => change({ files: [...(event.currentTarget.files ?? [])], variables: {}, allowedWrites: [], requestedValues: new Map() })} />
+                <SelectField
+                  label="Format"
+                  name="format"
+                  options={importFormatValues}
+                  words={FORMATS}
+                  value={draft.format}
+                  change={(format) => change({ ...NO_OPTIONS, format, variables: {} })}
+                />
+                <Field
+                  label="Files"
+                  name="files"
+                  problems={problems}
+                  hint="Nothing is stored until you confirm the preview."
+                >
+                  <input
+                    type="file"
+                    multiple
+                    disabled={draft.urls.trim() !== ""}
+                    onChange={(event) =>
+                      change({
+                        files: [...(event.currentTarget.files ?? [])],
+                        variables: {},
+                        allowedWrites: [],
+                        requestedValues: new Map(),
+                      })
+                    }
+                  />
                 </Field>
               </div>
               <ImportOptions draft={draft} change={change} problems={problems} />
               <AllowedWrites report={report} draft={draft} change={change} />
               <MissingValues report={report} draft={draft} change={change} />
-              {variables.length > 0 && <p class="hint caution" role="status">The files use these variables. Enter their values, then click Preview.</p>}
+              {variables.length > 0 && (
+                <p class="hint caution" role="status">
+                  The files use these variables. Enter their values, then click Preview.
+                </p>
+              )}
               <div class="columns">
                 {variables.map(([name, value]) => (
-                  <Field key={name} label={name} name="variables"><SecretInput value={value} change={(text) => change({ variables: { ...draft.variables, [name]: text } })} /></Field>
+                  <Field key={name} label={name} name="variables">
+                    <SecretInput
+                      value={value}
+                      change={(text) => change({ variables: { ...draft.variables, [name]: text } })}
+                    />
+                  </Field>
                 ))}
               </div>
             </>
           )}
         </Form>
       </Card>
-      {converted?.draft === draft && <ImportPreview source={["import", draft.format, defaultTeam()].filter(Boolean).join("-")} result={converted.result} />}
+      {converted?.draft === draft && (
+        <ImportPreview
+          source={["import", draft.format, defaultTeam()].filter(Boolean).join("-")}
+          result={converted.result}
+        />
+      )}
     </>
   );
 }
 
 export const ImportPage = (): JSX.Element => (
   <Page title="Import" under={["Monitors", "/"]}>
-    {mayCreate() ? <Importer /> : <Nothing loaded={me.value !== undefined}>You need the editor role to import monitors.</Nothing>}
+    {mayCreate() ? (
+      <Importer />
+    ) : (
+      <Nothing loaded={me.value !== undefined}>
+        You need the editor role to import monitors.
+      </Nothing>
+    )}
   </Page>
 );

@@ -16,7 +16,11 @@ export function Manual(): JSX.Element {
   const page = MANUAL.get(address);
   const { data, error } = useRead(address, async () => page?.html());
   const under = address === INDEX ? undefined : (["Manual", INDEX] as const);
-  const signIn = !signedIn.value && <a class="button" href={href("/")}>Sign in</a>;
+  const signIn = !signedIn.value && (
+    <a class="button" href={href("/")}>
+      Sign in
+    </a>
+  );
   return (
     <Page title={page?.title ?? "Not found"} under={under} actions={signIn}>
       {!page && <p class="nothing">This page of the manual does not exist.</p>}
@@ -31,12 +35,22 @@ export function Manual(): JSX.Element {
   );
 }
 
-function Contents({ address, headings }: { address: string; headings: Heading[] }): JSX.Element | null {
+function Contents({
+  address,
+  headings,
+}: {
+  address: string;
+  headings: Heading[];
+}): JSX.Element | null {
   if (headings.length < 2) return null;
   return (
     <aside aria-label="On this page">
       <b>On this page</b>
-      {headings.map(({ text, anchor }) => <a key={anchor} href={href(`${address}#${anchor}`)}>{text}</a>)}
+      {headings.map(({ text, anchor }) => (
+        <a key={anchor} href={href(`${address}#${anchor}`)}>
+          {text}
+        </a>
+      ))}
     </aside>
   );
 }

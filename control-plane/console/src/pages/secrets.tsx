@@ -18,14 +18,40 @@ export function Secrets(): JSX.Element {
   return (
     <Page title="Secrets">
       <div class="filter">
-        <input id="filter" type="search" aria-label="Filter secrets" placeholder="Name, host or source" value={text}
-          onInput={(event) => narrow({ text: event.currentTarget.value })} />
+        <input
+          id="filter"
+          type="search"
+          aria-label="Filter secrets"
+          placeholder="Name, host or source"
+          value={text}
+          onInput={(event) => narrow({ text: event.currentTarget.value })}
+        />
       </div>
       <Card>
-        <p class="hint">Reference a secret in a monitor or channel as <code>{reference("NAME")}</code>. Secrets are only sent to their allowed hosts, and their values are never displayed.</p>
-        {shown.length > 0 && <ul class="lines">{shown.map((secret) => <SecretLine key={secret.id} secret={secret} me={me} reload={reload} />)}</ul>}
-        {(shown.length === 0 || error) && <Nothing error={error} loaded={data !== undefined}>{text ? "No secrets match this filter." : none}</Nothing>}
-        {isAdmin(me) && <NewSecret added={() => { narrow({ text: null }); reload(); }} />}
+        <p class="hint">
+          Reference a secret in a monitor or channel as <code>{reference("NAME")}</code>. Secrets
+          are only sent to their allowed hosts, and their values are never displayed.
+        </p>
+        {shown.length > 0 && (
+          <ul class="lines">
+            {shown.map((secret) => (
+              <SecretLine key={secret.id} secret={secret} me={me} reload={reload} />
+            ))}
+          </ul>
+        )}
+        {(shown.length === 0 || error) && (
+          <Nothing error={error} loaded={data !== undefined}>
+            {text ? "No secrets match this filter." : none}
+          </Nothing>
+        )}
+        {isAdmin(me) && (
+          <NewSecret
+            added={() => {
+              narrow({ text: null });
+              reload();
+            }}
+          />
+        )}
       </Card>
     </Page>
   );

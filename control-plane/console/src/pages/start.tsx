@@ -40,11 +40,22 @@ export function Start(): JSX.Element {
           {isReady && (
             <div class="card ready">
               <h2>Setup complete</h2>
-              <p>HyperVerge is now monitoring <b>{monitor.title ?? monitor.name}</b>. By default, alerts go to the channel you just tested.</p>
+              <p>
+                HyperVerge is now monitoring <b>{monitor.title ?? monitor.name}</b>. By default,
+                alerts go to the channel you just tested.
+              </p>
               <div class="inline">
-                <a class="button main" href={href("/")}>View monitors</a>
-                <a class="button" href={href("/regions?view=agents")}>Add a region</a>
-                {may("admin") && <a class="button" href={href("/settings?part=readiness")}>Prepare for production</a>}
+                <a class="button main" href={href("/")}>
+                  View monitors
+                </a>
+                <a class="button" href={href("/regions?view=agents")}>
+                  Add a region
+                </a>
+                {may("admin") && (
+                  <a class="button" href={href("/settings?part=readiness")}>
+                    Prepare for production
+                  </a>
+                )}
               </div>
             </div>
           )}

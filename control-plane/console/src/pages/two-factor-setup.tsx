@@ -11,9 +11,17 @@ export const TwoFactorSetup = ({ me }: { me: Me }): JSX.Element => (
     <div class="card">
       <h1>Your organisation requires 2FA</h1>
       <SecondFactor me={me} reload={reloadMe} />
-      {me.must_set_up_second_factor
-        ? <p><Action class="link" act={signOut}>Sign out</Action></p>
-        : <button type="button" class="button main" onClick={() => location.reload()}>Continue</button>}
+      {me.must_set_up_second_factor ? (
+        <p>
+          <Action class="link" act={signOut}>
+            Sign out
+          </Action>
+        </p>
+      ) : (
+        <button type="button" class="button main" onClick={() => location.reload()}>
+          Continue
+        </button>
+      )}
     </div>
   </main>
 );

@@ -10,7 +10,8 @@ interface Choice {
 
 /** Whether the person agrees. The text up to the question mark is the title, and the rest says what follows. */
 export function ask(question: string, { confirm, danger }: Choice): Promise<boolean> {
-  const [, title = question, consequence = ""] = /^((?:[^"?]|"[^"]*")*\?)\s+(.*)$/s.exec(question) ?? [];
+  const [, title = question, consequence = ""] =
+    /^((?:[^"?]|"[^"]*")*\?)\s+(.*)$/s.exec(question) ?? [];
   const host = document.body.appendChild(document.createElement("div"));
   return new Promise((resolve) => {
     const answer = (agrees: boolean) => (): void => {
@@ -26,8 +27,16 @@ export function ask(question: string, { confirm, danger }: Choice): Promise<bool
       <Dialog alert title={title} close={cancel}>
         {consequence && <p class="consequence">{consequence}</p>}
         <div class="answers-row">
-          <button type="button" class="button" onClick={cancel}>Cancel</button>
-          <button type="button" class={danger ? "button danger" : "button main"} onClick={answer(true)}>{confirm}</button>
+          <button type="button" class="button" onClick={cancel}>
+            Cancel
+          </button>
+          <button
+            type="button"
+            class={danger ? "button danger" : "button main"}
+            onClick={answer(true)}
+          >
+            {confirm}
+          </button>
         </div>
       </Dialog>,
       host,

@@ -11,15 +11,23 @@ import { Picker } from "./picker";
 import { ChannelPicker, LabelPicker, RegionPicker } from "./pickers";
 import { did } from "./undo";
 
-const PARTS = [["labels", "Labels"], ["interval", "Interval"], ["regions", "Regions"], ["notify", "Channels"]] as const;
+const PARTS = [
+  ["labels", "Labels"],
+  ["interval", "Interval"],
+  ["regions", "Regions"],
+  ["notify", "Channels"],
+] as const;
 
 const labelsOf = (id: string): Record<string, string> => live.value?.items.get(id)?.labels ?? {};
 
 /** Remembers these labels, and answers how to restore them. */
 function remember(ids: string[], names: string[]): () => Promise<void> {
-  const before = Map.groupBy(ids, (id) => JSON.stringify(names.map((name) => [name, labelsOf(id)[name] ?? null])));
+  const before = Map.groupBy(ids, (id) =>
+    JSON.stringify(names.map((name) => [name, labelsOf(id)[name] ?? null])),
+  );
   return async () => {
-    for (const [labels, these] of before) await changeMonitors(these, { labels: Object.fromEntries(JSON.parse(labels)) });
+    for (const [labels, these] of before)
+      await changeMonitors(these, { labels: Object.fromEntries(JSON.parse(labels)) });
   };
 }
 
@@ -34,21 +42,72 @@ export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): 
     const labels = { ...Object.fromEntries(removed.map((name) => [name, null])), ...added };
     const values = { labels, regions: regions.length > 0 ? regions : ["*"], notify };
     const undo = part === "labels" ? remember(ids, Object.keys(labels)) : undefined;
-    did(await (part === "interval" ? changeInterval(ids, interval) : changeMonitors(ids, { [part]: values[part] })), undo);
+    did(
+      await (part === "interval"
+        ? changeInterval(ids, interval)
+        : changeMonitors(ids, { [part]: values[part] })),
+      undo,
+    );
     close();
   };
-  const present = [...new Set(ids.flatMap((id) => Object.keys(labelsOf(id))))].filter((name) => name !== "team" || may("editor")).sort().map((value) => ({ value }));
+  const present = [...new Set(ids.flatMap((id) => Object.keys(labelsOf(id))))]
+    .filter((name) => name !== "team" || may("editor"))
+    .sort()
+    .map((value) => ({ value }));
   return (
     <div class="sunken whole">
       <Tabs label="Setting to edit" value={part} options={PARTS} choose={setPart} />
-      <Form key={part} send={send} submit={`Update ${plural(ids.length, "monitor")}`} cancel={close} shown={[]}>
+      <Form
+        key={part}
+        send={send}
+        submit={`Update ${plural(ids.length, "monitor")}`}
+        cancel={close}
+        shown={[]}
+      >
         {() => (
           <div class="columns">
-            {part === "labels" && <LabelPicker sets label="Add labels" name="labels" value={added} change={setAdded} />}
-            {part === "labels" && <Picker label="Remove labels" name="labels" options={present} value={removed} change={setRemoved} />}
-            {part === "interval" && <TextField label="Check every" name="interval" hint="Heartbeat monitors are skipped. Timeouts longer than the interval are reduced to match." example="60s" value={interval} change={setEvery} />}
-            {part === "regions" && <RegionPicker label="Check from" name="regions" hint="Replaces the current regions." empty="All regions except private ones" value={regions} change={setRegions} />}
-            {part === "notify" && <ChannelPicker label="Notify" name="notify" hint="Replaces the current channels." empty="Use routes or default channels" value={notify} change={setNotify} />}
+            {part === "labels" && (
+              <LabelPicker sets label="Add labels" name="labels" value={added} change={setAdded} />
+            )}
+            {part === "labels" && (
+              <Picker
+                label="Remove labels"
+                name="labels"
+                options={present}
+                value={removed}
+                change={setRemoved}
+              />
+            )}
+            {part === "interval" && (
+              <TextField
+                label="Check every"
+                name="interval"
+                hint="Heartbeat monitors are skipped. Timeouts longer than the interval are reduced to match."
+                example="60s"
+                value={interval}
+                change={setEvery}
+              />
+            )}
+            {part === "regions" && (
+              <RegionPicker
+                label="Check from"
+                name="regions"
+                hint="Replaces the current regions."
+                empty="All regions except private ones"
+                value={regions}
+                change={setRegions}
+              />
+            )}
+            {part === "notify" && (
+              <ChannelPicker
+                label="Notify"
+                name="notify"
+                hint="Replaces the current channels."
+                empty="Use routes or default channels"
+                value={notify}
+                change={setNotify}
+              />
+            )}
           </div>
         )}
       </Form>

@@ -2,8 +2,28 @@
 //
 // Brand icons are from Font Awesome Free (CC BY 4.0), which allows them to stand for their own service. A kind without
 // an icon under such a licence has a neutral one.
-import { type IconDefinition, faDiscord, faJira, faMattermost, faSlack, faTelegram } from "@fortawesome/free-brands-svg-icons";
-import { Bell, BellRing, Braces, Flame, type LucideIcon, Mail, MessageSquareText, Phone, Siren, Smartphone, Users, Webhook } from "lucide-preact";
+import {
+  type IconDefinition,
+  faDiscord,
+  faJira,
+  faMattermost,
+  faSlack,
+  faTelegram,
+} from "@fortawesome/free-brands-svg-icons";
+import {
+  Bell,
+  BellRing,
+  Braces,
+  Flame,
+  type LucideIcon,
+  Mail,
+  MessageSquareText,
+  Phone,
+  Siren,
+  Smartphone,
+  Users,
+  Webhook,
+} from "lucide-preact";
 import type { JSX } from "preact";
 import type { ChannelKind } from "../api/types";
 import { KINDS } from "./channel-kinds";
@@ -30,20 +50,44 @@ const ICONS: Record<string, IconDefinition | LucideIcon> = {
 
 export function ChannelIcon({ kind }: { kind: string }): JSX.Element {
   const Icon = ICONS[kind] ?? Bell;
-  if (!("iconName" in Icon)) return <span class="emblem"><Icon aria-hidden="true" /></span>;
+  if (!("iconName" in Icon))
+    return (
+      <span class="emblem">
+        <Icon aria-hidden="true" />
+      </span>
+    );
   const [width, height, , , path] = Icon.icon;
-  return <span class="emblem"><svg viewBox={`0 0 ${width} ${height}`} fill="currentColor" aria-hidden="true"><path d={String(path)} /></svg></span>;
+  return (
+    <span class="emblem">
+      <svg viewBox={`0 0 ${width} ${height}`} fill="currentColor" aria-hidden="true">
+        <path d={String(path)} />
+      </svg>
+    </span>
+  );
 }
 
-export const KindChoice = ({ value, choose }: { value: ChannelKind; choose: (kind: ChannelKind) => void }): JSX.Element => (
+export const KindChoice = ({
+  value,
+  choose,
+}: {
+  value: ChannelKind;
+  choose: (kind: ChannelKind) => void;
+}): JSX.Element => (
   <div>
     <fieldset class="channel-kinds" aria-label="Type">
       {KINDS.map(([kind, name]) => (
-        <button key={kind} type="button" aria-pressed={kind === value} onClick={() => choose(kind)}><ChannelIcon kind={kind} />{name}</button>
+        <button key={kind} type="button" aria-pressed={kind === value} onClick={() => choose(kind)}>
+          <ChannelIcon kind={kind} />
+          {name}
+        </button>
       ))}
     </fieldset>
     <p class="hint icon-credit">
-      Brand icons: <a href="https://fontawesome.com/license/free" target="_blank" rel="noopener">Font Awesome Free</a>, CC BY 4.0. They are trademarks of their owners.
+      Brand icons:{" "}
+      <a href="https://fontawesome.com/license/free" target="_blank" rel="noopener">
+        Font Awesome Free
+      </a>
+      , CC BY 4.0. They are trademarks of their owners.
     </p>
   </div>
 );

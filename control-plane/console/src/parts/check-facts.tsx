@@ -13,15 +13,47 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
   const facts: [string, string | null | undefined][] = [
     ["Time", fullWithSeconds(check.started_at)],
     ["Status", statusError || check.status?.toString()],
-    ["Timing", PHASES.filter((phase) => check.phases[phase]).map((phase) => `${PHASE[phase]} ${millis(check.phases[phase])}`).join(", ")],
-    ["First body byte", typeof http?.first_byte_us === "number" ? `after ${millis(http.first_byte_us / 1000)}` : null],
+    [
+      "Timing",
+      PHASES.filter((phase) => check.phases[phase])
+        .map((phase) => `${PHASE[phase]} ${millis(check.phases[phase])}`)
+        .join(", "),
+    ],
+    [
+      "First body byte",
+      typeof http?.first_byte_us === "number" ? `after ${millis(http.first_byte_us / 1000)}` : null,
+    ],
     ["IP address", check.address],
     ["Retransmissions", check.details?.retransmissions?.toString()],
-    ["Failed IP addresses", check.details?.failed_addresses?.map((one) => `${one.address} (${reason(one.reason)})`).join(", ")],
-    ["HTTP", http && `${http.version}, ${check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `}${check.redirects} redirects`],
-    ["Certificate", tls && `${tls.subject}, issued by ${tls.issuer}${check.certificate_expires_at ? `, expires ${full(check.certificate_expires_at)}` : ""}`],
+    [
+      "Failed IP addresses",
+      check.details?.failed_addresses
+        ?.map((one) => `${one.address} (${reason(one.reason)})`)
+        .join(", "),
+    ],
+    [
+      "HTTP",
+      http &&
+        `${http.version}, ${check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `}${check.redirects} redirects`,
+    ],
+    [
+      "Certificate",
+      tls &&
+        `${tls.subject}, issued by ${tls.issuer}${check.certificate_expires_at ? `, expires ${full(check.certificate_expires_at)}` : ""}`,
+    ],
     ["Fingerprint", tls?.fingerprint],
-    ["DNS answer", dns && [dns.rcode, dns.authoritative && "authoritative", typeof dns.ttl_s === "number" && `TTL ${dns.ttl_s}s`, dns.truncated && "retried over TCP"].filter(Boolean).join(", ")],
+    [
+      "DNS answer",
+      dns &&
+        [
+          dns.rcode,
+          dns.authoritative && "authoritative",
+          typeof dns.ttl_s === "number" && `TTL ${dns.ttl_s}s`,
+          dns.truncated && "retried over TCP",
+        ]
+          .filter(Boolean)
+          .join(", "),
+    ],
     ["Records", dns && (dns.answers.join("\n") || "none")],
     ["Ping", icmp && `${icmp.received} of ${icmp.sent} packets received`],
     ["Message", statusError ? null : check.message],
@@ -30,12 +62,36 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
   return (
     <>
       <dl class="facts-list">
-        {facts.filter(([, text]) => text).map(([name, text]) => <div key={name}><dt>{name}</dt><dd>{text}</dd></div>)}
-        {check.trace_id && <div><dt>Trace</dt><dd><TraceLink check={check} /></dd></div>}
+        {facts
+          .filter(([, text]) => text)
+          .map(([name, text]) => (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{text}</dd>
+            </div>
+          ))}
+        {check.trace_id && (
+          <div>
+            <dt>Trace</dt>
+            <dd>
+              <TraceLink check={check} />
+            </dd>
+          </div>
+        )}
       </dl>
       <StepTimes details={check.details} />
-      {http?.headers && <><b>Headers</b><pre>{http.headers.map(({ name, value }) => `${name}: ${value}`).join("\n")}</pre></>}
-      {check.sample && <><b>Response body (excerpt)</b><pre>{check.sample}</pre></>}
+      {http?.headers && (
+        <>
+          <b>Headers</b>
+          <pre>{http.headers.map(({ name, value }) => `${name}: ${value}`).join("\n")}</pre>
+        </>
+      )}
+      {check.sample && (
+        <>
+          <b>Response body (excerpt)</b>
+          <pre>{check.sample}</pre>
+        </>
+      )}
     </>
   );
 }

@@ -13,7 +13,9 @@ export function Command({ text }: { text: string }): JSX.Element {
   return (
     <div class="command">
       <pre>{text}</pre>
-      <Action class="button small" act={take}>{copied === text ? "Copied" : "Copy"}</Action>
+      <Action class="button small" act={take}>
+        {copied === text ? "Copied" : "Copy"}
+      </Action>
     </div>
   );
 }

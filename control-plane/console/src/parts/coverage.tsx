@@ -6,5 +6,9 @@ import { href } from "../routes";
 export function Coverage(): JSX.Element | null {
   const { data } = useLoad("/channels/coverage", {}, 30);
   if (!data?.warning) return null;
-  return <p class="hint caution">{data.warning} <a href={href("/notifications")}>Manage notification channels</a></p>;
+  return (
+    <p class="hint caution">
+      {data.warning} <a href={href("/notifications")}>Manage notification channels</a>
+    </p>
+  );
 }

@@ -28,11 +28,23 @@ export function Dialog({ title, close, wide, alert, children }: DialogProps): JS
     // The page's own keys, such as "e" for edit, do nothing behind a dialog.
     // The close event comes in a later task, perhaps after the next key. So Esc acts at the cancel event,
     // and a dialog that is gone must not close its successor.
-    <dialog ref={dialog} class={wide ? "dialog broad" : "dialog"} role={alert ? "alertdialog" : undefined} aria-labelledby={id} aria-describedby={alert ? `${id}-body` : undefined}
-      onCancel={close} onClose={(event) => event.currentTarget.isConnected && close()} onKeyDown={(event) => event.stopPropagation()}>
+    <dialog
+      ref={dialog}
+      class={wide ? "dialog broad" : "dialog"}
+      role={alert ? "alertdialog" : undefined}
+      aria-labelledby={id}
+      aria-describedby={alert ? `${id}-body` : undefined}
+      onCancel={close}
+      onClose={(event) => event.currentTarget.isConnected && close()}
+      onKeyDown={(event) => event.stopPropagation()}
+    >
       <h2 id={id}>{title}</h2>
       <div id={`${id}-body`}>{children}</div>
-      {!alert && <button type="button" class="dialog-close" title="Close" onClick={close}><X aria-hidden="true" /></button>}
+      {!alert && (
+        <button type="button" class="dialog-close" title="Close" onClick={close}>
+          <X aria-hidden="true" />
+        </button>
+      )}
     </dialog>
   );
 }

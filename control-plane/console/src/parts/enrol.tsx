@@ -19,7 +19,12 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
   const [problems, setProblems] = useState<Problems>({});
   const make = async (): Promise<void> => {
     try {
-      const wanted = { region, ...(isPrivate ? { private: true } : {}), ...terms, uses: Number(terms.uses) || 0 };
+      const wanted = {
+        region,
+        ...(isPrivate ? { private: true } : {}),
+        ...terms,
+        uses: Number(terms.uses) || 0,
+      };
       setMade(await answer(api.POST("/enrollment-tokens", { body: wanted })));
       setProblems({});
       reload();
@@ -35,22 +40,56 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
     <>
       <div class="inline">
         <Field label="Region" name="region" problems={problems}>
-          <input list="regions" value={region} onInput={(event) => setRegion(event.currentTarget.value)} />
-          <datalist id="regions">{regions.map((name) => <option key={name} value={name} />)}</datalist>
+          <input
+            list="regions"
+            value={region}
+            onInput={(event) => setRegion(event.currentTarget.value)}
+          />
+          <datalist id="regions">
+            {regions.map((name) => (
+              <option key={name} value={name} />
+            ))}
+          </datalist>
         </Field>
-        <Action class="button main" act={make} disabled={region === ""}>Generate install command</Action>
-        {region !== "" && !regions.includes(region) && <Action act={add}>Add region without an agent</Action>}
+        <Action class="button main" act={make} disabled={region === ""}>
+          Generate install command
+        </Action>
+        {region !== "" && !regions.includes(region) && (
+          <Action act={add}>Add region without an agent</Action>
+        )}
       </div>
       <p class="hint">Choose a region, or enter a new name such as eu-west to create one.</p>
       <div class="columns">
-        <label class="check-field"><input type="checkbox" checked={isPrivate} onChange={() => setPrivate(!isPrivate)} /> Private region (only runs monitors that select it)</label>
-        <label class="check-field"><input type="checkbox" checked={terms.ephemeral} onChange={() => setTerms(terms.ephemeral ? ONE_AGENT : AUTOSCALING)} /> Autoscaling (reusable token, and no alert when an agent shuts down)</label>
+        <label class="check-field">
+          <input type="checkbox" checked={isPrivate} onChange={() => setPrivate(!isPrivate)} />{" "}
+          Private region (only runs monitors that select it)
+        </label>
+        <label class="check-field">
+          <input
+            type="checkbox"
+            checked={terms.ephemeral}
+            onChange={() => setTerms(terms.ephemeral ? ONE_AGENT : AUTOSCALING)}
+          />{" "}
+          Autoscaling (reusable token, and no alert when an agent shuts down)
+        </label>
       </div>
       <details>
         <summary>Enrolment token limits</summary>
         <div class="inline">
-          <TextField label="Number of agents" name="uses" problems={problems} value={terms.uses} change={(uses) => setTerms({ ...terms, uses })} />
-          <TextField label="Valid for" name="expires_in" problems={problems} value={terms.expires_in} change={(expires_in) => setTerms({ ...terms, expires_in })} />
+          <TextField
+            label="Number of agents"
+            name="uses"
+            problems={problems}
+            value={terms.uses}
+            change={(uses) => setTerms({ ...terms, uses })}
+          />
+          <TextField
+            label="Valid for"
+            name="expires_in"
+            problems={problems}
+            value={terms.expires_in}
+            change={(expires_in) => setTerms({ ...terms, expires_in })}
+          />
         </div>
       </details>
       <Rest problems={problems} shown={["region", "uses", "expires_in"]} />

@@ -8,24 +8,45 @@ import { Card } from "./page";
 import { PhaseBar, PhaseLegend, total } from "./phases";
 
 export function Evidence({ id, isOver }: { id: string; isOver: boolean }): JSX.Element | null {
-  const { failed, healthy } = useLoad("/incidents/{id}/evidence", { path: { id } }, isOver ? 0 : 10).data ?? {};
+  const { failed, healthy } =
+    useLoad("/incidents/{id}/evidence", { path: { id } }, isOver ? 0 : 10).data ?? {};
   if (!failed) return null;
   const scale = Math.max(total(failed.phases), healthy ? total(healthy.phases) : 0);
   return (
     <Card title="Response" class="evidence" aside={<PhaseLegend />}>
       <div class="two">
-        <Side title={`${failed.outcome === "fail" ? "Failed" : "Degraded"} in ${failed.region}`} check={failed} scale={scale} />
-        {healthy
-          ? <Side title={`${healthy.due_at < failed.due_at ? "Earlier successful check" : "Successful check"} in ${healthy.region}`} check={healthy} scale={scale} />
-          : <p class="hint">No successful check is available for comparison.</p>}
+        <Side
+          title={`${failed.outcome === "fail" ? "Failed" : "Degraded"} in ${failed.region}`}
+          check={failed}
+          scale={scale}
+        />
+        {healthy ? (
+          <Side
+            title={`${healthy.due_at < failed.due_at ? "Earlier successful check" : "Successful check"} in ${healthy.region}`}
+            check={healthy}
+            scale={scale}
+          />
+        ) : (
+          <p class="hint">No successful check is available for comparison.</p>
+        )}
       </div>
     </Card>
   );
 }
 
-const Side = ({ title, check, scale }: { title: string; check: CheckResult; scale: number }): JSX.Element => (
+const Side = ({
+  title,
+  check,
+  scale,
+}: {
+  title: string;
+  check: CheckResult;
+  scale: number;
+}): JSX.Element => (
   <div class="told sunken">
-    <h3><Glyph state={outcomeState(check.outcome)} /> {title}</h3>
+    <h3>
+      <Glyph state={outcomeState(check.outcome)} /> {title}
+    </h3>
     <PhaseBar phases={check.phases} scale={scale} />
     <CheckFacts check={check} />
   </div>

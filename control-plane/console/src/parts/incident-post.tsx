@@ -6,5 +6,7 @@ import { StatusPosts } from "./status-posts";
 
 export function IncidentPost({ incident }: { incident: Incident }): JSX.Element | null {
   const pages = useAll("/status-pages").data ?? [];
-  return pages.length > 0 ? <StatusPosts key={incident.id} title="Status page posts" pages={pages} incident={incident} /> : null;
+  return pages.length > 0 ? (
+    <StatusPosts key={incident.id} title="Status page posts" pages={pages} incident={incident} />
+  ) : null;
 }

@@ -6,7 +6,12 @@ import { full } from "../time";
 import { Command } from "./command";
 import { Tabs } from "./form";
 
-const WAYS = [["deb", "Debian, Ubuntu"], ["rpm", "Fedora, RHEL"], ["container", "Container"], ["kubernetes", "Kubernetes"]] as const;
+const WAYS = [
+  ["deb", "Debian, Ubuntu"],
+  ["rpm", "Fedora, RHEL"],
+  ["container", "Container"],
+  ["kubernetes", "Kubernetes"],
+] as const;
 type Way = (typeof WAYS)[number][0];
 
 function commands(way: Way, token: string, region: string): string {
@@ -27,8 +32,13 @@ function commands(way: Way, token: string, region: string): string {
       "systemctl enable podman-restart",
     ].join("\n");
   }
-  const install = way === "deb" ? "apt install ./hyperverge-agent_*.deb" : "dnf install ./hyperverge-agent-*.rpm";
-  return [install, `runuser -u hyperverge-agent -- ${enrol}`, "systemctl enable --now hyperverge-agent"].join("\n");
+  const install =
+    way === "deb" ? "apt install ./hyperverge-agent_*.deb" : "dnf install ./hyperverge-agent-*.rpm";
+  return [
+    install,
+    `runuser -u hyperverge-agent -- ${enrol}`,
+    "systemctl enable --now hyperverge-agent",
+  ].join("\n");
 }
 
 export function Install({ made }: { made: MadeEnrollmentToken }): JSX.Element {
@@ -38,17 +48,34 @@ export function Install({ made }: { made: MadeEnrollmentToken }): JSX.Element {
     <div class="install">
       {line && (
         <>
-          <p>Run this command as root on a Debian- or RPM-based host to install, enrol and start an agent in <b>{made.region}</b>.</p>
+          <p>
+            Run this command as root on a Debian- or RPM-based host to install, enrol and start an
+            agent in <b>{made.region}</b>.
+          </p>
           <Command text={line} />
         </>
       )}
       {note && <p class="hint caution">{note}</p>}
-      {line && <p class="hint">To let the agent check a private network, append <code>--allow 10.0.0.0/8</code> to the command.</p>}
-      <p class="hint">The token can enrol {uses === 1 ? "one agent" : `${uses} agents`} and expires on {full(made.expires_at)}.</p>
+      {line && (
+        <p class="hint">
+          To let the agent check a private network, append <code>--allow 10.0.0.0/8</code> to the
+          command.
+        </p>
+      )}
+      <p class="hint">
+        The token can enrol {uses === 1 ? "one agent" : `${uses} agents`} and expires on{" "}
+        {full(made.expires_at)}.
+      </p>
       <details open={!line}>
         <summary>Enrolment token and other installation methods</summary>
         <Tabs label="Installation method" value={way} options={WAYS} choose={setWay} />
-        <p class="hint">Run these commands {way === "kubernetes" ? "on a machine with access to the cluster" : "as root on the agent's host"}:</p>
+        <p class="hint">
+          Run these commands{" "}
+          {way === "kubernetes"
+            ? "on a machine with access to the cluster"
+            : "as root on the agent's host"}
+          :
+        </p>
         <Command text={commands(way, made.token, made.region)} />
         <p class="hint">Enrolment token:</p>
         <Command text={made.token} />

@@ -7,16 +7,27 @@ import { useEffect } from "preact/hooks";
 export const NotLoaded = (): JSX.Element => (
   <p class="nothing refused" role="alert">
     This section could not be loaded. The control plane may have been upgraded.{" "}
-    <button type="button" class="button" onClick={() => location.reload()}>Reload</button>
+    <button type="button" class="button" onClick={() => location.reload()}>
+      Reload
+    </button>
   </p>
 );
 
-export function lazy<Props extends object>(load: () => Promise<ComponentType<Props>>): (props: Props) => JSX.Element | null {
+export function lazy<Props extends object>(
+  load: () => Promise<ComponentType<Props>>,
+): (props: Props) => JSX.Element | null {
   const loaded = signal<ComponentType<Props> | null>(null);
   const failed = signal(false);
   return function Lazy(props) {
     useEffect(() => {
-      load().then((component) => { loaded.value = component; }, () => { failed.value = true; });
+      load().then(
+        (component) => {
+          loaded.value = component;
+        },
+        () => {
+          failed.value = true;
+        },
+      );
     }, []);
     const Component = loaded.value;
     if (Component) return <Component {...props} />;

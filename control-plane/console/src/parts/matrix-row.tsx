@@ -25,19 +25,45 @@ export type Layout = "phone" | "brief" | "whole";
 export function lasted(item: BoardItem): string {
   const state = stateOf(item);
   if (state === "failing") return UNCONFIRMED;
-  return state === "up" ? "" : state === "paused" ? STATE.paused : `${STATE[state]} for ${span(now() - Date.parse(item.since))}`;
+  return state === "up"
+    ? ""
+    : state === "paused"
+      ? STATE.paused
+      : `${STATE[state]} for ${span(now() - Date.parse(item.since))}`;
 }
 
-export const GroupRow = ({ head, place, fold }: { head: Head; place: number; fold: (group: string) => void }): JSX.Element => (
+export const GroupRow = ({
+  head,
+  place,
+  fold,
+}: {
+  head: Head;
+  place: number;
+  fold: (group: string) => void;
+}): JSX.Element => (
   <div class="row group" role="row" aria-rowindex={place}>
     <span role="cell" class="name">
-      <button type="button" aria-expanded={!head.isFolded} onClick={() => fold(head.group)}>{head.group || "No label"}</button>
-      {head.counts.map(([state, count]) => <span key={state}><Glyph state={state} label /> {count.toLocaleString()}</span>)}
+      <button type="button" aria-expanded={!head.isFolded} onClick={() => fold(head.group)}>
+        {head.group || "No label"}
+      </button>
+      {head.counts.map(([state, count]) => (
+        <span key={state}>
+          <Glyph state={state} label /> {count.toLocaleString()}
+        </span>
+      ))}
     </span>
   </div>
 );
 
-export function CauseRow({ line: { cause, monitors, isExpanded }, place, toggle }: { line: CauseLine; place: number; toggle: (id: string) => void }): JSX.Element {
+export function CauseRow({
+  line: { cause, monitors, isExpanded },
+  place,
+  toggle,
+}: {
+  line: CauseLine;
+  place: number;
+  toggle: (id: string) => void;
+}): JSX.Element {
   const state = monitors.some((monitor) => stateOf(monitor) === "down") ? "down" : "degraded";
   return (
     <div class={`row cause ${state}`} role="row" aria-rowindex={place}>
@@ -47,7 +73,9 @@ export function CauseRow({ line: { cause, monitors, isExpanded }, place, toggle 
           <Glyph state={state} label />
           <span>
             <b>{groupTitle(cause)}</b>
-            <small>{isExpanded ? "Hide" : "Show"} {plural(monitors.length, "monitor")}</small>
+            <small>
+              {isExpanded ? "Hide" : "Show"} {plural(monitors.length, "monitor")}
+            </small>
           </span>
         </button>
       </span>
@@ -72,37 +100,89 @@ interface RowProps {
   pick: ((id: string, range: boolean) => void) | null;
 }
 
-export const Row = memo(({ item, loaded, checks, place, layout, hasColumns, lasted, regions, slow, slowSince, isChosen, pick }: RowProps): JSX.Element => {
-  const history = loaded?.history;
-  const state = stateOf(item);
-  const isSlow = ({ region, due_at }: BoardCheck): boolean => slow.split(",").includes(region) && Date.parse(due_at) >= slowSince;
-  const Regions = hasColumns ? Seats : RegionLine;
-  return (
-    <div class={`row ${state}`} role="row" aria-rowindex={place}>
-      <span role="cell" class="name">
-        {pick && <input type="checkbox" checked={isChosen} aria-label={`Select ${item.title ?? item.name}`} onClick={(event) => pick(item.id, event.shiftKey)} />}
-        <Glyph state={state} label />
-        <a href={href(`/monitors/${item.id}`)} title={item.title ? item.name : undefined}>{item.title ?? item.name}</a>
-        <small>
-          {lasted && <b>{lasted}</b>}
-          {item.held_until && <i title={`Until ${full(item.held_until)}`}>silenced</i>}
-          <span title={item.target}>{item.target.replace(/^https?:\/\//, "")}</span>
-        </small>
-      </span>
-      <span role="cell" class="recent">{item.kind === "heartbeat" ? <small>Heartbeat</small> : checks && <CheckBars checks={checks} isSlow={isSlow} />}</span>
-      <Regions item={item} regions={regions} slow={slow.split(",")} />
-      {layout === "whole" && <span role="cell" class="day">{history && <Spark changes={history.latency_change} />}</span>}
-      <span role="cell" class="past">
-        {loaded && fits(loaded.asked, item) && <Uptime history={loaded.history} />}
-        {history && layout === "whole" && <DayStrip days={history.days} watchedSince={history.watched_since} now={now()} count={90} thin />}
-      </span>
-    </div>
-  );
-});
+export const Row = memo(
+  ({
+    item,
+    loaded,
+    checks,
+    place,
+    layout,
+    hasColumns,
+    lasted,
+    regions,
+    slow,
+    slowSince,
+    isChosen,
+    pick,
+  }: RowProps): JSX.Element => {
+    const history = loaded?.history;
+    const state = stateOf(item);
+    const isSlow = ({ region, due_at }: BoardCheck): boolean =>
+      slow.split(",").includes(region) && Date.parse(due_at) >= slowSince;
+    const Regions = hasColumns ? Seats : RegionLine;
+    return (
+      <div class={`row ${state}`} role="row" aria-rowindex={place}>
+        <span role="cell" class="name">
+          {pick && (
+            <input
+              type="checkbox"
+              checked={isChosen}
+              aria-label={`Select ${item.title ?? item.name}`}
+              onClick={(event) => pick(item.id, event.shiftKey)}
+            />
+          )}
+          <Glyph state={state} label />
+          <a href={href(`/monitors/${item.id}`)} title={item.title ? item.name : undefined}>
+            {item.title ?? item.name}
+          </a>
+          <small>
+            {lasted && <b>{lasted}</b>}
+            {item.held_until && <i title={`Until ${full(item.held_until)}`}>silenced</i>}
+            <span title={item.target}>{item.target.replace(/^https?:\/\//, "")}</span>
+          </small>
+        </span>
+        <span role="cell" class="recent">
+          {item.kind === "heartbeat" ? (
+            <small>Heartbeat</small>
+          ) : (
+            checks && <CheckBars checks={checks} isSlow={isSlow} />
+          )}
+        </span>
+        <Regions item={item} regions={regions} slow={slow.split(",")} />
+        {layout === "whole" && (
+          <span role="cell" class="day">
+            {history && <Spark changes={history.latency_change} />}
+          </span>
+        )}
+        <span role="cell" class="past">
+          {loaded && fits(loaded.asked, item) && <Uptime history={loaded.history} />}
+          {history && layout === "whole" && (
+            <DayStrip
+              days={history.days}
+              watchedSince={history.watched_since}
+              now={now()}
+              count={90}
+              thin
+            />
+          )}
+        </span>
+      </div>
+    );
+  },
+);
 
 /** Checks that fail below the quorum cost no uptime, so their share is shown if it is lower. */
 function Uptime({ history: { uptime, checks } }: { history: MonitorHistory }): JSX.Element {
   const [time, good] = [uptime["90"], checks?.good_share];
   const isLower = typeof good === "number" && good < (time ?? 1) && percent(good) !== percent(time);
-  return <><b class="uptime">{percent(time)}</b>{isLower && <small class="good" title="Percentage of successful checks in the last 90 days">{percent(good)} of checks</small>}</>;
+  return (
+    <>
+      <b class="uptime">{percent(time)}</b>
+      {isLower && (
+        <small class="good" title="Percentage of successful checks in the last 90 days">
+          {percent(good)} of checks
+        </small>
+      )}
+    </>
+  );
 }

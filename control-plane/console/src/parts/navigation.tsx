@@ -1,5 +1,19 @@
 // The places of the console, and whether it is live.
-import { Activity, Bell, BookOpen, FileText, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, Target, TriangleAlert, Wrench } from "lucide-preact";
+import {
+  Activity,
+  Bell,
+  BookOpen,
+  FileText,
+  Globe,
+  KeyRound,
+  LayoutGrid,
+  Megaphone,
+  Search,
+  Settings as Gear,
+  Target,
+  TriangleAlert,
+  Wrench,
+} from "lucide-preact";
 import type { JSX } from "preact";
 import { useContext } from "preact/hooks";
 import { live, silentSince } from "../api/board";
@@ -33,20 +47,60 @@ export function Navigation(): JSX.Element {
   const regions = live.value?.regions.length ?? 0;
   return (
     <nav class="navigation" aria-label="Pages">
-      <a class="brand" href={href("/")}><Activity aria-hidden="true" /> HyperVerge</a>
-      <button type="button" class="search" onClick={() => { finding.value = true; }}>
-        <Search aria-hidden="true" /> <span>Search<i class="phone"> & more</i></span> <kbd>Ctrl K</kbd>
+      <a class="brand" href={href("/")}>
+        <Activity aria-hidden="true" /> HyperVerge
+      </a>
+      <button
+        type="button"
+        class="search"
+        onClick={() => {
+          finding.value = true;
+        }}
+      >
+        <Search aria-hidden="true" />{" "}
+        <span>
+          Search<i class="phone"> & more</i>
+        </span>{" "}
+        <kbd>Ctrl K</kbd>
       </button>
       {NAVIGATION.map(([name, to, Icon]) => (
-        <a key={to} class={PHONE.includes(to) ? "" : "wide"} href={href(to)} aria-current={here === to ? "page" : undefined}>
+        <a
+          key={to}
+          class={PHONE.includes(to) ? "" : "wide"}
+          href={href(to)}
+          aria-current={here === to ? "page" : undefined}
+        >
           <Icon aria-hidden="true" /> <span>{name}</span>
-          {to === "/incidents" && count > 0 && <b class={open?.some((incident) => incidentState(incident) === "down") ? "count" : "count warns"}>{count}</b>}
+          {to === "/incidents" && count > 0 && (
+            <b
+              class={
+                open?.some((incident) => incidentState(incident) === "down")
+                  ? "count"
+                  : "count warns"
+              }
+            >
+              {count}
+            </b>
+          )}
         </a>
       ))}
-      <a class="wide manual-link" href={href("/manual")} aria-current={here === "/manual" ? "page" : undefined}><BookOpen aria-hidden="true" /> <span>Manual</span></a>
+      <a
+        class="wide manual-link"
+        href={href("/manual")}
+        aria-current={here === "/manual" ? "page" : undefined}
+      >
+        <BookOpen aria-hidden="true" /> <span>Manual</span>
+      </a>
       <p class="life">
-        {silentSince.value === null ? "Live" : "Disconnected"} <small>{plural(regions, "region")}</small>
-        <button type="button" title="Switch between UTC and local time" onClick={() => showUtc(!utc.value)}>{utc.value ? "UTC" : "Local time"}</button>
+        {silentSince.value === null ? "Live" : "Disconnected"}{" "}
+        <small>{plural(regions, "region")}</small>
+        <button
+          type="button"
+          title="Switch between UTC and local time"
+          onClick={() => showUtc(!utc.value)}
+        >
+          {utc.value ? "UTC" : "Local time"}
+        </button>
       </p>
       <News incidents={open} />
     </nav>

@@ -10,7 +10,15 @@ export function Ordered<T>({ children, ...list }: Parameters<typeof Repeated<T>>
         {(item, changeItem, place) => (
           <>
             {children(item, changeItem, place)}
-            {place > 0 && <button type="button" class="button small move-up" onClick={() => change(value.toSpliced(place, 1).toSpliced(place - 1, 0, item))}>Move {noun.toLowerCase()} {place + 1} up</button>}
+            {place > 0 && (
+              <button
+                type="button"
+                class="button small move-up"
+                onClick={() => change(value.toSpliced(place, 1).toSpliced(place - 1, 0, item))}
+              >
+                Move {noun.toLowerCase()} {place + 1} up
+              </button>
+            )}
           </>
         )}
       </Repeated>

@@ -19,7 +19,9 @@ export function Organisation({ name: stored }: { name: string }): JSX.Element {
   return (
     <Card title="Organisation">
       <Form send={send} submit="Save" shown={["name"]}>
-        {(problems) => <TextField label="Name" name="name" problems={problems} value={name} change={setName} />}
+        {(problems) => (
+          <TextField label="Name" name="name" problems={problems} value={name} change={setName} />
+        )}
       </Form>
     </Card>
   );
@@ -37,9 +39,22 @@ export function TwoFactorPolicy({ isRequired }: { isRequired: boolean }): JSX.El
     : "Require 2FA? Users without it must set it up before they can continue. Scripts and Prometheus scrapes that use a password will need an API token.";
   return (
     <Card id="require-2fa" class="spaced" title="Two-factor authentication (2FA)">
-      <p>2FA is <b>{isRequired ? "required" : "optional"}</b> for password sign-ins. This setting doesn't affect API tokens or SSO.</p>
-      {users && <p class="hint">Users with 2FA: {users.filter((user) => user.second_factor).length} of {users.length}</p>}
-      {may("owner") ? <Action act={toggle} sure={question} harmless>{isRequired ? "Make 2FA optional" : "Require 2FA"}</Action> : <p class="hint">Only an owner can change this.</p>}
+      <p>
+        2FA is <b>{isRequired ? "required" : "optional"}</b> for password sign-ins. This setting
+        doesn't affect API tokens or SSO.
+      </p>
+      {users && (
+        <p class="hint">
+          Users with 2FA: {users.filter((user) => user.second_factor).length} of {users.length}
+        </p>
+      )}
+      {may("owner") ? (
+        <Action act={toggle} sure={question} harmless>
+          {isRequired ? "Make 2FA optional" : "Require 2FA"}
+        </Action>
+      ) : (
+        <p class="hint">Only an owner can change this.</p>
+      )}
     </Card>
   );
 }

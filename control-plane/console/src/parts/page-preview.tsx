@@ -19,7 +19,10 @@ const completed = (page: NewStatusPage): NewStatusPage => ({
   parts: page.parts?.filter((part) => part.name),
   response_times: page.response_times?.filter((one) => one.region && one.label),
   links: page.links?.filter((link) => link.title && link.url),
-  groups: page.groups?.map((group) => ({ name: group.name || "Group", parts: group.parts.filter((part) => part.name) })),
+  groups: page.groups?.map((group) => ({
+    name: group.name || "Group",
+    parts: group.parts.filter((part) => part.name),
+  })),
 });
 
 export function PagePreview({ page }: { page: NewStatusPage }): JSX.Element {
@@ -27,7 +30,14 @@ export function PagePreview({ page }: { page: NewStatusPage }): JSX.Element {
   const frame = useRef<HTMLIFrameElement>(null);
   useEffect(() => {
     const request = new AbortController();
-    const load = async (): Promise<void> => setHtml((await answer(api.POST("/status-pages/preview", { body: completed(page), signal: request.signal }))).html);
+    const load = async (): Promise<void> =>
+      setHtml(
+        (
+          await answer(
+            api.POST("/status-pages/preview", { body: completed(page), signal: request.signal }),
+          )
+        ).html,
+      );
     // While a field is wrong, the last preview stays. Saving names the error.
     const timer = setTimeout(() => void load().catch(() => undefined), RESTS_MS);
     return () => {
@@ -43,7 +53,19 @@ export function PagePreview({ page }: { page: NewStatusPage }): JSX.Element {
     root.onclick = (event) => !(event.target as Element).closest("a");
   };
   useEffect(paint, [html]);
-  const shown = html.replace(STYLE, "").replace(/<script.*?<\/script>/, "").replace('"status.css"', `"${BASE_PATH}/status/status.css"`);
+  const shown = html
+    .replace(STYLE, "")
+    .replace(/<script.*?<\/script>/, "")
+    .replace('"status.css"', `"${BASE_PATH}/status/status.css"`);
   // Without scripts, so its origin gives it nothing but the style.
-  return <iframe ref={frame} class="preview" title="Preview" sandbox="allow-same-origin" srcdoc={shown} onLoad={paint} />;
+  return (
+    <iframe
+      ref={frame}
+      class="preview"
+      title="Preview"
+      sandbox="allow-same-origin"
+      srcdoc={shown}
+      onLoad={paint}
+    />
+  );
 }

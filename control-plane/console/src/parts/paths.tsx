@@ -10,7 +10,12 @@ import { Action } from "./form";
 import { Glyph } from "./glyph";
 import { Card } from "./page";
 
-const STATES: Record<string, State> = { connected: "up", refused: "down", unreachable: "down", no_answer: "down" };
+const STATES: Record<string, State> = {
+  connected: "up",
+  refused: "down",
+  unreachable: "down",
+  no_answer: "down",
+};
 const stateOf = (path: RegionPath): State => STATES[path.end] ?? "unknown";
 const fails = (path: RegionPath): number => Number(stateOf(path) === "down");
 
@@ -32,7 +37,11 @@ export function Trace({ id }: { id: string }): JSX.Element {
   return (
     <Card title="Traceroute" aside={<Action act={ask}>Run traceroute</Action>}>
       <div role="status">
-        {traced?.id === id ? <SideBySide paths={traced.paths} /> : <p class="hint">Runs a TCP traceroute to the target from every region.</p>}
+        {traced?.id === id ? (
+          <SideBySide paths={traced.paths} />
+        ) : (
+          <p class="hint">Runs a TCP traceroute to the target from every region.</p>
+        )}
       </div>
     </Card>
   );
@@ -46,7 +55,8 @@ const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
         .map((path) => (
           <div key={`${path.region} ${path.address} ${path.at}`} class="sunken">
             <p>
-              <Glyph state={stateOf(path)} /> <b>{path.region}</b> {path.address && <code>{path.address}</code>}
+              <Glyph state={stateOf(path)} /> <b>{path.region}</b>{" "}
+              {path.address && <code>{path.address}</code>}
             </p>
             <p>{path.summary}.</p>
             <ol>
@@ -58,8 +68,12 @@ const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
           </div>
         ))}
     </div>
-    {paths.some((path) => path.end === "no_answer" || path.hops.some((hop) => hop.round_trip_ms === null)) && (
-      <p class="hint">Many routers ignore traceroute probes, so a missing hop does not always indicate a problem.</p>
+    {paths.some(
+      (path) => path.end === "no_answer" || path.hops.some((hop) => hop.round_trip_ms === null),
+    ) && (
+      <p class="hint">
+        Many routers ignore traceroute probes, so a missing hop does not always indicate a problem.
+      </p>
     )}
   </>
 );
@@ -67,7 +81,11 @@ const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
 const Step = ({ hop }: { hop: Hop }): JSX.Element => (
   <li>
     <small>{hop.number}</small>
-    {hop.address ? <code>{hop.address}</code> : <span class="hint">{hop.round_trip_ms === null ? "no reply" : "hidden"}</span>}
+    {hop.address ? (
+      <code>{hop.address}</code>
+    ) : (
+      <span class="hint">{hop.round_trip_ms === null ? "no reply" : "hidden"}</span>
+    )}
     <small>{millis(hop.round_trip_ms)}</small>
   </li>
 );

@@ -42,7 +42,8 @@ export function Plot({ label, scale, pointed, point, reading, children }: PlotPr
     clear();
     showRange(period);
   };
-  const select = (one: number, other: number): void => show(between(time(Math.min(one, other)), time(Math.max(one, other) + 1), now()));
+  const select = (one: number, other: number): void =>
+    show(between(time(Math.min(one, other)), time(Math.max(one, other) + 1), now()));
   const press = (event: PointerEvent): void => {
     if (event.button !== 0) return;
     (event.currentTarget as Element).setPointerCapture(event.pointerId);
@@ -50,18 +51,34 @@ export function Plot({ label, scale, pointed, point, reading, children }: PlotPr
     point(stepAt(event));
   };
   const release = (event: PointerEvent): void => {
-    if (anchor && Math.abs(event.clientX - anchor.px) >= SHORTEST_DRAG_PX) select(anchor.step, stepAt(event));
+    if (anchor && Math.abs(event.clientX - anchor.px) >= SHORTEST_DRAG_PX)
+      select(anchor.step, stepAt(event));
     else setAnchor(null);
   };
   const type = (event: KeyboardEvent): void => {
     const at = pointed ?? last;
     const page = Math.ceil(scale.steps * PAGE);
-    const moved = { ArrowLeft: at - 1, ArrowRight: at + 1, PageDown: at - page, PageUp: at + page, Home: 0, End: last }[event.key];
-    const factor = event.ctrlKey || event.metaKey ? undefined : { "+": 0.5, "=": 0.5, "-": 2 }[event.key];
+    const moved = {
+      ArrowLeft: at - 1,
+      ArrowRight: at + 1,
+      PageDown: at - page,
+      PageUp: at + page,
+      Home: 0,
+      End: last,
+    }[event.key];
+    const factor =
+      event.ctrlKey || event.metaKey ? undefined : { "+": 0.5, "=": 0.5, "-": 2 }[event.key];
     if (moved !== undefined) {
       setAnchor(event.shiftKey ? (anchor ?? { step: at, px: 0 }) : null);
       point(within(moved));
-    } else if (factor) show(around(pointed === null ? (scale.from + scale.to) / 2 : time(at + 0.5), (scale.to - scale.from) * factor, now()));
+    } else if (factor)
+      show(
+        around(
+          pointed === null ? (scale.from + scale.to) / 2 : time(at + 0.5),
+          (scale.to - scale.from) * factor,
+          now(),
+        ),
+      );
     else if (event.key === "Enter") select(anchor?.step ?? at, at);
     else if (event.key === "Escape") clear();
     else return;
@@ -72,15 +89,39 @@ export function Plot({ label, scale, pointed, point, reading, children }: PlotPr
   return (
     <div class="plot">
       <div class="values" aria-hidden="true">
-        {values.map((ms) => <span key={ms} style={{ top: `${(scale.y(ms) / SIZE) * 100}%` }}>{exactMillis(ms).replace(/\.0+ |(\.\d*?[1-9])0+ /, "$1 ")}</span>)}
+        {values.map((ms) => (
+          <span key={ms} style={{ top: `${(scale.y(ms) / SIZE) * 100}%` }}>
+            {exactMillis(ms).replace(/\.0+ |(\.\d*?[1-9])0+ /, "$1 ")}
+          </span>
+        ))}
       </div>
-      <div class="drawing" role="slider" tabIndex={0} aria-label={label} aria-valuemin={0} aria-valuemax={last} aria-valuenow={pointed ?? last} aria-valuetext={reading}
-        onPointerDown={press} onPointerMove={(event) => point(stepAt(event))} onPointerUp={release} onPointerCancel={clear}
-        onPointerLeave={(event) => event.pointerType === "mouse" && clear()} onKeyDown={type}>
+      <div
+        class="drawing"
+        role="slider"
+        tabIndex={0}
+        aria-label={label}
+        aria-valuemin={0}
+        aria-valuemax={last}
+        aria-valuenow={pointed ?? last}
+        aria-valuetext={reading}
+        onPointerDown={press}
+        onPointerMove={(event) => point(stepAt(event))}
+        onPointerUp={release}
+        onPointerCancel={clear}
+        onPointerLeave={(event) => event.pointerType === "mouse" && clear()}
+        onKeyDown={type}
+      >
         <svg viewBox={`0 0 ${SIZE} ${SIZE}`} preserveAspectRatio="none" aria-hidden="true">
           <path class="rules" d={values.map((ms) => `M0 ${scale.y(ms)}H${SIZE}`).join("")} />
           {children}
-          {anchor && pointed !== null && <rect class="zone" x={Math.min(anchor.step, pointed) * width} width={(Math.abs(anchor.step - pointed) + 1) * width} height={SIZE} />}
+          {anchor && pointed !== null && (
+            <rect
+              class="zone"
+              x={Math.min(anchor.step, pointed) * width}
+              width={(Math.abs(anchor.step - pointed) + 1) * width}
+              height={SIZE}
+            />
+          )}
           {pointed !== null && <path class="pointer" d={`M${(pointed + 0.5) * width} 0V${SIZE}`} />}
         </svg>
       </div>

@@ -14,20 +14,40 @@ export function ProviderLink({ me, provider }: { me: Me; provider: string }): JS
   const link = async (): Promise<void> => {
     location.assign((await answer(api.POST("/me/provider", { body: { password, code } }))).url);
   };
-  if (me.linked) return <Card title={provider}><p>Your account is linked. You can sign in with SSO.</p></Card>;
+  if (me.linked)
+    return (
+      <Card title={provider}>
+        <p>Your account is linked. You can sign in with SSO.</p>
+      </Card>
+    );
   return (
     <Card title={provider}>
       <p>Link this account to sign in with SSO.</p>
       <Field label="Confirm your password" name="password">
-        <input type="password" autocomplete="current-password" value={password} onInput={(event) => setPassword(event.currentTarget.value)} />
+        <input
+          type="password"
+          autocomplete="current-password"
+          value={password}
+          onInput={(event) => setPassword(event.currentTarget.value)}
+        />
       </Field>
       {me.second_factor && (
         <Field label="2FA code" name="code">
-          <input autocomplete="one-time-code" value={code} onInput={(event) => setCode(event.currentTarget.value)} />
+          <input
+            autocomplete="one-time-code"
+            value={code}
+            onInput={(event) => setCode(event.currentTarget.value)}
+          />
         </Field>
       )}
-      {refusal && <p class="refusal" role="alert">{refusal}</p>}
-      <Action act={link} disabled={password === ""}>Link my account</Action>
+      {refusal && (
+        <p class="refusal" role="alert">
+          {refusal}
+        </p>
+      )}
+      <Action act={link} disabled={password === ""}>
+        Link my account
+      </Action>
     </Card>
   );
 }

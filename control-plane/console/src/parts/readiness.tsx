@@ -11,11 +11,27 @@ const REFRESH_SECONDS = 10;
 
 export function Readiness(): JSX.Element {
   const { data, error } = useLoad("/readiness", {}, REFRESH_SECONDS);
-  if (!data || error) return <Nothing error={error} loaded={false}> </Nothing>;
+  if (!data || error)
+    return (
+      <Nothing error={error} loaded={false}>
+        {" "}
+      </Nothing>
+    );
   const readyCount = data.items.filter((item) => item.ready).length;
   return (
-    <Card title="Production readiness" aside={<small>{readyCount} of {data.items.length} ready</small>}>
-      <ul class="lines readiness">{data.items.map((item) => <Item key={item.id} item={item} />)}</ul>
+    <Card
+      title="Production readiness"
+      aside={
+        <small>
+          {readyCount} of {data.items.length} ready
+        </small>
+      }
+    >
+      <ul class="lines readiness">
+        {data.items.map((item) => (
+          <Item key={item.id} item={item} />
+        ))}
+      </ul>
     </Card>
   );
 }
@@ -23,10 +39,23 @@ export function Readiness(): JSX.Element {
 const Item = ({ item }: { item: ReadinessItem }): JSX.Element => (
   <li>
     <div>
-      <b>{item.title}</b> <Badge state={item.ready ? "up" : "degraded"}>{item.ready ? "Ready" : "Needs attention"}</Badge>
+      <b>{item.title}</b>{" "}
+      <Badge state={item.ready ? "up" : "degraded"}>
+        {item.ready ? "Ready" : "Needs attention"}
+      </Badge>
       <p>{item.summary}</p>
-      {item.fix && <p class="hint">{item.fix.split("`").map((text, index) => (index % 2 ? <code key={text}>{text}</code> : text))}</p>}
+      {item.fix && (
+        <p class="hint">
+          {item.fix
+            .split("`")
+            .map((text, index) => (index % 2 ? <code key={text}>{text}</code> : text))}
+        </p>
+      )}
     </div>
-    {item.fix && <a class="button small" href={BASE_PATH + item.link} aria-label={`Fix: ${item.title}`}>Fix</a>}
+    {item.fix && (
+      <a class="button small" href={BASE_PATH + item.link} aria-label={`Fix: ${item.title}`}>
+        Fix
+      </a>
+    )}
   </li>
 );

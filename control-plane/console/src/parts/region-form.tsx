@@ -9,7 +9,13 @@ import { CheckField, TextField } from "./inputs";
 import { TeamField } from "./team-fields";
 import { did } from "./undo";
 
-export function RegionForm({ region, reload }: { region: Region; reload: () => void }): JSX.Element | null {
+export function RegionForm({
+  region,
+  reload,
+}: {
+  region: Region;
+  reload: () => void;
+}): JSX.Element | null {
   const [body, setBody] = useState<RegionPatch>({});
   if (!may("admin")) return null;
   const send = async (): Promise<void> => {
@@ -29,14 +35,36 @@ export function RegionForm({ region, reload }: { region: Region; reload: () => v
         <Form send={send} submit="Save" shown={["name"]}>
           {(problems) => (
             <>
-              <TextField label="Name" name="name" problems={problems} hint="If you rename the region, update any config files that use it." value={body.name ?? region.name} change={(name) => setBody({ ...body, name })} />
-              <CheckField label="Private region (only runs monitors that select it)" value={body.private ?? region.private ?? false} change={(isOn) => setBody({ ...body, private: isOn })} />
-              {(body.private ?? region.private) && <TeamField isShareable value={body.team ?? region.team} change={(team) => setBody({ ...body, team })} />}
+              <TextField
+                label="Name"
+                name="name"
+                problems={problems}
+                hint="If you rename the region, update any config files that use it."
+                value={body.name ?? region.name}
+                change={(name) => setBody({ ...body, name })}
+              />
+              <CheckField
+                label="Private region (only runs monitors that select it)"
+                value={body.private ?? region.private ?? false}
+                change={(isOn) => setBody({ ...body, private: isOn })}
+              />
+              {(body.private ?? region.private) && (
+                <TeamField
+                  isShareable
+                  value={body.team ?? region.team}
+                  change={(team) => setBody({ ...body, team })}
+                />
+              )}
             </>
           )}
         </Form>
-        <p class="hint">Before you delete a region, revoke its agents and remove it from all monitors. Its check results are kept.</p>
-        <Action sure={`Delete the region ${region.name}?`} act={retire}>Delete region</Action>
+        <p class="hint">
+          Before you delete a region, revoke its agents and remove it from all monitors. Its check
+          results are kept.
+        </p>
+        <Action sure={`Delete the region ${region.name}?`} act={retire}>
+          Delete region
+        </Action>
       </div>
     </details>
   );

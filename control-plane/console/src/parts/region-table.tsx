@@ -14,9 +14,16 @@ import { Scrolls } from "./page";
 /** Enough of a fingerprint to tell certificates apart. */
 const FINGERPRINT_LETTERS = 8;
 
-const identity = ({ certificate }: RegionFigures): string | undefined => certificate?.fingerprint ?? certificate?.expires_at;
+const identity = ({ certificate }: RegionFigures): string | undefined =>
+  certificate?.fingerprint ?? certificate?.expires_at;
 
-export function RegionTable({ figures, series }: { figures: RegionFigures[]; series: RegionSeries[] }): JSX.Element {
+export function RegionTable({
+  figures,
+  series,
+}: {
+  figures: RegionFigures[];
+  series: RegionSeries[];
+}): JSX.Element {
   const [addresses, certificates] = [figures.map((one) => one.address), figures.map(identity)];
   const offline = useOffline(useAgents());
   const hasCertificates = certificates.some(Boolean);
@@ -25,24 +32,62 @@ export function RegionTable({ figures, series }: { figures: RegionFigures[]; ser
       <table class="figures">
         <thead>
           <tr>
-            <th>Region</th><th>Now</th><th>Checks over time</th><th class="number">Availability</th>
-            {QUANTILES.map((quantile) => <th key={quantile} class="number">{quantile}</th>)}
-            <th class="number">Baseline</th><th>IP address</th>{hasCertificates && <th>Certificate</th>}
+            <th>Region</th>
+            <th>Now</th>
+            <th>Checks over time</th>
+            <th class="number">Availability</th>
+            {QUANTILES.map((quantile) => (
+              <th key={quantile} class="number">
+                {quantile}
+              </th>
+            ))}
+            <th class="number">Baseline</th>
+            <th>IP address</th>
+            {hasCertificates && <th>Certificate</th>}
           </tr>
         </thead>
         <tbody>
           {presentFigures(figures, offline).map((one) => (
             <tr key={one.region}>
-              <th scope="row"><a href={regionHref(one.region)}>{one.region}</a></th>
-              <td class="now"><Now figures={one} /></td>
-              <td class="whole over-time"><CheckStrip points={series.find(({ region }) => region === one.region)?.points ?? []} /></td>
-              <td class="number" data-label="Availability" title={`${one.failed} of ${plural(one.checks, "check")} failed`}>{percent(one.availability)}</td>
-              {QUANTILES.map((quantile) => <td key={quantile} class="number" data-label={quantile}>{exactMillis(one[quantile]) || "–"}</td>)}
-              <td class="number" data-label="Baseline">{millis(one.band?.usual) || "–"}</td>
-              <td class="rest" data-label="IP address">{one.address ?? "–"} {isOdd(one.address, addresses) && <Differs />}</td>
+              <th scope="row">
+                <a href={regionHref(one.region)}>{one.region}</a>
+              </th>
+              <td class="now">
+                <Now figures={one} />
+              </td>
+              <td class="whole over-time">
+                <CheckStrip
+                  points={series.find(({ region }) => region === one.region)?.points ?? []}
+                />
+              </td>
+              <td
+                class="number"
+                data-label="Availability"
+                title={`${one.failed} of ${plural(one.checks, "check")} failed`}
+              >
+                {percent(one.availability)}
+              </td>
+              {QUANTILES.map((quantile) => (
+                <td key={quantile} class="number" data-label={quantile}>
+                  {exactMillis(one[quantile]) || "–"}
+                </td>
+              ))}
+              <td class="number" data-label="Baseline">
+                {millis(one.band?.usual) || "–"}
+              </td>
+              <td class="rest" data-label="IP address">
+                {one.address ?? "–"} {isOdd(one.address, addresses) && <Differs />}
+              </td>
               {hasCertificates && (
                 <td class="whole wraps" data-label="Certificate">
-                  {one.certificate ? <Certificate seen={one.certificate} differs={isOdd(identity(one), certificates)} /> : "–"}
+                  {one.certificate ? (
+                    <Certificate
+                      seen={one.certificate}
+                      differs={isOdd(identity(one), certificates)}
+                    />
+                  ) : (
+                    "–"
+                  )}
                 </td>
               )}
             </tr>
@@ -56,17 +101,52 @@ export function RegionTable({ figures, series }: { figures: RegionFigures[]; ser
 const Differs = (): JSX.Element => <span class="badge degraded">differs</span>;
 
 /** The present state of a region, whatever the range. */
-export function Now({ figures: { state, checked_at, slowdowns, failing_unconfirmed } }: { figures: RegionFigures }): JSX.Element {
-  if (toState(state) === "unknown") return <><Glyph state="unknown" /> No data{checked_at && ` for ${span(now() - Date.parse(checked_at))}`}</>;
-  if (failing_unconfirmed) return <><Glyph state="failing" /> {STATE.failing}</>;
+export function Now({
+  figures: { state, checked_at, slowdowns, failing_unconfirmed },
+}: {
+  figures: RegionFigures;
+}): JSX.Element {
+  if (toState(state) === "unknown")
+    return (
+      <>
+        <Glyph state="unknown" /> No data
+        {checked_at && ` for ${span(now() - Date.parse(checked_at))}`}
+      </>
+    );
+  if (failing_unconfirmed)
+    return (
+      <>
+        <Glyph state="failing" /> {STATE.failing}
+      </>
+    );
   const isSlow = state === "up" && slowdowns.some((slowdown) => !slowdown.ended_at);
-  return <><Glyph state={toState(state)} /> {STATE[toState(state)]}{isSlow && <b class="slow">, slow</b>}</>;
+  return (
+    <>
+      <Glyph state={toState(state)} /> {STATE[toState(state)]}
+      {isSlow && <b class="slow">, slow</b>}
+    </>
+  );
 }
 
-const Certificate = ({ seen, differs }: { seen: SeenCertificate; differs: boolean }): JSX.Element => (
+const Certificate = ({
+  seen,
+  differs,
+}: {
+  seen: SeenCertificate;
+  differs: boolean;
+}): JSX.Element => (
   <>
-    {Date.parse(seen.expires_at) < now() ? "expired" : "expires"} {date(seen.expires_at)} {differs && <Differs />}
-    <small title={seen.fingerprint ?? undefined}>{[seen.subject, seen.issuer && `issued by ${seen.issuer}`, seen.fingerprint?.slice(0, FINGERPRINT_LETTERS)].filter(Boolean).join(", ")}</small>
+    {Date.parse(seen.expires_at) < now() ? "expired" : "expires"} {date(seen.expires_at)}{" "}
+    {differs && <Differs />}
+    <small title={seen.fingerprint ?? undefined}>
+      {[
+        seen.subject,
+        seen.issuer && `issued by ${seen.issuer}`,
+        seen.fingerprint?.slice(0, FINGERPRINT_LETTERS),
+      ]
+        .filter(Boolean)
+        .join(", ")}
+    </small>
   </>
 );
 
@@ -77,11 +157,23 @@ function CheckStrip({ points }: { points: SeriesPoint[] }): JSX.Element {
   const failing = points.filter((point) => point.failed > 0).length;
   const empty = points.filter((point) => point.checks === 0).length;
   return (
-    <svg class="strip" viewBox={`0 0 ${points.length || 1} ${HEIGHTS.down}`} preserveAspectRatio="none" role="img"
-      aria-label={`${plural(points.length, "interval")}, ${failing} with failures, ${empty} without checks`}>
+    <svg
+      class="strip"
+      viewBox={`0 0 ${points.length || 1} ${HEIGHTS.down}`}
+      preserveAspectRatio="none"
+      role="img"
+      aria-label={`${plural(points.length, "interval")}, ${failing} with failures, ${empty} without checks`}
+    >
       {Object.entries(HEIGHTS).map(([state, height]) => (
-        <path key={state} class={state}
-          d={points.map((point, step) => (point.state === state ? `M${step} ${HEIGHTS.down}v${-height}h1v${height}Z` : "")).join("")} />
+        <path
+          key={state}
+          class={state}
+          d={points
+            .map((point, step) =>
+              point.state === state ? `M${step} ${HEIGHTS.down}v${-height}h1v${height}Z` : "",
+            )
+            .join("")}
+        />
       ))}
     </svg>
   );

@@ -12,7 +12,14 @@ interface RepeatedProps<T> {
   children: (item: T, change: (part: Partial<T>) => void, index: number) => ComponentChildren;
 }
 
-export function Repeated<T>({ noun, add, blank, value, change, children }: RepeatedProps<T>): JSX.Element {
+export function Repeated<T>({
+  noun,
+  add,
+  blank,
+  value,
+  change,
+  children,
+}: RepeatedProps<T>): JSX.Element {
   // A removal renews the keys, so that half-typed text does not move to the next group.
   const [removals, setRemovals] = useState(0);
   const groups = value.map((item, index) => ({ item, index, title: `${noun} ${index + 1}` }));
@@ -21,10 +28,21 @@ export function Repeated<T>({ noun, add, blank, value, change, children }: Repea
       {groups.map(({ item, index, title }) => (
         <fieldset key={`${title} ${removals}`} class="repeated" aria-label={title}>
           {children(item, (part) => change(value.with(index, { ...item, ...part })), index)}
-          <button type="button" class="button small" onClick={() => { setRemovals(removals + 1); change(value.toSpliced(index, 1)); }}>Remove {title.toLowerCase()}</button>
+          <button
+            type="button"
+            class="button small"
+            onClick={() => {
+              setRemovals(removals + 1);
+              change(value.toSpliced(index, 1));
+            }}
+          >
+            Remove {title.toLowerCase()}
+          </button>
         </fieldset>
       ))}
-      <button type="button" class="button small" onClick={() => change([...value, blank])}>{add}</button>
+      <button type="button" class="button small" onClick={() => change([...value, blank])}>
+        {add}
+      </button>
     </>
   );
 }

@@ -6,9 +6,18 @@ const CONTROLS = "input, textarea, select";
 
 /** Looks in the form or card around `near`, and opens folded sections on the way. */
 export function reveal(near: Element | null): void {
-  const errors = [...((near?.closest("form") ?? near?.closest(".card, main"))?.querySelectorAll(".field.refused, .refusal") ?? [])];
+  const errors = [
+    ...((near?.closest("form") ?? near?.closest(".card, main"))?.querySelectorAll(
+      ".field.refused, .refusal",
+    ) ?? []),
+  ];
   for (const error of errors) {
-    for (let fold = error.closest("details"); fold; fold = fold.parentElement?.closest("details") ?? null) fold.open = true;
+    for (
+      let fold = error.closest("details");
+      fold;
+      fold = fold.parentElement?.closest("details") ?? null
+    )
+      fold.open = true;
   }
   errors[0]?.scrollIntoView({ block: "center" });
   errors[0]?.querySelector<HTMLElement>(CONTROLS)?.focus({ preventScroll: true });

@@ -13,14 +13,23 @@ export function keepWarnings({ id, warnings }: Monitor): void {
 
 /** Shows them until the monitor's page is left. */
 export function SaveWarnings({ id }: { id: string }): JSX.Element | null {
-  useEffect(() => () => {
-    if (saved.peek()?.id === id) saved.value = null;
-  }, [id]);
+  useEffect(
+    () => () => {
+      if (saved.peek()?.id === id) saved.value = null;
+    },
+    [id],
+  );
   const warnings = (saved.value?.id === id && saved.value.warnings) || [];
   if (warnings.length === 0) return null;
   return (
     <Card title="Saved with warnings">
-      <div role="alert">{warnings.map((text) => <p key={text} class="hint caution message">{text}</p>)}</div>
+      <div role="alert">
+        {warnings.map((text) => (
+          <p key={text} class="hint caution message">
+            {text}
+          </p>
+        ))}
+      </div>
     </Card>
   );
 }

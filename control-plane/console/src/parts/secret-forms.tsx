@@ -18,11 +18,30 @@ interface SecretFormProps {
   children: (fields: DraftProps) => ComponentChildren;
 }
 
-function SecretForm({ first, button, shown, send, saved, cancel, children }: SecretFormProps): JSX.Element {
+function SecretForm({
+  first,
+  button,
+  shown,
+  send,
+  saved,
+  cancel,
+  children,
+}: SecretFormProps): JSX.Element {
   const [draft, setDraft] = useState(first);
   return (
-    <Form send={() => send(draft).then(saved)} submit={button} cancel={cancel} shown={[...shown, draft.isManaged ? "source" : "value"]}>
-      {(problems) => children({ draft, problems, change: (part) => setDraft((before) => ({ ...before, ...part })) })}
+    <Form
+      send={() => send(draft).then(saved)}
+      submit={button}
+      cancel={cancel}
+      shown={[...shown, draft.isManaged ? "source" : "value"]}
+    >
+      {(problems) =>
+        children({
+          draft,
+          problems,
+          change: (part) => setDraft((before) => ({ ...before, ...part })),
+        })
+      }
     </Form>
   );
 }
@@ -33,14 +52,30 @@ export function NewSecret({ added }: { added: () => void }): JSX.Element {
   return (
     <details class="sunken">
       <summary>Add a secret</summary>
-      <SecretForm key={count} first={EMPTY_DRAFT} button="Add" shown={["name", "hosts"]}
-        send={(draft) => api.POST("/secrets", { body: newSecret(draft) })} saved={() => { setCount(count + 1); added(); }}>
+      <SecretForm
+        key={count}
+        first={EMPTY_DRAFT}
+        button="Add"
+        shown={["name", "hosts"]}
+        send={(draft) => api.POST("/secrets", { body: newSecret(draft) })}
+        saved={() => {
+          setCount(count + 1);
+          added();
+        }}
+      >
         {(fields) => (
           <>
             <Field label="Name" name="name" problems={fields.problems} example="SHOP_TOKEN">
-              <input spellcheck={false} value={fields.draft.name} onInput={(event) => fields.change({ name: event.currentTarget.value })} />
+              <input
+                spellcheck={false}
+                value={fields.draft.name}
+                onInput={(event) => fields.change({ name: event.currentTarget.value })}
+              />
             </Field>
-            <SecretFields {...fields} valueHint="Multi-line values, such as private keys, are supported." />
+            <SecretFields
+              {...fields}
+              valueHint="Multi-line values, such as private keys, are supported."
+            />
           </>
         )}
       </SecretForm>
@@ -56,9 +91,20 @@ interface EditProps {
 
 export const RotateSecret = ({ secret, saved, cancel }: EditProps): JSX.Element => (
   <div class="sunken">
-    <SecretForm first={EMPTY_DRAFT} button="Save" shown={[]} saved={saved} cancel={cancel}
-      send={({ value }) => api.PATCH("/secrets/{id}", { ...byId(secret.id), body: { value } })}>
-      {(fields) => <ValueField {...fields} hint="Monitors and channels start using the new value within seconds." />}
+    <SecretForm
+      first={EMPTY_DRAFT}
+      button="Save"
+      shown={[]}
+      saved={saved}
+      cancel={cancel}
+      send={({ value }) => api.PATCH("/secrets/{id}", { ...byId(secret.id), body: { value } })}
+    >
+      {(fields) => (
+        <ValueField
+          {...fields}
+          hint="Monitors and channels start using the new value within seconds."
+        />
+      )}
     </SecretForm>
   </div>
 );
@@ -68,9 +114,27 @@ export function ChangeSecret({ secret, saved, cancel }: EditProps): JSX.Element 
   const [revision] = useState(secret.revision);
   return (
     <div class="sunken">
-      <SecretForm first={draftOf(secret)} button="Save" shown={["hosts"]} saved={saved} cancel={cancel}
-        send={(draft) => api.PATCH("/secrets/{id}", { ...byId(secret.id), body: secretChange(draft), headers: { "If-Match": `"${revision}"` } })}>
-        {(fields) => <SecretFields {...fields} storedTeam={secret.team} valueHint="Leave empty to keep the current value." />}
+      <SecretForm
+        first={draftOf(secret)}
+        button="Save"
+        shown={["hosts"]}
+        saved={saved}
+        cancel={cancel}
+        send={(draft) =>
+          api.PATCH("/secrets/{id}", {
+            ...byId(secret.id),
+            body: secretChange(draft),
+            headers: { "If-Match": `"${revision}"` },
+          })
+        }
+      >
+        {(fields) => (
+          <SecretFields
+            {...fields}
+            storedTeam={secret.team}
+            valueHint="Leave empty to keep the current value."
+          />
+        )}
       </SecretForm>
     </div>
   );

@@ -44,7 +44,9 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
   };
   return (
     <li id={secret.id} class="channel secret resource">
-      <span class="emblem"><KeyRound aria-hidden="true" /></span>
+      <span class="emblem">
+        <KeyRound aria-hidden="true" />
+      </span>
       <div class="grow">
         <b>{secret.name}</b>
         <Failure secret={secret} />
@@ -52,45 +54,115 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
         <span role="status">{status}</span>
       </div>
       <div class="inline">
-        <Action class="button small" act={copyReference}>Copy reference</Action>
-        {mayRotate(me, secret) && <button type="button" class="button small" aria-expanded={form === "rotate"} onClick={toggle("rotate")}>Rotate</button>}
-        {isAdmin(me) && <button type="button" class="button small" aria-expanded={form === "change"} onClick={toggle("change")}>Edit</button>}
-        {isAdmin(me) && <Action class="button small" sure={`Delete ${secret.name}? Its value cannot be restored.`} act={remove}>Delete</Action>}
+        <Action class="button small" act={copyReference}>
+          Copy reference
+        </Action>
+        {mayRotate(me, secret) && (
+          <button
+            type="button"
+            class="button small"
+            aria-expanded={form === "rotate"}
+            onClick={toggle("rotate")}
+          >
+            Rotate
+          </button>
+        )}
+        {isAdmin(me) && (
+          <button
+            type="button"
+            class="button small"
+            aria-expanded={form === "change"}
+            onClick={toggle("change")}
+          >
+            Edit
+          </button>
+        )}
+        {isAdmin(me) && (
+          <Action
+            class="button small"
+            sure={`Delete ${secret.name}? Its value cannot be restored.`}
+            act={remove}
+          >
+            Delete
+          </Action>
+        )}
       </div>
-      {form === "rotate" && <RotateSecret secret={secret} saved={saved("Secret rotated.")} cancel={toggle("rotate")} />}
-      {form === "change" && <ChangeSecret secret={secret} saved={saved("Changes saved.")} cancel={toggle("change")} />}
+      {form === "rotate" && (
+        <RotateSecret secret={secret} saved={saved("Secret rotated.")} cancel={toggle("rotate")} />
+      )}
+      {form === "change" && (
+        <ChangeSecret secret={secret} saved={saved("Changes saved.")} cancel={toggle("change")} />
+      )}
     </li>
   );
 }
 
 function Failure({ secret: { failing_since, failure } }: { secret: Secret }): JSX.Element | null {
   if (!failing_since) return null;
-  return <span class="rule">Refresh failing for {span(Math.max(0, now() - Date.parse(failing_since)))}: {failure}. The last known value is still in use.</span>;
+  return (
+    <span class="rule">
+      Refresh failing for {span(Math.max(0, now() - Date.parse(failing_since)))}: {failure}. The
+      last known value is still in use.
+    </span>
+  );
 }
 
 const Facts = ({ secret }: { secret: Secret }): JSX.Element => (
   <dl class="facts-list">
-    <div><dt>Allowed hosts</dt><dd>{secret.hosts.join(", ")}</dd></div>
+    <div>
+      <dt>Allowed hosts</dt>
+      <dd>{secret.hosts.join(", ")}</dd>
+    </div>
     {secret.source && (
       <div>
         <dt>Source</dt>
-        <dd><code>{secret.source}</code> {secret.refreshed_at && <small>last refreshed <Time at={secret.refreshed_at} now={now()} /></small>}</dd>
+        <dd>
+          <code>{secret.source}</code>{" "}
+          {secret.refreshed_at && (
+            <small>
+              last refreshed <Time at={secret.refreshed_at} now={now()} />
+            </small>
+          )}
+        </dd>
       </div>
     )}
-    <div><dt>Value</dt><dd>{secret.source ? "Last changed" : "Entered manually, last changed"} <Time at={secret.value_changed_at} now={now()} /></dd></div>
-    <div><dt>Used by</dt><dd><Uses secret={secret} /></dd></div>
+    <div>
+      <dt>Value</dt>
+      <dd>
+        {secret.source ? "Last changed" : "Entered manually, last changed"}{" "}
+        <Time at={secret.value_changed_at} now={now()} />
+      </dd>
+    </div>
+    <div>
+      <dt>Used by</dt>
+      <dd>
+        <Uses secret={secret} />
+      </dd>
+    </div>
   </dl>
 );
 
-const pageOf = ({ kind, id }: SecretUse): string => (kind === "monitor" ? `/monitors/${id}` : `/notifications?channel=${id}`);
+const pageOf = ({ kind, id }: SecretUse): string =>
+  kind === "monitor" ? `/monitors/${id}` : `/notifications?channel=${id}`;
 
 function Uses({ secret: { uses, used_by } }: { secret: Secret }): JSX.Element {
   if (uses === 0) return <>Not in use</>;
   const list = (
     <ul class="facts">
-      {used_by.map((use) => <li key={use.id}>{use.kind} <a href={href(pageOf(use))}>{use.name}</a></li>)}
+      {used_by.map((use) => (
+        <li key={use.id}>
+          {use.kind} <a href={href(pageOf(use))}>{use.name}</a>
+        </li>
+      ))}
       {uses > used_by.length && <li>and {uses - used_by.length} more</li>}
     </ul>
   );
-  return uses > OPEN_USES ? <details><summary>{uses} monitors and channels</summary>{list}</details> : list;
+  return uses > OPEN_USES ? (
+    <details>
+      <summary>{uses} monitors and channels</summary>
+      {list}
+    </details>
+  ) : (
+    list
+  );
 }

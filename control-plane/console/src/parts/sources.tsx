@@ -10,7 +10,11 @@ import { TextField } from "./inputs";
 import { Card, Nothing } from "./page";
 
 export const SourceNote = ({ source }: { source?: string | null }): JSX.Element | null =>
-  source ? <p class="hint caution">Managed as code ({source}). The next apply will overwrite edits made here.</p> : null;
+  source ? (
+    <p class="hint caution">
+      Managed as code ({source}). The next apply will overwrite edits made here.
+    </p>
+  ) : null;
 
 function SourceLine({ source, reload }: { source: Source; reload: () => void }): JSX.Element {
   const [to, setTo] = useState<string | null>(null);
@@ -21,11 +25,26 @@ function SourceLine({ source, reload }: { source: Source; reload: () => void }):
   };
   return (
     <li class="channel">
-      <span class="grow"><b>{source.name}</b> <small>{plural(source.resources, "resource")}</small></span>
-      {to === null ? <button type="button" class="button small" onClick={() => setTo(source.name)}>Rename</button> : (
+      <span class="grow">
+        <b>{source.name}</b> <small>{plural(source.resources, "resource")}</small>
+      </span>
+      {to === null ? (
+        <button type="button" class="button small" onClick={() => setTo(source.name)}>
+          Rename
+        </button>
+      ) : (
         <div class="sunken whole">
           <Form send={send} submit="Rename" cancel={() => setTo(null)} shown={["to"]}>
-            {(problems) => <TextField label="New name" name="to" problems={problems} hint="Use the new source name the next time you run hyperverge apply." value={to} change={setTo} />}
+            {(problems) => (
+              <TextField
+                label="New name"
+                name="to"
+                problems={problems}
+                hint="Use the new source name the next time you run hyperverge apply."
+                value={to}
+                change={setTo}
+              />
+            )}
           </Form>
         </div>
       )}
@@ -38,8 +57,16 @@ export function Sources(): JSX.Element {
   return (
     <Card title="Configuration sources">
       {data?.length ? (
-        <ul class="lines">{data.map((source) => <SourceLine key={source.name} source={source} reload={reload} />)}</ul>
-      ) : <Nothing error={error} loaded={data !== undefined}>No resources have been imported or are managed as code.</Nothing>}
+        <ul class="lines">
+          {data.map((source) => (
+            <SourceLine key={source.name} source={source} reload={reload} />
+          ))}
+        </ul>
+      ) : (
+        <Nothing error={error} loaded={data !== undefined}>
+          No resources have been imported or are managed as code.
+        </Nothing>
+      )}
     </Card>
   );
 }

@@ -16,14 +16,32 @@ interface TeamFieldProps {
 export function TeamField({ value, change, isShareable }: TeamFieldProps): JSX.Element | null {
   if (!usesTeams() && !value) return null;
   const { teams = [], all_teams = [] } = me.value ?? {};
-  const options = isTeamEditor(me.value) ? teams : ["", ...(isShareable ? ["*"] : []), ...all_teams];
+  const options = isTeamEditor(me.value)
+    ? teams
+    : ["", ...(isShareable ? ["*"] : []), ...all_teams];
   return (
-    <SelectField<string> label="Team" name="team" options={[...new Set([...options, value ?? ""])]} words={{ "": "None (editors only)", "*": "Shared with all teams" }}
-      value={value ?? ""} change={change} />
+    <SelectField<string>
+      label="Team"
+      name="team"
+      options={[...new Set([...options, value ?? ""])]}
+      words={{ "": "None (editors only)", "*": "Shared with all teams" }}
+      value={value ?? ""}
+      change={change}
+    />
   );
 }
 
 /** The teams of a user or API token. */
-export const TeamsPicker = (props: Pick<PickerProps, "value" | "change" | "problems">): JSX.Element => (
-  <Picker {...props} free creates label="Teams" name="teams" empty="For example, payments" options={(me.value?.all_teams ?? []).map((value) => ({ value }))} />
+export const TeamsPicker = (
+  props: Pick<PickerProps, "value" | "change" | "problems">,
+): JSX.Element => (
+  <Picker
+    {...props}
+    free
+    creates
+    label="Teams"
+    name="teams"
+    empty="For example, payments"
+    options={(me.value?.all_teams ?? []).map((value) => ({ value }))}
+  />
 );

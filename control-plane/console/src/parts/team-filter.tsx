@@ -10,5 +10,12 @@ export function TeamFilter(): JSX.Element | null {
   const options: [string, string][] = [["", "All teams"]];
   if (own) options.push([own, "My teams"]);
   if (selected && selected !== own) options.push([selected, selected]);
-  return options.length > 1 ? <Tabs label="Teams" value={selected} options={options} choose={(team) => narrow({ team, cursor: null })} /> : null;
+  return options.length > 1 ? (
+    <Tabs
+      label="Teams"
+      value={selected}
+      options={options}
+      choose={(team) => narrow({ team, cursor: null })}
+    />
+  ) : null;
 }

@@ -11,32 +11,97 @@ import { utc } from "../time";
 import { instant, wallTime } from "../wall-time";
 import { type Selection, SelectionFields } from "./selection";
 
-const KINDS = [["exclude", "Exclude a period"], ["outage", "Add an outage"]] as const;
-const EFFECTS = { exclude: "This period is excluded from uptime calculations.", outage: "This period counts as downtime, even if checks passed." };
+const KINDS = [
+  ["exclude", "Exclude a period"],
+  ["outage", "Add an outage"],
+] as const;
+const EFFECTS = {
+  exclude: "This period is excluded from uptime calculations.",
+  outage: "This period counts as downtime, even if checks passed.",
+};
 
-export function CorrectionForm({ monitors, team, close }: { monitors: string[]; team?: Team; close: () => void }): JSX.Element {
-  const [{ zone, ...draft }, change] = useDraft<NewCorrection & Selection & { zone: string }>(() => {
-    const zone = utc.value ? "UTC" : LOCAL_ZONE;
-    return { kind: "exclude", monitors, labels: team && isTeamEditor(me.value) ? { team } : defaultLabels(), starts_at: "", ends_at: wallTime(now(), zone), reason: "", zone };
-  });
+export function CorrectionForm({
+  monitors,
+  team,
+  close,
+}: {
+  monitors: string[];
+  team?: Team;
+  close: () => void;
+}): JSX.Element {
+  const [{ zone, ...draft }, change] = useDraft<NewCorrection & Selection & { zone: string }>(
+    () => {
+      const zone = utc.value ? "UTC" : LOCAL_ZONE;
+      return {
+        kind: "exclude",
+        monitors,
+        labels: team && isTeamEditor(me.value) ? { team } : defaultLabels(),
+        starts_at: "",
+        ends_at: wallTime(now(), zone),
+        reason: "",
+        zone,
+      };
+    },
+  );
   const send = async (): Promise<void> => {
-    await api.POST("/corrections", { body: { ...draft, starts_at: instant(draft.starts_at, null, zone), ends_at: instant(draft.ends_at, null, zone) } });
+    await api.POST("/corrections", {
+      body: {
+        ...draft,
+        starts_at: instant(draft.starts_at, null, zone),
+        ends_at: instant(draft.ends_at, null, zone),
+      },
+    });
     close();
   };
   return (
     <div class="sunken whole">
-      <Form send={send} submit="Create correction" cancel={close} shown={["monitors", "labels", "starts_at", "ends_at", "reason"]}>
+      <Form
+        send={send}
+        submit="Create correction"
+        cancel={close}
+        shown={["monitors", "labels", "starts_at", "ends_at", "reason"]}
+      >
         {(problems) => (
           <>
-            <Tabs label="Type" value={draft.kind} options={KINDS} choose={(kind) => change({ kind })} />
-            <p class="hint">{EFFECTS[draft.kind]} Measured uptime is still shown next to the corrected value.</p>
+            <Tabs
+              label="Type"
+              value={draft.kind}
+              options={KINDS}
+              choose={(kind) => change({ kind })}
+            />
+            <p class="hint">
+              {EFFECTS[draft.kind]} Measured uptime is still shown next to the corrected value.
+            </p>
             <SelectionFields required problems={problems} value={draft} change={change} />
             <div class="field-row">
-              <TimeField label="From" name="starts_at" problems={problems} value={draft.starts_at} change={(starts_at) => change({ starts_at })} />
-              <TimeField label="Until" name="ends_at" problems={problems} value={draft.ends_at} change={(ends_at) => change({ ends_at })} />
-              <ZoneField label="Time zone" name="zone" value={zone} change={(text) => change({ zone: text.trim() })} />
+              <TimeField
+                label="From"
+                name="starts_at"
+                problems={problems}
+                value={draft.starts_at}
+                change={(starts_at) => change({ starts_at })}
+              />
+              <TimeField
+                label="Until"
+                name="ends_at"
+                problems={problems}
+                value={draft.ends_at}
+                change={(ends_at) => change({ ends_at })}
+              />
+              <ZoneField
+                label="Time zone"
+                name="zone"
+                value={zone}
+                change={(text) => change({ zone: text.trim() })}
+              />
             </div>
-            <TextField label="Reason" name="reason" problems={problems} value={draft.reason} change={(reason) => change({ reason })} />
+            <TextField
+              label="Reason"
+              name="reason"
+              problems={problems}
+              value={draft.reason}
+              change={(reason) => change({ reason })}
+            />
             <p class="hint caution">Customers see the reason on status pages and in reports.</p>
           </>
         )}

@@ -19,15 +19,41 @@ const RELOAD_SECONDS = 15;
 /** A monitor's page folds a longer list. */
 const MAX_UNFOLDED = 3;
 
-function CorrectionLine({ correction, team, reload, children }: { correction: CorrectedSpan; team?: Team; reload: () => void; children?: ComponentChildren }): JSX.Element {
+function CorrectionLine({
+  correction,
+  team,
+  reload,
+  children,
+}: {
+  correction: CorrectedSpan;
+  team?: Team;
+  reload: () => void;
+  children?: ComponentChildren;
+}): JSX.Element {
   const { id, kind, starts_at, ends_at, reason } = correction;
   return (
     <li class="channel">
-      {kind === "outage" ? <Badge state="down">Added outage</Badge> : <Badge state="paused">Excluded</Badge>}
-      <span class="grow"><b>{reason}</b> {children}</span>
-      <span>{full(starts_at)} to {full(ends_at)} <small>{span(Date.parse(ends_at) - Date.parse(starts_at))}</small></span>
-      <Action needs="editor" team={team} class="button small" sure={`Delete the correction "${reason}" for all of its monitors? Uptime for this period will revert to the measured value.`}
-        act={() => api.DELETE("/corrections/{id}", byId(id)).then(reload)}>Delete</Action>
+      {kind === "outage" ? (
+        <Badge state="down">Added outage</Badge>
+      ) : (
+        <Badge state="paused">Excluded</Badge>
+      )}
+      <span class="grow">
+        <b>{reason}</b> {children}
+      </span>
+      <span>
+        {full(starts_at)} to {full(ends_at)}{" "}
+        <small>{span(Date.parse(ends_at) - Date.parse(starts_at))}</small>
+      </span>
+      <Action
+        needs="editor"
+        team={team}
+        class="button small"
+        sure={`Delete the correction "${reason}" for all of its monitors? Uptime for this period will revert to the measured value.`}
+        act={() => api.DELETE("/corrections/{id}", byId(id)).then(reload)}
+      >
+        Delete
+      </Action>
     </li>
   );
 }
@@ -37,34 +63,101 @@ export function Corrections(): JSX.Element {
   const { data, error, reload } = useLoad("/corrections", { query: { cursor } }, RELOAD_SECONDS);
   const [isAdding, setAdding] = useState(false);
   return (
-    <Card title="Corrections" aside={mayCreate() && !isAdding && <button type="button" class="button" onClick={() => setAdding(true)}>Add a correction</button>}>
-      {isAdding && <CorrectionForm monitors={[]} close={() => { setAdding(false); setCursor(undefined); reload(); }} />}
-      {(error || !data?.items.length) && <Nothing error={error} loaded={data !== undefined}>No {cursor && "older "}uptime corrections.</Nothing>}
+    <Card
+      title="Corrections"
+      aside={
+        mayCreate() &&
+        !isAdding && (
+          <button type="button" class="button" onClick={() => setAdding(true)}>
+            Add a correction
+          </button>
+        )
+      }
+    >
+      {isAdding && (
+        <CorrectionForm
+          monitors={[]}
+          close={() => {
+            setAdding(false);
+            setCursor(undefined);
+            reload();
+          }}
+        />
+      )}
+      {(error || !data?.items.length) && (
+        <Nothing error={error} loaded={data !== undefined}>
+          No {cursor && "older "}uptime corrections.
+        </Nothing>
+      )}
       <ul class="lines">
         {data?.items.map((one) => (
-          <CorrectionLine key={one.id} correction={one} team={one.labels.team} reload={reload}><small class="message">{plural(one.monitor_count, "monitor")}: {selectionText(one)}</small></CorrectionLine>
+          <CorrectionLine key={one.id} correction={one} team={one.labels.team} reload={reload}>
+            <small class="message">
+              {plural(one.monitor_count, "monitor")}: {selectionText(one)}
+            </small>
+          </CorrectionLine>
         ))}
       </ul>
       <span class="inline">
-        {cursor && <button type="button" class="button small" onClick={() => setCursor(undefined)}>Newest</button>}
-        {data?.next_cursor && <button type="button" class="button small" onClick={() => setCursor(data.next_cursor ?? undefined)}>Older</button>}
+        {cursor && (
+          <button type="button" class="button small" onClick={() => setCursor(undefined)}>
+            Newest
+          </button>
+        )}
+        {data?.next_cursor && (
+          <button
+            type="button"
+            class="button small"
+            onClick={() => setCursor(data.next_cursor ?? undefined)}
+          >
+            Older
+          </button>
+        )}
       </span>
     </Card>
   );
 }
 
-export function MonitorCorrections({ name, team, corrections, reload }: { name: string; team: Team; corrections: CorrectedSpan[]; reload: () => void }): JSX.Element {
+export function MonitorCorrections({
+  name,
+  team,
+  corrections,
+  reload,
+}: {
+  name: string;
+  team: Team;
+  corrections: CorrectedSpan[];
+  reload: () => void;
+}): JSX.Element {
   const [isAdding, setAdding] = useState(false);
   return (
     <div class="corrections">
       {corrections.length > 0 && (
         <details open={corrections.length <= MAX_UNFOLDED}>
           <summary>{plural(corrections.length, "correction")}</summary>
-          <ul class="lines">{corrections.map((one) => <CorrectionLine key={one.id} correction={one} reload={reload} />)}</ul>
+          <ul class="lines">
+            {corrections.map((one) => (
+              <CorrectionLine key={one.id} correction={one} reload={reload} />
+            ))}
+          </ul>
         </details>
       )}
-      {isAdding ? <CorrectionForm monitors={[name]} team={team} close={() => { setAdding(false); reload(); }} />
-        : mayEdit(team) && <button type="button" class="button small" onClick={() => setAdding(true)}>Add a correction</button>}
+      {isAdding ? (
+        <CorrectionForm
+          monitors={[name]}
+          team={team}
+          close={() => {
+            setAdding(false);
+            reload();
+          }}
+        />
+      ) : (
+        mayEdit(team) && (
+          <button type="button" class="button small" onClick={() => setAdding(true)}>
+            Add a correction
+          </button>
+        )
+      )}
     </div>
   );
 }

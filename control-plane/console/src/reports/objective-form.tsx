@@ -11,10 +11,26 @@ import { SourceNote } from "../parts/sources";
 import { targetOf } from "./budget";
 import { SelectionFields } from "./selection";
 
-const SHOWN = ["name", "title", "monitors", "labels", "target", "latency", "window", "time_zone", "notify"];
+const SHOWN = [
+  "name",
+  "title",
+  "monitors",
+  "labels",
+  "target",
+  "latency",
+  "window",
+  "time_zone",
+  "notify",
+];
 const WINDOWS = { rolling: "Rolling", month: "Calendar month" };
 
-export function ObjectiveForm({ stored, close }: { stored?: Objective; close: () => void }): JSX.Element {
+export function ObjectiveForm({
+  stored,
+  close,
+}: {
+  stored?: Objective;
+  close: () => void;
+}): JSX.Element {
   const [{ revision, isMonth, ...draft }, change] = useDraft(() => ({
     revision: stored?.revision,
     isMonth: stored?.window === "month",
@@ -40,7 +56,9 @@ export function ObjectiveForm({ stored, close }: { stored?: Objective; close: ()
       window: isMonth ? "month" : draft.window,
       time_zone: (isMonth && draft.time_zone.trim()) || undefined,
     };
-    await (stored ? api.PUT("/objectives/{id}", { ...byId(stored.id, revision), body }) : api.POST("/objectives", { body }));
+    await (stored
+      ? api.PUT("/objectives/{id}", { ...byId(stored.id, revision), body })
+      : api.POST("/objectives", { body }));
     close();
   };
   return (
@@ -50,20 +68,89 @@ export function ObjectiveForm({ stored, close }: { stored?: Objective; close: ()
         {(problems) => (
           <>
             <div class="field-row">
-              <TextField label="Name" name="name" problems={problems} example="checkout" value={draft.name} change={(name) => change({ name })} />
-              <TextField label="Title" name="title" problems={problems} empty={draft.name} hint="Shown in customer reports." value={draft.title} change={(title) => change({ title })} />
+              <TextField
+                label="Name"
+                name="name"
+                problems={problems}
+                example="checkout"
+                value={draft.name}
+                change={(name) => change({ name })}
+              />
+              <TextField
+                label="Title"
+                name="title"
+                problems={problems}
+                empty={draft.name}
+                hint="Shown in customer reports."
+                value={draft.title}
+                change={(title) => change({ title })}
+              />
             </div>
             <SelectionFields required problems={problems} value={draft} change={change} />
             <div class="field-row">
-              <TextField label="Target (%)" name="target" problems={problems} hint="The percentage of time that the monitors must be healthy." value={draft.target} change={(target) => change({ target })} />
-              <TextField label="Response time threshold" name="latency" problems={problems} empty="None (availability only)" example="500ms" value={draft.latency} change={(latency) => change({ latency })} />
-              <SelectField label="Window" name="period" options={["rolling", "month"]} words={WINDOWS} value={isMonth ? "month" : "rolling"} change={(word) => change({ isMonth: word === "month" })} />
-              {isMonth ? <ZoneField label="Time zone" name="time_zone" problems={problems} empty="UTC" value={draft.time_zone} change={(time_zone) => change({ time_zone })} />
-                : <TextField label="Window length" name="window" problems={problems} example="30d" value={draft.window} change={(window) => change({ window })} />}
+              <TextField
+                label="Target (%)"
+                name="target"
+                problems={problems}
+                hint="The percentage of time that the monitors must be healthy."
+                value={draft.target}
+                change={(target) => change({ target })}
+              />
+              <TextField
+                label="Response time threshold"
+                name="latency"
+                problems={problems}
+                empty="None (availability only)"
+                example="500ms"
+                value={draft.latency}
+                change={(latency) => change({ latency })}
+              />
+              <SelectField
+                label="Window"
+                name="period"
+                options={["rolling", "month"]}
+                words={WINDOWS}
+                value={isMonth ? "month" : "rolling"}
+                change={(word) => change({ isMonth: word === "month" })}
+              />
+              {isMonth ? (
+                <ZoneField
+                  label="Time zone"
+                  name="time_zone"
+                  problems={problems}
+                  empty="UTC"
+                  value={draft.time_zone}
+                  change={(time_zone) => change({ time_zone })}
+                />
+              ) : (
+                <TextField
+                  label="Window length"
+                  name="window"
+                  problems={problems}
+                  example="30d"
+                  value={draft.window}
+                  change={(window) => change({ window })}
+                />
+              )}
             </div>
-            <ChannelPicker label="Notify" name="notify" problems={problems} empty="Use routes or default channels" value={draft.notify} change={(notify) => change({ notify })} />
-            <CheckField label="Alert when the error budget burns too fast" value={draft.alerts} change={(alerts) => change({ alerts })} />
-            <CheckField label="Include maintenance windows in the SLO" value={draft.count_maintenance} change={(count_maintenance) => change({ count_maintenance })} />
+            <ChannelPicker
+              label="Notify"
+              name="notify"
+              problems={problems}
+              empty="Use routes or default channels"
+              value={draft.notify}
+              change={(notify) => change({ notify })}
+            />
+            <CheckField
+              label="Alert when the error budget burns too fast"
+              value={draft.alerts}
+              change={(alerts) => change({ alerts })}
+            />
+            <CheckField
+              label="Include maintenance windows in the SLO"
+              value={draft.count_maintenance}
+              change={(count_maintenance) => change({ count_maintenance })}
+            />
           </>
         )}
       </Form>

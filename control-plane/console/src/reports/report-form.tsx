@@ -17,7 +17,10 @@ import type { FieldsProps } from "./selection";
 
 type Choice = Content & ReportPeriod;
 
-const DAYS = [["Start date", "from", "first"], ["End date", "to", "last"]] as const;
+const DAYS = [
+  ["Start date", "from", "first"],
+  ["End date", "to", "last"],
+] as const;
 
 const today = (): string => wallTime(now()).slice(0, 10);
 
@@ -39,15 +42,30 @@ function choiceOf(address: URLSearchParams): Choice {
 
 function PeriodFields({ value, change, problems }: FieldsProps<ReportPeriod>): JSX.Element {
   const options = [...new Set([...recentMonths(today()), value.month, ""])];
-  const words = Object.fromEntries(options.map((month) => [month, month ? monthName(month) : "Custom range"]));
+  const words = Object.fromEntries(
+    options.map((month) => [month, month ? monthName(month) : "Custom range"]),
+  );
   return (
     <div class="field-row period">
-      <SelectField label="Period" name="month" problems={problems} options={options} words={words} value={value.month} change={(month) => change({ month })} />
-      {!value.month && DAYS.map(([label, name, key]) => (
-        <Field key={key} label={label} name={name} problems={problems}>
-          <input type="date" value={value[key]} onInput={(event) => change({ [key]: event.currentTarget.value })} />
-        </Field>
-      ))}
+      <SelectField
+        label="Period"
+        name="month"
+        problems={problems}
+        options={options}
+        words={words}
+        value={value.month}
+        change={(month) => change({ month })}
+      />
+      {!value.month &&
+        DAYS.map(([label, name, key]) => (
+          <Field key={key} label={label} name={name} problems={problems}>
+            <input
+              type="date"
+              value={value[key]}
+              onInput={(event) => change({ [key]: event.currentTarget.value })}
+            />
+          </Field>
+        ))}
     </div>
   );
 }
@@ -59,13 +77,30 @@ export function ReportForm(): JSX.Element {
   const send = async (): Promise<void> => {
     const { month, first, last, title, group_by, time_zone } = choice;
     const [monitor, label] = [choice.monitors.join(","), labelTexts(choice.labels).join(",")];
-    const asked = { ...periodQuery(choice), ...optionalTexts(choice), monitor: monitor || undefined, label: label || undefined, public: choice.public };
-    narrow({ month, first: month ? "" : first, last: month ? "" : last, time_zone: time_zone || "UTC", monitor, label, group_by, title, public: choice.public ? "true" : "" });
+    const asked = {
+      ...periodQuery(choice),
+      ...optionalTexts(choice),
+      monitor: monitor || undefined,
+      label: label || undefined,
+      public: choice.public,
+    };
+    narrow({
+      month,
+      first: month ? "" : first,
+      last: month ? "" : last,
+      time_zone: time_zone || "UTC",
+      monitor,
+      label,
+      group_by,
+      title,
+      public: choice.public ? "true" : "",
+    });
     setShown({ choice, preview: await fetchPreview(asked) });
   };
   // A large report takes seconds, so only an address with a period asks for one at once.
   useEffect(() => {
-    if (query.value.has("month") || query.value.has("first")) root.current?.querySelector<HTMLElement>("[type=submit]")?.click();
+    if (query.value.has("month") || query.value.has("first"))
+      root.current?.querySelector<HTMLElement>("[type=submit]")?.click();
   }, []);
   return (
     <div ref={root}>

@@ -15,7 +15,8 @@ const MAX_SHOWN_CHARS = 3_000_000;
 
 type ReportQuery = NonNullable<Params<"/reports">["query"]>;
 
-const fetchReport = (query: ReportQuery): Promise<Blob> => answer(api.GET("/reports", { params: { query }, parseAs: "blob" }));
+const fetchReport = (query: ReportQuery): Promise<Blob> =>
+  answer(api.GET("/reports", { params: { query }, parseAs: "blob" }));
 
 export interface ReportPreview {
   asked: ReportQuery;
@@ -25,7 +26,10 @@ export interface ReportPreview {
 }
 
 export async function fetchPreview(asked: ReportQuery): Promise<ReportPreview> {
-  const { data = "", response } = await api.GET("/reports", { params: { query: { ...asked, format: "html" } }, parseAs: "text" });
+  const { data = "", response } = await api.GET("/reports", {
+    params: { query: { ...asked, format: "html" } },
+    parseAs: "text",
+  });
   return { asked, page: data, warning: response.headers.get("hyperverge-warning") };
 }
 
@@ -39,7 +43,16 @@ function ReportFrame({ page }: { page: string }): JSX.Element {
     sheet.replaceSync(STYLE.exec(page)?.[1] ?? "");
     view.document.adoptedStyleSheets = [sheet];
   };
-  return <iframe ref={frame} class="report" title="Report" sandbox="allow-same-origin" srcdoc={page.replace(STYLE, "")} onLoad={paint} />;
+  return (
+    <iframe
+      ref={frame}
+      class="report"
+      title="Report"
+      sandbox="allow-same-origin"
+      srcdoc={page.replace(STYLE, "")}
+      onLoad={paint}
+    />
+  );
 }
 
 export function ReportView({ asked, page, warning }: ReportPreview): JSX.Element {
@@ -49,16 +62,40 @@ export function ReportView({ asked, page, warning }: ReportPreview): JSX.Element
     <span class="inline">
       <Action act={async () => save(`${stem}.html`, page)}>HTML</Action>
       <Action act={async () => save(`${stem}.json`, await fetchReport(asked))}>JSON</Action>
-      <Action act={async () => save(`${stem}-${table}.csv`, await fetchReport({ ...asked, format: "csv", table }))}>CSV</Action>
-      <select aria-label="Table to export as CSV" value={table} onChange={(event) => setTable(event.currentTarget.value)}>
-        {TABLES.map((name) => <option key={name} value={name}>Table: {name === "objectives" ? "SLOs" : name}</option>)}
+      <Action
+        act={async () =>
+          save(`${stem}-${table}.csv`, await fetchReport({ ...asked, format: "csv", table }))
+        }
+      >
+        CSV
+      </Action>
+      <select
+        aria-label="Table to export as CSV"
+        value={table}
+        onChange={(event) => setTable(event.currentTarget.value)}
+      >
+        {TABLES.map((name) => (
+          <option key={name} value={name}>
+            Table: {name === "objectives" ? "SLOs" : name}
+          </option>
+        ))}
       </select>
     </span>
   );
   return (
     <Card title={asked.public ? "Customer report" : "Internal report"} aside={files}>
-      {warning && <p class="hint caution report-warning" role="alert">{sentence(warning)}</p>}
-      {page.length > MAX_SHOWN_CHARS ? <Nothing loaded>This report is too large to preview. Download it, or choose fewer monitors.</Nothing> : <ReportFrame page={page} />}
+      {warning && (
+        <p class="hint caution report-warning" role="alert">
+          {sentence(warning)}
+        </p>
+      )}
+      {page.length > MAX_SHOWN_CHARS ? (
+        <Nothing loaded>
+          This report is too large to preview. Download it, or choose fewer monitors.
+        </Nothing>
+      ) : (
+        <ReportFrame page={page} />
+      )}
     </Card>
   );
 }

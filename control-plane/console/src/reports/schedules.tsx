@@ -21,35 +21,96 @@ function outcome(mail: ReportMail | undefined): [State, string] {
   if (!mail) return ["unknown", "nothing sent yet"];
   if (mail.sent_at) return ["up", `sent ${full(mail.sent_at)}`];
   if (!mail.next_at) return ["down", "delivery failed, no more retries"];
-  return mail.failure ? ["degraded", `not sent, next attempt ${full(mail.next_at)}`] : ["unknown", "queued"];
+  return mail.failure
+    ? ["degraded", `not sent, next attempt ${full(mail.next_at)}`]
+    : ["unknown", "queued"];
 }
 
-function Recipient({ address, mail }: { address: string; mail: ReportMail | undefined }): JSX.Element {
+function Recipient({
+  address,
+  mail,
+}: {
+  address: string;
+  mail: ReportMail | undefined;
+}): JSX.Element {
   const [state, text] = outcome(mail);
-  return <li><Glyph state={state} /> {address} <small>{text}</small> {mail?.failure && !mail.sent_at && <span class="rule">{sentence(mail.failure)}</span>}</li>;
+  return (
+    <li>
+      <Glyph state={state} /> {address} <small>{text}</small>{" "}
+      {mail?.failure && !mail.sent_at && <span class="rule">{sentence(mail.failure)}</span>}
+    </li>
+  );
 }
 
-function ScheduleLine({ schedule, reload }: { schedule: ReportSchedule; reload: () => void }): JSX.Element {
+function ScheduleLine({
+  schedule,
+  reload,
+}: {
+  schedule: ReportSchedule;
+  reload: () => void;
+}): JSX.Element {
   const [isEditing, setEditing] = useState(false);
   const { id, name, every, to, state } = schedule;
   return (
     <li id={id} class="channel resource">
-      <span class="emblem"><CalendarClock aria-hidden="true" /></span>
+      <span class="emblem">
+        <CalendarClock aria-hidden="true" />
+      </span>
       <span class="grow">
         <b>{name}</b> <small>{schedule.title}</small>
-        <small class="message">{schedule.public ? "Customer-facing" : "Internal"}: {selectionText(schedule)}</small>
-        <small class="message">Every {every} ({schedule.time_zone ?? "UTC"}), next on {full(state.next_at)}</small>
+        <small class="message">
+          {schedule.public ? "Customer-facing" : "Internal"}: {selectionText(schedule)}
+        </small>
+        <small class="message">
+          Every {every} ({schedule.time_zone ?? "UTC"}), next on {full(state.next_at)}
+        </small>
         {state.warning && <span class="hint caution message">{sentence(state.warning)}</span>}
       </span>
-      <ul class="grow">{to.map((address) => <Recipient key={address} address={address} mail={state.mails.find((mail) => mail.recipient === address)} />)}</ul>
+      <ul class="grow">
+        {to.map((address) => (
+          <Recipient
+            key={address}
+            address={address}
+            mail={state.mails.find((mail) => mail.recipient === address)}
+          />
+        ))}
+      </ul>
       {mayEdit(schedule.labels.team) && (
         <span class="inline">
-          <Action class="button small" harmless sure={`Email last ${every}'s report to ${to.join(", ")}?`} act={() => api.POST("/report-schedules/{id}/send", byId(id)).then(reload)}>Send now</Action>
-          <button type="button" class="button small" aria-expanded={isEditing} onClick={() => setEditing(!isEditing)}>Edit</button>
-          <Action class="button small" sure={`Delete the schedule ${name}?`} act={() => api.DELETE("/report-schedules/{id}", byId(id)).then(reload)}>Delete</Action>
+          <Action
+            class="button small"
+            harmless
+            sure={`Email last ${every}'s report to ${to.join(", ")}?`}
+            act={() => api.POST("/report-schedules/{id}/send", byId(id)).then(reload)}
+          >
+            Send now
+          </Action>
+          <button
+            type="button"
+            class="button small"
+            aria-expanded={isEditing}
+            onClick={() => setEditing(!isEditing)}
+          >
+            Edit
+          </button>
+          <Action
+            class="button small"
+            sure={`Delete the schedule ${name}?`}
+            act={() => api.DELETE("/report-schedules/{id}", byId(id)).then(reload)}
+          >
+            Delete
+          </Action>
         </span>
       )}
-      {isEditing && <ScheduleForm stored={schedule} close={() => { setEditing(false); reload(); }} />}
+      {isEditing && (
+        <ScheduleForm
+          stored={schedule}
+          close={() => {
+            setEditing(false);
+            reload();
+          }}
+        />
+      )}
     </li>
   );
 }
@@ -58,10 +119,35 @@ export function Schedules(): JSX.Element {
   const { data, error, reload } = useAll("/report-schedules", RELOAD_SECONDS);
   const [isAdding, setAdding] = useState(false);
   return (
-    <Card title="Schedules" aside={mayCreate() && !isAdding && <button type="button" class="button" onClick={() => setAdding(true)}>Add a schedule</button>}>
-      {isAdding && <ScheduleForm close={() => { setAdding(false); reload(); }} />}
-      {(error || !data?.length) && <Nothing error={error} loaded={data !== undefined}>No scheduled reports yet.</Nothing>}
-      <ul class="lines">{data?.map((schedule) => <ScheduleLine key={schedule.id} schedule={schedule} reload={reload} />)}</ul>
+    <Card
+      title="Schedules"
+      aside={
+        mayCreate() &&
+        !isAdding && (
+          <button type="button" class="button" onClick={() => setAdding(true)}>
+            Add a schedule
+          </button>
+        )
+      }
+    >
+      {isAdding && (
+        <ScheduleForm
+          close={() => {
+            setAdding(false);
+            reload();
+          }}
+        />
+      )}
+      {(error || !data?.length) && (
+        <Nothing error={error} loaded={data !== undefined}>
+          No scheduled reports yet.
+        </Nothing>
+      )}
+      <ul class="lines">
+        {data?.map((schedule) => (
+          <ScheduleLine key={schedule.id} schedule={schedule} reload={reload} />
+        ))}
+      </ul>
     </Card>
   );
 }

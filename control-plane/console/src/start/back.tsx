@@ -8,4 +8,8 @@ import { href } from "../routes";
 export const isStarting = signal(false);
 
 export const BackToStart = (): JSX.Element | null =>
-  isStarting.value && (live.value?.items.size ?? 0) <= 1 ? <p class="card">Next, make sure that alerts reach you. <a href={href("/start")}>Continue setup</a></p> : null;
+  isStarting.value && (live.value?.items.size ?? 0) <= 1 ? (
+    <p class="card">
+      Next, make sure that alerts reach you. <a href={href("/start")}>Continue setup</a>
+    </p>
+  ) : null;

@@ -4,7 +4,9 @@ import { codeInAddress } from "../setup-code";
 
 function kept(key: string): Signal<string> {
   const text = signal(sessionStorage.getItem(key) ?? "");
-  text.subscribe((value) => (value ? sessionStorage.setItem(key, value) : sessionStorage.removeItem(key)));
+  text.subscribe((value) =>
+    value ? sessionStorage.setItem(key, value) : sessionStorage.removeItem(key),
+  );
   return text;
 }
 

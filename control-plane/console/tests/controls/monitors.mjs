@@ -1,4 +1,6 @@
 export default {
-  MonitorSpec: { reason: "Its controls are tables, which monitor-fields.test.mjs compares with the schema." },
+  MonitorSpec: {
+    reason: "Its controls are tables, which monitor-fields.test.mjs compares with the schema.",
+  },
   MonitorChange: { reason: "It has the same fields as MonitorSpec." },
 };

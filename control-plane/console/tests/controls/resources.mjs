@@ -13,9 +13,13 @@ export default {
   "GET /secrets/{id}": LISTED,
   "GET /auth/oidc/begin": { reason: "The sign-in page links to it." },
   "GET /auth/oidc/callback": { reason: "The provider sends the browser there." },
-  "GET /groups": { reason: "Groups bundle notifications and cannot be changed. The console lists their incidents." },
+  "GET /groups": {
+    reason: "Groups bundle notifications and cannot be changed. The console lists their incidents.",
+  },
   "GET /groups/{id}": { reason: "The page of an incident shows its notifications." },
-  "GET /incidents/{id}/timeline": { reason: "The page of an incident shows the decisions of its explanation." },
+  "GET /incidents/{id}/timeline": {
+    reason: "The page of an incident shows the decisions of its explanation.",
+  },
   "GET /metrics/probes": { reason: "It is for Prometheus." },
   "GET /monitors": { reason: "The board lists all monitors." },
   "GET /openapi.json": { reason: "It is for programs." },
@@ -30,8 +34,15 @@ export default {
 
   ChannelConfig: { reason: "A test compares the table of each kind with it." },
   ChannelConfigChange: { reason: "It has the same fields as ChannelConfig." },
-  NewChannel: { without: { enabled: "A saved channel has the button Disable.", templates: "A saved channel has a message template." } },
-  ChannelChange: { in: ["parts/channel-form.tsx", "parts/channel-line.tsx", "parts/templates.tsx"] },
+  NewChannel: {
+    without: {
+      enabled: "A saved channel has the button Disable.",
+      templates: "A saved channel has a message template.",
+    },
+  },
+  ChannelChange: {
+    in: ["parts/channel-form.tsx", "parts/channel-line.tsx", "parts/templates.tsx"],
+  },
   FallbackSettings: { in: ["parts/channel-fallback.tsx"] },
   FallbackSettingsChange: { in: ["parts/channel-fallback.tsx"] },
   ImportRequest: { in: ["import-request.ts"] },
@@ -41,7 +52,9 @@ export default {
   SecretChange: { in: ["secrets.ts"] },
   RefreshRequest: { reason: "A browser has its refresh token in a cookie." },
   Replay: { reason: "The console resends one dead letter, or all." },
-  ManyMonitorsChange: { without: { dry_run: "The list shows the chosen monitors, and the button counts them." } },
+  ManyMonitorsChange: {
+    without: { dry_run: "The list shows the chosen monitors, and the button counts them." },
+  },
   Wanted: {
     without: {
       prune: "An import never deletes.",

@@ -1,14 +1,25 @@
 // Status pages, posts, windows and silences. See coverage.test.mjs.
 const LISTED = { reason: "The list has the same fields." };
 const PATCHED = { reason: "The forms use PATCH." };
-const PAGE = { in: ["parts/page-editor.tsx", "parts/page-content.tsx", "parts/page-appearance.tsx", "parts/page-access.tsx"] };
+const PAGE = {
+  in: [
+    "parts/page-editor.tsx",
+    "parts/page-content.tsx",
+    "parts/page-appearance.tsx",
+    "parts/page-access.tsx",
+  ],
+};
 const POST = { in: ["parts/post-forms.tsx", "parts/post-fields.tsx", "posts.ts"] };
 
 export default {
   "GET /maintenance-windows/{id}": LISTED,
   "GET /status-posts/{id}": LISTED,
-  "PATCH /maintenance-windows/{id}": { reason: "The form replaces the window, which can change every field." },
-  "PUT /maintenance-windows/{id}": { reason: "The form uses the equivalent POST /maintenance-windows/{id}/replace." },
+  "PATCH /maintenance-windows/{id}": {
+    reason: "The form replaces the window, which can change every field.",
+  },
+  "PUT /maintenance-windows/{id}": {
+    reason: "The form uses the equivalent POST /maintenance-windows/{id}/replace.",
+  },
   "PUT /silences/{id}": PATCHED,
   "PUT /status-pages/{id}": PATCHED,
   "PUT /status-posts/{id}": PATCHED,

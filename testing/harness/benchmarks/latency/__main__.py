@@ -52,7 +52,9 @@ def cross_validated(files: list[list[Score]]) -> Score:
     return total([tuned(files[::2], files[1::2]), tuned(files[1::2], files[::2])])
 
 
-def fixed_reports(series: Series, ratio: float, slow_values: int, good_values: int) -> Iterator[int]:
+def fixed_reports(
+    series: Series, ratio: float, slow_values: int, good_values: int
+) -> Iterator[int]:
     limit, is_slow, run = ratio * median(series.values[: series.first_judged]), False, 0
     for row, value in enumerate(series.values):
         run = run + 1 if (value > limit) != is_slow else 0
@@ -64,13 +66,26 @@ def fixed_reports(series: Series, ratio: float, slow_values: int, good_values: i
 
 def measure(program: Path, data: DataSet, files: list[Series]) -> bool:
     settings = list(product(data.ratios, data.slow_values))
-    command = [str(program), data.kind, str(data.interval), "shipped", *(f"{r},{k}" for r, k in settings)]
+    command = [
+        str(program),
+        data.kind,
+        str(data.interval),
+        "shipped",
+        *(f"{r},{k}" for r, k in settings),
+    ]
     bands, fixed = [], []
     for series in files:
-        checks = "".join(f"{time} {value}\n" for time, value in zip(series.times, series.values, strict=True))
+        checks = "".join(
+            f"{time} {value}\n" for time, value in zip(series.times, series.values, strict=True)
+        )
         lines = subprocess.check_output(command, input=checks, text=True).splitlines()
         bands.append([score(series, map(int, line.split())) for line in lines])
-        fixed.append([score(series, fixed_reports(series, *setting, data.good_values)) for setting in settings])
+        fixed.append(
+            [
+                score(series, fixed_reports(series, *setting, data.good_values))
+                for setting in settings
+            ]
+        )
     shipped, peer = total(scores[0] for scores in bands), cross_validated(fixed)
     rows = {
         "the detector, as shipped": shipped,
@@ -79,17 +94,28 @@ def measure(program: Path, data: DataSet, files: list[Series]) -> bool:
         "fixed multiple, tuned on all files": tuned(fixed, fixed),
     }
     for name, one in rows.items():
-        figures = f"{one.precision:.2f} | {one.recall:.2f} | {(one.reports - one.right) / one.months:.1f}"
-        print(f"| `{data.folder}`, {len(files)} series, {one.events} events | {name} | {figures} |", flush=True)
+        figures = (
+            f"{one.precision:.2f} | {one.recall:.2f} | {(one.reports - one.right) / one.months:.1f}"
+        )
+        print(
+            f"| `{data.folder}`, {len(files)} series, {one.events} events | {name} | {figures} |",
+            flush=True,
+        )
     return shipped.precision > peer.precision and shipped.recall > peer.recall
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.latency", description=__doc__)
-    parser.add_argument("program", type=Path, help="the example `slowdowns` of the control plane's core")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.benchmarks.latency", description=__doc__
+    )
+    parser.add_argument(
+        "program", type=Path, help="the example `slowdowns` of the control plane's core"
+    )
     parser.add_argument("series", type=Path, help="the folder with `round-trips` and `api-latency`")
     options = parser.parse_args()
-    print("| set | limit | precision | recall | false reports for a series in a month |\n|---|---|---|---|---|")
+    print(
+        "| set | limit | precision | recall | false reports for a series in a month |\n|---|---|---|---|---|"
+    )
     is_better = True
     for data in DATA_SETS:
         files = list(data.read(options.series))

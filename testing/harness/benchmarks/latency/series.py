@@ -65,13 +65,22 @@ class DataSet:
             rows = [row for row in lines if row["value"]]
             if 2 * len(rows) <= len(lines):
                 continue
-            times, values = [int(row["time"]) for row in rows], [float(row["value"]) for row in rows]
+            times, values = (
+                [int(row["time"]) for row in rows],
+                [float(row["value"]) for row in rows],
+            )
             first = sum(time < times[0] + self.teaching_days * DAY for time in times)
             events = self.events(values, [row["label"] == "1" for row in rows])
-            yield Series(times, values, first, [event for event in events if event.rows[-1] > first])
+            yield Series(
+                times, values, first, [event for event in events if event.rows[-1] > first]
+            )
 
 
 DATA_SETS = (
-    DataSet("round-trips", "icmp", 240, 1, rises, 8, (1.02, 1.03, 1.05, 1.1, 1.25, 1.5), (2, 3, 5, 8)),
-    DataSet("api-latency", "http", 3_600, 3, unusual_hours, 3, (1.1, 1.25, 1.5, 2, 3, 5), (1, 2, 3, 5)),
+    DataSet(
+        "round-trips", "icmp", 240, 1, rises, 8, (1.02, 1.03, 1.05, 1.1, 1.25, 1.5), (2, 3, 5, 8)
+    ),
+    DataSet(
+        "api-latency", "http", 3_600, 3, unusual_hours, 3, (1.1, 1.25, 1.5, 2, 3, 5), (1, 2, 3, 5)
+    ),
 )

@@ -53,16 +53,30 @@ def measure_learning(options: argparse.Namespace) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.regions", description=__doc__)
-    parser.add_argument("programs", type=lambda path: Path(path).resolve(), help="the folder with the programs")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.benchmarks.regions", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=lambda path: Path(path).resolve(), help="the folder with the programs"
+    )
     parser.add_argument("--postgres", metavar="URL", help="of a superuser; the default is SQLite")
-    parser.add_argument("--compared", type=int, default=10, help="monitors whose quantiles are compared")
-    parser.add_argument("--monitors", type=int, default=1_000, help="monitors for the times; 0 leaves them out")
-    parser.add_argument("--regions", type=int, default=len(REGIONS), choices=range(1, len(REGIONS) + 1))
+    parser.add_argument(
+        "--compared", type=int, default=10, help="monitors whose quantiles are compared"
+    )
+    parser.add_argument(
+        "--monitors", type=int, default=1_000, help="monitors for the times; 0 leaves them out"
+    )
+    parser.add_argument(
+        "--regions", type=int, default=len(REGIONS), choices=range(1, len(REGIONS) + 1)
+    )
     parser.add_argument("--days", type=int, default=7, choices=range(2, 91), metavar="2..90")
     parser.add_argument("--interval", type=int, default=60, help="seconds")
-    parser.add_argument("--seconds", type=int, default=120, help="for each measurement of the CPU time")
-    parser.add_argument("--warm-up", type=int, default=1_800, help="seconds; until each series had a regular visit")
+    parser.add_argument(
+        "--seconds", type=int, default=120, help="for each measurement of the CPU time"
+    )
+    parser.add_argument(
+        "--warm-up", type=int, default=1_800, help="seconds; until each series had a regular visit"
+    )
     parser.add_argument("--small", action="store_true", help="only the quantiles, of a small past")
     if parser.parse_args().small:
         parser.set_defaults(**SMALL)

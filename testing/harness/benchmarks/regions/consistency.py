@@ -26,7 +26,9 @@ def refuse_unlabelled_monitor(installation: Installation, plan: Plan) -> None:
     target = f"http://{installation.webhook}/"
     monitor = installation.api.create("monitors", {"name": "real", "target": target})
     monitors = [*plan.monitors, replace(plan.monitors[0], name="real")]
-    require_refusal(installation, replace(plan, monitors=monitors), "monitor real: it must have the label")
+    require_refusal(
+        installation, replace(plan, monitors=monitors), "monitor real: it must have the label"
+    )
     installation.api.call("DELETE", f"monitors/{monitor}")
 
 
@@ -42,7 +44,9 @@ def check_outage(api: Api, monitor: MonitorPlan, checks: Checks) -> None:
     outage = Span(sorted(starts)[quorum - 1], sorted(ends)[-quorum])
     monitor_id, around = api.call("GET", f"monitors/{monitor.name}")["id"], outage.widened(DAY / 4)
     [incident] = [one for one in api.incidents(around) if one.monitor == monitor_id]
-    assert incident.is_resolved and incident.verdict == "down" and "generated" in incident.summary, incident
+    assert (
+        incident.is_resolved and incident.verdict == "down" and "generated" in incident.summary
+    ), incident
     assert outage.widened(SAME_TIME).covers(incident.span), f"{incident} is not {outage}"
     assert incident.span.widened(SAME_TIME).covers(outage), f"{incident} is not {outage}"
     seconds = api.history(monitor_id, around).seconds
@@ -56,7 +60,9 @@ def check_slowdown(api: Api, monitor: MonitorPlan, checks: Checks) -> None:
     series = checks[monitor.name, region]
     slow = [place for place, check in enumerate(series) if check.ms > slow_ms]
     [item] = api.items("region-comparison", monitor=monitor.name)
-    [(shown_region, shown)] = [(cell["region"], one) for cell in item["regions"] for one in cell["slowdowns"]]
+    [(shown_region, shown)] = [
+        (cell["region"], one) for cell in item["regions"] for one in cell["slowdowns"]
+    ]
     assert (shown_region, shown["phase"]) == (region, "tls"), shown
     assert abs(from_text(shown["started_at"]) - series[slow[0]].at) < SAME_TIME, shown
     assert abs(from_text(shown["ended_at"]) - series[slow[-1] + 1].at) < SAME_TIME, shown

@@ -31,7 +31,11 @@ def prepare(installation: Installation, plan: Plan, interval: int, learns: bool 
     last = plan.monitors[-1].name
 
     def has_bands() -> bool:
-        return all(cell["band"] for item in api.items("region-comparison", monitor=last) for cell in item["regions"])
+        return all(
+            cell["band"]
+            for item in api.items("region-comparison", monitor=last)
+            for cell in item["regions"]
+        )
 
     wait_for("the bands", lambda: has_bands() == learns, SETTLE_DEADLINE)
 
@@ -58,7 +62,9 @@ def measure_opening(api: Api, plan: Plan, days: int) -> bool:
     what = f"the first page, {cells} cells: median and slowest of {OPENINGS}"
     print(f"| {what} | {median(times):.2f} s and {max(times):.2f} s | {OPENING_GOAL:.0f} s |")
     took, pages, cells = read(float("inf"))
-    assert cells == sum(len(monitor.regions) for monitor in plan.monitors), f"all pages have {cells} cells"
+    assert cells == sum(len(monitor.regions) for monitor in plan.monitors), (
+        f"all pages have {cells} cells"
+    )
     print(f"| all {pages} pages, {cells:,} cells | {took:.2f} s | |", flush=True)
     return max(times) <= OPENING_GOAL
 
@@ -67,14 +73,22 @@ def measure_learning(learning: Installation, other: Installation, seconds: int) 
     """Both run side by side, so that the machine's load affects them alike."""
 
     def sample() -> list[tuple[float, float]]:
-        return [(one.control_plane.cpu_seconds(), one.api.metric(STORED)) for one in (learning, other)]
+        return [
+            (one.control_plane.cpu_seconds(), one.api.metric(STORED)) for one in (learning, other)
+        ]
 
     shares = []
     for _ in range(ROUNDS):
         before = sample()
         sleep(seconds)
-        on, off = (1e6 * (new[0] - old[0]) / (new[1] - old[1]) for old, new in zip(before, sample(), strict=True))
-        print(f"| CPU time for a result, with and without learning | {on:.0f} µs and {off:.0f} µs | |", flush=True)
+        on, off = (
+            1e6 * (new[0] - old[0]) / (new[1] - old[1])
+            for old, new in zip(before, sample(), strict=True)
+        )
+        print(
+            f"| CPU time for a result, with and without learning | {on:.0f} µs and {off:.0f} µs | |",
+            flush=True,
+        )
         shares.append(on / off - 1)
     print(f"| learning adds, median of {ROUNDS} | {median(shares):+.1%} | {LEARNING_GOAL:+.0%} |")
     return median(shares) <= LEARNING_GOAL

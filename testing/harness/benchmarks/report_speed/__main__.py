@@ -32,7 +32,9 @@ RECENT_MONITORS = 2_000
 RUNS = 3
 
 
-def compare(api: Api, checks: Checks, query: str, period: tuple[float, float], monitors: int) -> None:
+def compare(
+    api: Api, checks: Checks, query: str, period: tuple[float, float], monitors: int
+) -> None:
     report = api.call("GET", f"reports?{query}")
     rows = {row["name"]: row for row in report["monitors"]}
     if until := report.get("checks_until"):
@@ -43,10 +45,19 @@ def compare(api: Api, checks: Checks, query: str, period: tuple[float, float], m
         within = [check for check in made if period[0] <= check.at < period[1]]
         good = sorted(check.ms for check in within if check.is_good)
         found = next(one["checks"] for one in rows[monitor]["regions"] if one["region"] == region)
-        assert (found["total"], found["failed"]) == (len(within), len(within) - len(good)), (monitor, region, found)
+        assert (found["total"], found["failed"]) == (len(within), len(within) - len(good)), (
+            monitor,
+            region,
+            found,
+        )
         for percent in 50, 95, 99:
             exact = good[math.ceil(len(good) * percent / 100) - 1]
-            assert abs(found[f"p{percent}_ms"] / exact - 1) <= QUANTILE_ERROR, (monitor, region, found, exact)
+            assert abs(found[f"p{percent}_ms"] / exact - 1) <= QUANTILE_ERROR, (
+                monitor,
+                region,
+                found,
+                exact,
+            )
 
 
 def seconds(api: Api, query: str) -> float:
@@ -65,29 +76,44 @@ def measure(options: argparse.Namespace, monitors: int) -> list[float]:
         create_monitors(installation, plan, options.interval)
         api.create("objectives", {"name": "all", "labels": {"past": "generated"}, "target": 99.9})
         control_plane.stop(kill=False)
-        checks = generate_logged(installation, replace(plan, monitors=plan.monitors[: options.generated]))
+        checks = generate_logged(
+            installation, replace(plan, monitors=plan.monitors[: options.generated])
+        )
         # Midnight in Berlin's winter. Both ends cut a summary, which is the slow case.
         now = int(time.time())
         end = (now - 7 * HOUR) // DAY * DAY - HOUR
         start = end - options.days * DAY
-        copy_pasts(installation.folder / "control-plane.db", [at // DAY for at in (start, end, now)])
+        copy_pasts(
+            installation.folder / "control-plane.db", [at // DAY for at in (start, end, now)]
+        )
         # No agent runs, so a scheduler would open an incident for every monitor.
         control_plane.start_and_wait("--roles", "api")
         api.log_in()
         for name, until in ("a month that is over", end), ("a month until now", now):
-            query = urlencode({"from": to_text(start), "to": to_text(until), "time_zone": "Europe/Berlin"})
+            query = urlencode(
+                {"from": to_text(start), "to": to_text(until), "time_zone": "Europe/Berlin"}
+            )
             times = [seconds(api, query) for _ in range(RUNS)]
             compare(api, checks, query, (start, until), monitors)
-            print(f"| {monitors:,} | {name} | {median(times):.2f} s | {max(times):.2f} s |", flush=True)
+            print(
+                f"| {monitors:,} | {name} | {median(times):.2f} s | {max(times):.2f} s |",
+                flush=True,
+            )
             medians.append(median(times))
     return medians
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.report_speed", description=__doc__)
-    parser.add_argument("programs", type=lambda path: Path(path).resolve(), help="the folder with the programs")
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.benchmarks.report_speed", description=__doc__
+    )
+    parser.add_argument(
+        "programs", type=lambda path: Path(path).resolve(), help="the folder with the programs"
+    )
     parser.add_argument("--monitors", type=int, nargs="+", default=[1_000, 10_000])
-    parser.add_argument("--generated", type=int, default=10, help="monitors whose past the others copy")
+    parser.add_argument(
+        "--generated", type=int, default=10, help="monitors whose past the others copy"
+    )
     parser.add_argument("--regions", type=int, default=3, choices=range(1, len(REGIONS) + 1))
     parser.add_argument("--days", type=int, default=31)
     parser.add_argument("--interval", type=int, default=60, help="seconds")
@@ -97,7 +123,10 @@ def main() -> int:
     options = parser.parse_args()
     print(f"| monitors | period | median of {RUNS} | slowest |\n|---|---|---|---|", flush=True)
     times = [measure(options, monitors) for monitors in options.monitors]
-    is_quick = all(few <= GOAL and many <= few * GROWTH_GOAL for few, many in zip(times[0], times[-1], strict=True))
+    is_quick = all(
+        few <= GOAL and many <= few * GROWTH_GOAL
+        for few, many in zip(times[0], times[-1], strict=True)
+    )
     return 0 if options.small or is_quick else 1
 
 

@@ -22,14 +22,20 @@ ONLY_POSTGRES = ("failover", "migration")
 
 
 def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.scale", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="python3 -m harness.benchmarks.scale", description=__doc__
+    )
     parser.add_argument("part", choices=SIZES)
     parser.add_argument("--programs", type=Path, default=os.environ.get("HYPERVERGE_TEST_BIN_DIR"))
     parser.add_argument("--database", choices=("sqlite", "postgres"), help="by default both")
     parser.add_argument("--monitors", type=int)
     parser.add_argument("--interval", type=int, help="seconds")
     parser.add_argument("--replicas", type=int, help="control planes on PostgreSQL")
-    parser.add_argument("--profile", action="store_true", help="print the costliest transactions and statements of a storm")
+    parser.add_argument(
+        "--profile",
+        action="store_true",
+        help="print the costliest transactions and statements of a storm",
+    )
     parser.add_argument("--agents", type=int, help="that return at once")
     parser.add_argument("--kills", type=int, help="of a random replica")
     parser.add_argument("--failovers", type=int, help="of PostgreSQL")
@@ -42,11 +48,15 @@ def parse_options() -> argparse.Namespace:
 def run(options: argparse.Namespace, database: str) -> list[str]:
     programs, monitors, interval = options.programs, options.monitors, options.interval
     if options.part == "failover":
-        return failover.run(programs, monitors, options.replicas, options.kills, options.failovers, options.seed)
+        return failover.run(
+            programs, monitors, options.replicas, options.kills, options.failovers, options.seed
+        )
     postgres = os.environ["HYPERVERGE_TEST_POSTGRES_URL"] if database == "postgres" else None
     match options.part:
         case "storm":
-            return storm.run(programs, postgres, monitors, interval, options.replicas, options.profile)
+            return storm.run(
+                programs, postgres, monitors, interval, options.replicas, options.profile
+            )
         case "prometheus":
             return beside_prometheus.run(programs, postgres, monitors, interval)
         case "bulk":

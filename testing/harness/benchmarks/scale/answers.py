@@ -32,10 +32,14 @@ def paths(api: Api, start: float, end: float) -> Iterator[str]:
         names = {parameter["name"] for parameter in operations["get"].get("parameters", [])}
         query = urlencode({name: value for name, value in known.items() if name in names})
         if path.endswith("/history"):
-            yield from (f"{path}?{query}&monitor={one['id']}" for one in api.items("monitors")[:ITEMS])
+            yield from (
+                f"{path}?{query}&monitor={one['id']}" for one in api.items("monitors")[:ITEMS]
+            )
         elif "/{id}" in path:
             items = api.call("GET", path.partition("/{id}")[0])["items"][:ITEMS]
-            yield from (f"{path.replace('{id}', one['id'])}?{query}" for one in items if one.get("id"))
+            yield from (
+                f"{path.replace('{id}', one['id'])}?{query}" for one in items if one.get("id")
+            )
         else:
             yield f"{path}?{query}"
 
@@ -45,9 +49,16 @@ def answer(api: Api, path: str) -> str:
         sleep(1)
     status, text = answered[0], answered[1].decode()
     assert status < 500, f"GET {path} answers {status}: {text}"
-    segments = [segment for segment in path.partition("?")[0].split("/") if not re.fullmatch(r"[0-9a-f-]{36}", segment)]
+    segments = [
+        segment
+        for segment in path.partition("?")[0].split("/")
+        if not re.fullmatch(r"[0-9a-f-]{36}", segment)
+    ]
     varying = PRESENT.get(segments[-1], set()) | {"instance"}
     with suppress(json.JSONDecodeError):
-        kept = json.loads(text, object_hook=lambda fields: {name: fields[name] for name in fields.keys() - varying})
+        kept = json.loads(
+            text,
+            object_hook=lambda fields: {name: fields[name] for name in fields.keys() - varying},
+        )
         text = json.dumps(kept, sort_keys=True, indent=0)
     return f"{status}\n{re.sub('(as on record at|Generated from incident) .*', '', text)}"

@@ -27,9 +27,14 @@ class Cost:
 def measure(programs: Path, postgres: str | None, count: int) -> dict[str, Cost]:
     with large_installation(programs, postgres, ()) as site, ThreadPoolExecutor(3) as pool:
         api = site.api
-        job = api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "backup", "interval": "1h"})
+        job = api.create(
+            "monitors", {"name": "job", "kind": "heartbeat", "target": "backup", "interval": "1h"}
+        )
         ping = urlsplit(api.call("GET", f"monitors/{job}/heartbeat")["url"]).path
-        monitors = [{"kind": "Monitor", "name": f"m{n}", "target": f"http://{site.webhook}/"} for n in range(count)]
+        monitors = [
+            {"kind": "Monitor", "name": f"m{n}", "target": f"http://{site.webhook}/"}
+            for n in range(count)
+        ]
 
         def get(path: str) -> None:
             if not api.accepts(path):
@@ -37,9 +42,16 @@ def measure(programs: Path, postgres: str | None, count: int) -> dict[str, Cost]
 
         def cost(kept: int, changes: int, dry_run: bool = False) -> Cost:
             def apply() -> None:
-                body = {"source": "bulk", "resources": monitors[:kept], "prune": True, "dry_run": dry_run}
+                body = {
+                    "source": "bulk",
+                    "resources": monitors[:kept],
+                    "prune": True,
+                    "dry_run": dry_run,
+                }
                 answer = api.call("POST", "apply", body)
-                assert (answer["applied"], len(answer["items"])) == (not dry_run, changes), answer["items"][:1]
+                assert (answer["applied"], len(answer["items"])) == (not dry_run, changes), answer[
+                    "items"
+                ][:1]
 
             def slowest(path: str) -> float:
                 longest = 0.0
@@ -53,9 +65,14 @@ def measure(programs: Path, postgres: str | None, count: int) -> dict[str, Cost]
 
         half = count // 2
         costs = {"create": cost(count, count), "unchanged": cost(count, 0)}
-        costs |= {"prune half, dry run": cost(count - half, half, dry_run=True), "prune half": cost(count - half, half)}
+        costs |= {
+            "prune half, dry run": cost(count - half, half, dry_run=True),
+            "prune half": cost(count - half, half),
+        }
     for name, one in costs.items():
-        print(f"{count}, {name}: {one.seconds:.2f} s, CPU {one.cpu:.2f} s; ping {one.ping:.2f} s, /ready {one.ready:.2f} s")
+        print(
+            f"{count}, {name}: {one.seconds:.2f} s, CPU {one.cpu:.2f} s; ping {one.ping:.2f} s, /ready {one.ready:.2f} s"
+        )
     return costs
 
 
@@ -64,7 +81,13 @@ def run(programs: Path, postgres: str | None, count: int) -> list[str]:
     few, many = measure(programs, postgres, count // 10), measure(programs, postgres, count)
     goals = {}
     for name, cost in many.items():
-        goals[f"{name} takes {GROWTH} times as long at most"] = cost.seconds < GROWTH * max(few[name].seconds, SHORTEST)
-        goals[f"{name} takes {GROWTH} times the CPU at most"] = cost.cpu < GROWTH * max(few[name].cpu, SHORTEST)
-        goals[f"{name} holds nothing up for {LONGEST_WAIT} s"] = max(cost.ping, cost.ready) < LONGEST_WAIT
+        goals[f"{name} takes {GROWTH} times as long at most"] = cost.seconds < GROWTH * max(
+            few[name].seconds, SHORTEST
+        )
+        goals[f"{name} takes {GROWTH} times the CPU at most"] = cost.cpu < GROWTH * max(
+            few[name].cpu, SHORTEST
+        )
+        goals[f"{name} holds nothing up for {LONGEST_WAIT} s"] = (
+            max(cost.ping, cost.ready) < LONGEST_WAIT
+        )
     return [goal for goal, holds in goals.items() if not holds]

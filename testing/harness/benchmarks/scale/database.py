@@ -11,7 +11,9 @@ def rows(site: Installation, sql: str) -> list[tuple[str, ...]]:
     url = str(site.control_plane.settings["database.url"])
     if not url.startswith("sqlite://"):
         return [tuple(line.split("|")) for line in query(url, sql).splitlines()]
-    with closing(sqlite3.connect(f"file:{url.removeprefix('sqlite://')}?mode=ro", uri=True)) as database:
+    with closing(
+        sqlite3.connect(f"file:{url.removeprefix('sqlite://')}?mode=ro", uri=True)
+    ) as database:
         return [tuple(map(str, row)) for row in database.execute(sql)]
 
 

@@ -59,13 +59,22 @@ class Meter:
 
     def ask(self) -> dict[str, float]:
         call, edit = self.site.api.call, {"labels": {"at": str(int(time.time()))}}
-        requests: dict[str, Callable[[], object]] = {"first page": partial(call, "GET", "board/page?limit=200")}
+        requests: dict[str, Callable[[], object]] = {
+            "first page": partial(call, "GET", "board/page?limit=200")
+        }
         requests["whole board" if self.board == "board" else "board"] = self.follow_board
         requests |= {path.partition("?")[0]: partial(call, "GET", path) for path in READS}
         requests["edit"] = partial(call, "PATCH", "monitors/idle", edit)
         return {name: seconds_of(request) for name, request in requests.items()}
 
-    def phase(self, name: str, seconds: float, asks: bool = True, until: Callable[[], bool] = bool, pause: float = 0.5) -> Phase:
+    def phase(
+        self,
+        name: str,
+        seconds: float,
+        asks: bool = True,
+        until: Callable[[], bool] = bool,
+        pause: float = 0.5,
+    ) -> Phase:
         """With `asks`, a person opens the console and stays."""
         before, began, self.board = self.cpu_seconds(), time.monotonic(), "board"
         written = written_bytes(self.replicas, self.postgres)
@@ -79,14 +88,31 @@ class Meter:
             sleep(ASK_EVERY if asks else pause)
         self.site.require_alive()
         took = time.monotonic() - began
-        cores = [(after - one) / max(took, pause) for one, after in zip(before, self.cpu_seconds(), strict=True)]
+        cores = [
+            (after - one) / max(took, pause)
+            for one, after in zip(before, self.cpu_seconds(), strict=True)
+        ]
         used = f"{sum(cores):.1%} of a core ({' + '.join(f'{one:.1%}' for one in cores)}), {self.megabytes()} MB"
         rate = (written_bytes(self.replicas, self.postgres) - written) / max(took, pause)
         used += f", writes {rate / 1000:.0f} KB/s"
         lag = max([*lags, self.lag()])
-        print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications, up to {lag:.0f} s behind", flush=True)
+        print(
+            f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications, up to {lag:.0f} s behind",
+            flush=True,
+        )
         if waits:
-            print("  median/slowest s:", ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()), flush=True)
+            print(
+                "  median/slowest s:",
+                ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()),
+                flush=True,
+            )
         if self.profile:
             print(self.profile.report(), flush=True)
-        return Phase(took, sum(cores), max(map(max, waits.values()), default=0), max(waits["first page"], default=0), rate, lag)
+        return Phase(
+            took,
+            sum(cores),
+            max(map(max, waits.values()), default=0),
+            max(waits["first page"], default=0),
+            rate,
+            lag,
+        )

@@ -33,7 +33,12 @@ def refuse_unusable(site: Installation, url: str) -> None:
     name = f"{urlsplit(url).path[1:]}_latin"
     query(url, f"CREATE DATABASE {name} ENCODING LATIN1 LOCALE 'C' TEMPLATE template0")
     try:
-        expect(site, ("migrate-to", urlsplit(url)._replace(path=name).geturl()), 1, "uses LATIN1 encoding")
+        expect(
+            site,
+            ("migrate-to", urlsplit(url)._replace(path=name).geturl()),
+            1,
+            "uses LATIN1 encoding",
+        )
     finally:
         query(url, f"DROP DATABASE {name} WITH (FORCE)")
     expect(site, ("migrate-to", f"{url}?options=-crole%3Dpg_monitor"), 1, "cannot create tables")
@@ -49,8 +54,17 @@ def furnish(site: Installation) -> str:
     api = site.api
     api.create("secrets", {"name": "token", "value": "a-named-secret", "hosts": [site.host]})
     api.create("routes", {"name": "all", "channels": ["hook"]})
-    api.create("silences", {"comment": "\\N 'ü' €", "matchers": {"monitors": ["job"]}, "ends_at": to_text(time.time() + DAY)})
-    job = api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "backup", "interval": "1d"})
+    api.create(
+        "silences",
+        {
+            "comment": "\\N 'ü' €",
+            "matchers": {"monitors": ["job"]},
+            "ends_at": to_text(time.time() + DAY),
+        },
+    )
+    job = api.create(
+        "monitors", {"name": "job", "kind": "heartbeat", "target": "backup", "interval": "1d"}
+    )
     api.create("status-pages", {"name": "shop", "title": "Shop"})
     ping = str(urlsplit(api.call("GET", f"monitors/{job}/heartbeat")["url"]).path)
     assert api.accepts(ping)
@@ -58,8 +72,12 @@ def furnish(site: Installation) -> str:
 
 
 def kill_a_copy(site: Installation, url: str) -> None:
-    with subprocess.Popen(site.control_plane.command("migrate-to", url), stderr=subprocess.PIPE, text=True, env={}) as first:
-        assert any("] monitors:" in line for line in first.stderr or ()), "it ended before the monitors"
+    with subprocess.Popen(
+        site.control_plane.command("migrate-to", url), stderr=subprocess.PIPE, text=True, env={}
+    ) as first:
+        assert any("] monitors:" in line for line in first.stderr or ()), (
+            "it ended before the monitors"
+        )
         first.kill()
 
 
@@ -81,14 +99,31 @@ def go_on(site: Installation, ping: str) -> None:
     site.enrol_agent("new").start()
     target = site.servers.listen(site.host, healthy)
     http = {"auth": {"bearer": "{{secret.token}}"}}
-    site.api.create("monitors", {"name": "new", "target": f"http://{target}/", "interval": "1s", "timeout": "1s", "http": http})
-    wait_for("results", lambda: len({one["region"] for one in site.api.items("monitors/new/results")}) == 2, START_DEADLINE)
+    site.api.create(
+        "monitors",
+        {
+            "name": "new",
+            "target": f"http://{target}/",
+            "interval": "1s",
+            "timeout": "1s",
+            "http": http,
+        },
+    )
+    wait_for(
+        "results",
+        lambda: len({one["region"] for one in site.api.items("monitors/new/results")}) == 2,
+        START_DEADLINE,
+    )
 
 
 def run(programs: Path, postgres: str, count: int, interval: int, days: int) -> list[str]:
     """Returns the answers that differ."""
     with scratch_database(postgres) as url, large_installation(programs, None, REGIONS) as site:
-        plane, file, migrate = site.control_plane, site.folder / "control-plane.db", ("migrate-to", url)
+        plane, file, migrate = (
+            site.control_plane,
+            site.folder / "control-plane.db",
+            ("migrate-to", url),
+        )
         old, new = {"database.url": f"sqlite://{file}"}, {"database.url": url}
         # Its channels have secrets, which the copy must keep.
         Alerting(site)
@@ -107,12 +142,18 @@ def run(programs: Path, postgres: str, count: int, interval: int, days: int) -> 
         plane.configure(old)
         start_api(site)
         ping = furnish(site)
-        before = {path: answer(site.api, path) for path in paths(site.api, time.time() - days * DAY, time.time())}
+        before = {
+            path: answer(site.api, path)
+            for path in paths(site.api, time.time() - days * DAY, time.time())
+        }
         # The newest rows stay in SQLite's log.
         plane.stop(kill=True)
         content, began = digest(file), time.monotonic()
         expect(site, migrate, 0, "] checks: already copied")
-        print(f"{file.stat().st_size / 1e6:.0f} MB: the second run took {time.monotonic() - began:.1f} s", flush=True)
+        print(
+            f"{file.stat().st_size / 1e6:.0f} MB: the second run took {time.monotonic() - began:.1f} s",
+            flush=True,
+        )
         expect(site, migrate, 0, "already complete")
         assert digest(file) == content, "the source has changed"
 
@@ -120,7 +161,9 @@ def run(programs: Path, postgres: str, count: int, interval: int, days: int) -> 
         start_api(site)
         different = []
         for path, text in before.items():
-            if lines := list(difflib.unified_diff(text.splitlines(), answer(site.api, path).splitlines(), n=0)):
+            if lines := list(
+                difflib.unified_diff(text.splitlines(), answer(site.api, path).splitlines(), n=0)
+            ):
                 different.append(f"GET {path} is the same: {' '.join(lines[2:20])}")
         print(f"compared {len(before)} answers", flush=True)
         plane.stop(kill=False)

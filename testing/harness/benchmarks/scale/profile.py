@@ -26,8 +26,16 @@ class Cost:
     waited: float = 0
 
     def add(self, statements: int, rows: int, seconds: float, waited: float = 0) -> None:
-        self.count, self.statements, self.rows = self.count + 1, self.statements + statements, self.rows + rows
-        self.seconds, self.longest, self.waited = self.seconds + seconds, max(self.longest, seconds), self.waited + waited
+        self.count, self.statements, self.rows = (
+            self.count + 1,
+            self.statements + statements,
+            self.rows + rows,
+        )
+        self.seconds, self.longest, self.waited = (
+            self.seconds + seconds,
+            max(self.longest, seconds),
+            self.waited + waited,
+        )
 
 
 def table(title: str, costs: dict[str, Cost]) -> Iterator[str]:
@@ -45,7 +53,11 @@ class Profile:
         for path in self.logs:
             with path.open("rb") as log:
                 log.seek(self.offsets.get(path, 0))
-                yield from (line for line in log if line.startswith(b"{") and line.endswith(b"\n") and b'"transaction"' in line)
+                yield from (
+                    line
+                    for line in log
+                    if line.startswith(b"{") and line.endswith(b"\n") and b'"transaction"' in line
+                )
                 self.offsets[path] = log.tell()
 
     def report(self) -> str:
@@ -53,10 +65,18 @@ class Profile:
         callers: dict[str, Cost] = defaultdict(Cost)
         texts: dict[tuple[str, str], Cost] = defaultdict(Cost)
         for line in map(json.loads, self.new_lines()):
-            caller, statements = line["caller"].removeprefix("control-plane/").replace("/src", ""), json.loads(line["statements"])
+            caller, statements = (
+                line["caller"].removeprefix("control-plane/").replace("/src", ""),
+                json.loads(line["statements"]),
+            )
             rows = sum(one["rows"] for one in statements)
-            callers[f"{caller} {'writes' if line['writes'] else 'reads'}"].add(len(statements), rows, line["seconds"], line["waited"])
+            callers[f"{caller} {'writes' if line['writes'] else 'reads'}"].add(
+                len(statements), rows, line["seconds"], line["waited"]
+            )
             for one in statements:
                 texts[caller.partition(".")[0], one["sql"]].add(1, one["rows"], one["seconds"])
-        named = {f"{caller}: {LISTED.sub('', ' '.join(sql.split()))[:SQL_CHARACTERS]}": it for (caller, sql), it in texts.items()}
+        named = {
+            f"{caller}: {LISTED.sub('', ' '.join(sql.split()))[:SQL_CHARACTERS]}": it
+            for (caller, sql), it in texts.items()
+        }
         return "\n".join([*table("transaction", callers), *table("statement", named)])

@@ -37,20 +37,30 @@ ASSIGNED = """SELECT count(*) FROM agents a JOIN assignment_sets s ON s.agent_id
     AND (SELECT count(*) FROM assignments WHERE ended_at IS NULL)
         = (SELECT count(*) FROM monitors) * (SELECT count(*) FROM regions)"""
 FRESH = "SELECT count(DISTINCT agent) FROM checks WHERE due_us / 1000 > {since_ms}"
-SERVED = {"are connected": CONNECTED, "have their newest assignments": ASSIGNED, "have a fresh result stored": FRESH}
+SERVED = {
+    "are connected": CONNECTED,
+    "have their newest assignments": ASSIGNED,
+    "have a fresh result stored": FRESH,
+}
 
 
 def start_agents(site: Installation, states: Path, count: int) -> None:
-    tokens = [site.token(f"region-{region}", uses=count) for region in range(min(count, REGION_COUNT))]
+    tokens = [
+        site.token(f"region-{region}", uses=count) for region in range(min(count, REGION_COUNT))
+    ]
 
     def start(place: int) -> None:
         state = states / f"agent-{place}"
-        agent = site.agents[state.name] = site.new_agent({"state_dir": str(state), "server.listen": "127.0.0.1:0"})
+        agent = site.agents[state.name] = site.new_agent(
+            {"state_dir": str(state), "server.listen": "127.0.0.1:0"}
+        )
         agent.enrol(tokens[place % len(tokens)])
         agent.start()
 
     # A process inherits the niceness of the thread that starts it.
-    with ThreadPoolExecutor(STARTED_AT_ONCE, initializer=os.nice, initargs=(AGENT_NICENESS,)) as pool:
+    with ThreadPoolExecutor(
+        STARTED_AT_ONCE, initializer=os.nice, initargs=(AGENT_NICENESS,)
+    ) as pool:
         list(pool.map(start, range(count)))
 
 
@@ -60,13 +70,18 @@ def watch(site: Installation, stages: Mapping[str, str], since: float) -> dict[s
     for look in count_up(1):
         site.require_alive()
         waiting = [name for name in stages if reached[name] == inf]
-        counts = {name: number(site, stages[name].format(since_ms=int(since * 1000))) for name in waiting}
+        counts = {
+            name: number(site, stages[name].format(since_ms=int(since * 1000))) for name in waiting
+        }
         took = time.time() - since
         reached |= {name: took for name in waiting if counts[name] == len(site.agents)}
         if inf not in reached.values() or took > START_DEADLINE:
             break
         if look % PRINT_EVERY == 0:
-            print(f"  after {took:.0f} s: {', '.join(f'{count} {name}' for name, count in counts.items())}", flush=True)
+            print(
+                f"  after {took:.0f} s: {', '.join(f'{count} {name}' for name, count in counts.items())}",
+                flush=True,
+            )
         sleep(LOOK_EVERY)
     return reached
 
@@ -88,8 +103,13 @@ def run(programs: Path, postgres: str | None, count: int, interval: int) -> list
         def add_monitors(per_agent: int) -> None:
             new = [next(numbers) for _ in range(ceil(per_agent * count / REGION_COUNT))]
             shared = {"kind": "Monitor", "interval": f"{interval}s"}
-            monitors = [shared | {"name": f"m{n}", "target": f"http://{addresses[n % len(addresses)]}/up/"} for n in new]
-            assert site.api.call("POST", "apply", {"source": "return", "resources": monitors})["applied"]
+            monitors = [
+                shared | {"name": f"m{n}", "target": f"http://{addresses[n % len(addresses)]}/up/"}
+                for n in new
+            ]
+            assert site.api.call("POST", "apply", {"source": "return", "resources": monitors})[
+                "applied"
+            ]
 
         start_agents(site, Path(states), count)
         require(site, "have started", CONNECTED.format(since_ms=0))
@@ -101,7 +121,10 @@ def run(programs: Path, postgres: str | None, count: int, interval: int) -> list
                 break
         else:
             raise Broken("an agent gets no monitor")
-        print(f"{len(site.api.items('monitors'))} monitors in each region, set up in {time.time() - began:.0f} s", flush=True)
+        print(
+            f"{len(site.api.items('monitors'))} monitors in each region, set up in {time.time() - began:.0f} s",
+            flush=True,
+        )
         with site.control_plane_absent(kill=False):
             sleep(AWAY)
             returned = time.time()
@@ -110,5 +133,12 @@ def run(programs: Path, postgres: str | None, count: int, interval: int) -> list
         reached = watch(site, SERVED, returned)
         for stage, seconds in reached.items():
             print(f"all {count} agents {stage} after {seconds:.1f} s")
-        print(f"CPU {cpu_seconds(site, postgres) - before:.1f} s, {peak_megabytes(site.control_plane)} MB", flush=True)
-    return [f"all agents {stage} within {GOAL:.0f} s" for stage, seconds in reached.items() if seconds > GOAL]
+        print(
+            f"CPU {cpu_seconds(site, postgres) - before:.1f} s, {peak_megabytes(site.control_plane)} MB",
+            flush=True,
+        )
+    return [
+        f"all agents {stage} within {GOAL:.0f} s"
+        for stage, seconds in reached.items()
+        if seconds > GOAL
+    ]

@@ -31,9 +31,15 @@ LONGEST_LAG = 30
 @contextmanager
 def targets(site: Installation) -> Iterator[list[str]]:
     """nginx on many addresses. /NAME/ answers 503 while the installation's folder has the file NAME."""
-    addresses, folder = [free_address(next(site.target_hosts)) for _ in range(HOSTS + 2)], site.folder
+    addresses, folder = (
+        [free_address(next(site.target_hosts)) for _ in range(HOSTS + 2)],
+        site.folder,
+    )
     listen = "".join(f"listen {address} backlog=4096;" for address in addresses)
-    paths = "".join(f"{kind}_temp_path {folder}/nginx;" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    paths = "".join(
+        f"{kind}_temp_path {folder}/nginx;"
+        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    )
     (folder / "nginx.conf").write_text(f"""
         daemon off; master_process off; pid {folder}/nginx.pid; events {{ worker_connections 8192; }}
         http {{ access_log off; {paths} server {{ {listen}
@@ -58,16 +64,36 @@ def furnish(site: Installation, addresses: list[str], count: int, interval: int)
         site.api.call("PATCH", f"channels/{channel['id']}", {"default": False})
     url = f"http://{site.servers.listen(next(site.target_hosts), receive)}/"
     for name in ("storm", "own"):
-        site.api.create("channels", {"name": name, "kind": "webhook", "config": {"url": url}, "default": name == "storm"})
-    unrelated = {"name": "unrelated", "target": f"http://{addresses[HOSTS]}/unrelated/", "interval": "5s", "notify": ["own"]}
+        site.api.create(
+            "channels",
+            {"name": name, "kind": "webhook", "config": {"url": url}, "default": name == "storm"},
+        )
+    unrelated = {
+        "name": "unrelated",
+        "target": f"http://{addresses[HOSTS]}/unrelated/",
+        "interval": "5s",
+        "notify": ["own"],
+    }
     site.api.create("monitors", unrelated)
-    beside = {"name": "beside", "target": f"http://{addresses[HOSTS + 1]}/unrelated/", "interval": "5s"}
+    beside = {
+        "name": "beside",
+        "target": f"http://{addresses[HOSTS + 1]}/unrelated/",
+        "interval": "5s",
+    }
     site.api.create("monitors", beside)
-    site.api.create("monitors", {"name": "idle", "target": f"http://{addresses[HOSTS]}/idle/", "enabled": False})
+    site.api.create(
+        "monitors", {"name": "idle", "target": f"http://{addresses[HOSTS]}/idle/", "enabled": False}
+    )
     for first in range(0, count, APPLIED_AT_ONCE):
-        halves = ((n, "odd" if n % 2 else "even") for n in range(first, min(first + APPLIED_AT_ONCE, count)))
+        halves = (
+            (n, "odd" if n % 2 else "even")
+            for n in range(first, min(first + APPLIED_AT_ONCE, count))
+        )
         shared = {"kind": "Monitor", "interval": f"{interval}s"}
-        some = [shared | {"name": f"{half}-{n}", "target": f"http://{addresses[n % HOSTS]}/{half}/{n}"} for n, half in halves]
+        some = [
+            shared | {"name": f"{half}-{n}", "target": f"http://{addresses[n % HOSTS]}/{half}/{n}"}
+            for n, half in halves
+        ]
         assert site.api.call("POST", "apply", {"source": "storm", "resources": some})["applied"]
     for agent in site.agents.values():
         agent.start()
@@ -76,15 +102,26 @@ def furnish(site: Installation, addresses: list[str], count: int, interval: int)
 
 def is_at_rest(site: Installation) -> bool:
     """Whether the work is done that only new monitors cause."""
-    return not number(site, "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands WHERE visit_at = 0)")
+    return not number(
+        site,
+        "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands WHERE visit_at = 0)",
+    )
 
 
-def run(programs: Path, postgres: str | None, count: int, interval: int, planes: int, is_profiled: bool) -> list[str]:
+def run(
+    programs: Path, postgres: str | None, count: int, interval: int, planes: int, is_profiled: bool
+) -> list[str]:
     """Returns the goals that it missed."""
     with large_installation(programs, postgres, REGIONS) as site, targets(site) as addresses:
         running = start_replicas(site, planes, {"log.level": LOG_LEVEL} if is_profiled else {})
         api, notifications = site.api, furnish(site, addresses, count, interval)
-        meter = Meter(site, postgres, running, notifications, Profile([one.log for one in running]) if is_profiled else None)
+        meter = Meter(
+            site,
+            postgres,
+            running,
+            notifications,
+            Profile([one.log for one in running]) if is_profiled else None,
+        )
 
         def is_named(name: str) -> bool:
             return any(f'"{name}'.encode() in one for one in notifications)
@@ -95,15 +132,29 @@ def run(programs: Path, postgres: str | None, count: int, interval: int, planes:
         def has_caught_up() -> bool:
             return meter.lag() < LONGEST_LAG and is_over() and not api.call("GET", UNKNOWN)["items"]
 
-        meter.phase("start", 10 * interval, asks=False, until=lambda: not api.call("GET", UNKNOWN)["items"], pause=5)
+        meter.phase(
+            "start",
+            10 * interval,
+            asks=False,
+            until=lambda: not api.call("GET", UNKNOWN)["items"],
+            pause=5,
+        )
         meter.phase("all regions begin", WARM_UP, asks=False)
-        meter.phase("first records", max(START_DEADLINE, 2 * interval), asks=False, until=lambda: is_at_rest(site), pause=2)
+        meter.phase(
+            "first records",
+            max(START_DEADLINE, 2 * interval),
+            asks=False,
+            until=lambda: is_at_rest(site),
+            pause=2,
+        )
         rest = meter.phase("rest", MEASURED, asks=False)
         (site.folder / "odd").touch()
         begins = meter.phase("outage begins", interval + 15)
         (site.folder / "unrelated").touch()
         own = meter.phase("unrelated alert", 100, asks=False, until=lambda: is_named("unrelated"))
-        beside = meter.phase("and on the storm's channel", 100, asks=False, until=lambda: is_named("beside"))
+        beside = meter.phase(
+            "and on the storm's channel", 100, asks=False, until=lambda: is_named("beside")
+        )
         settles = meter.phase("outage settles", SETTLING + interval - own.seconds - beside.seconds)
         lasts = meter.phase("outage lasts", MEASURED, asks=False)
         down = number(site, DOWN)
@@ -120,14 +171,24 @@ def run(programs: Path, postgres: str | None, count: int, interval: int, planes:
             "the control plane catches up": has_caught_up(),
             "unrelated outages are notified within 30 s": own.seconds + beside.seconds < 30,
             f"memory stays under {megabytes} MB": max(meter.megabytes()) < megabytes,
-            "results are at most 60 s behind": max(it.lag for it in (begins, own, settles, lasts, ends)) <= 60,
-            "the board's first page comes within 1 s": max(it.first_page for it in (begins, settles, ends)) < 1,
+            "results are at most 60 s behind": max(
+                it.lag for it in (begins, own, settles, lasts, ends)
+            )
+            <= 60,
+            "the board's first page comes within 1 s": max(
+                it.first_page for it in (begins, settles, ends)
+            )
+            < 1,
         }
         if count <= 10_000:
             goals |= {
-                "every answer comes within 0.5 s": max(it.slowest for it in (begins, settles, ends)) < 0.5,
-                "the beginning of an outage costs at most 3 times the CPU of rest": begins.cores <= 3 * rest.cores,
-                "a lasting outage costs at most 1.5 times the CPU of rest": lasts.cores <= 1.5 * rest.cores,
-                "a check at rest writes at most 600 bytes": rest.bytes_per_second <= 600 * len(REGIONS) * count / interval,
+                "every answer comes within 0.5 s": max(it.slowest for it in (begins, settles, ends))
+                < 0.5,
+                "the beginning of an outage costs at most 3 times the CPU of rest": begins.cores
+                <= 3 * rest.cores,
+                "a lasting outage costs at most 1.5 times the CPU of rest": lasts.cores
+                <= 1.5 * rest.cores,
+                "a check at rest writes at most 600 bytes": rest.bytes_per_second
+                <= 600 * len(REGIONS) * count / interval,
             }
     return [goal for goal, holds in goals.items() if not holds]

@@ -35,7 +35,9 @@ def stat(pid: str) -> list[str]:
 def postgres_processes(postgres: str | None) -> Iterator[str]:
     """The ids of all processes of a PostgreSQL on this host."""
     if postgres is not None:
-        server = stat(query(postgres, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))[1]
+        server = stat(
+            query(postgres, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+        )[1]
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with suppress(OSError):
                 yield from [pid] if server in (pid, stat(pid)[1]) else []
@@ -55,5 +57,7 @@ def written_bytes(programs: Iterable[Program], postgres: str | None) -> int:
     written = 0
     for pid in [*(str(one.pid) for one in programs), *postgres_processes(postgres)]:
         with suppress(OSError):
-            written += int(Path(f"/proc/{pid}/io").read_text().partition("write_bytes:")[2].split()[0])
+            written += int(
+                Path(f"/proc/{pid}/io").read_text().partition("write_bytes:")[2].split()[0]
+            )
     return written

@@ -8,7 +8,9 @@ import django
 from django.conf import settings
 
 IS_FIRST = os.environ["RELEASE"] == "1"
-AUTHENTICATION = [f"rest_framework.authentication.{kind}Authentication" for kind in ("Session", "Basic", "Token")]
+AUTHENTICATION = [
+    f"rest_framework.authentication.{kind}Authentication" for kind in ("Session", "Basic", "Token")
+]
 
 settings.configure(
     SECRET_KEY="made up",
@@ -49,7 +51,17 @@ def routes() -> list[object]:
     class UserSerializer(serializers.HyperlinkedModelSerializer):
         class Meta:
             model = User
-            fields = ("url", "id", "username", "email", "first_name", "is_staff", "date_joined", "last_login", "groups")
+            fields = (
+                "url",
+                "id",
+                "username",
+                "email",
+                "first_name",
+                "is_staff",
+                "date_joined",
+                "last_login",
+                "groups",
+            )
 
     class GroupSerializer(serializers.ModelSerializer):
         class Meta:
@@ -67,7 +79,9 @@ def routes() -> list[object]:
             model = ContentType
             fields = "__all__"
 
-    @extend_schema_view(list=extend_schema(operation_id="users_list" if IS_FIRST else "members_list"))
+    @extend_schema_view(
+        list=extend_schema(operation_id="users_list" if IS_FIRST else "members_list")
+    )
     class Users(viewsets.ModelViewSet):
         queryset, serializer_class = User.objects.order_by("id"), UserSerializer
 

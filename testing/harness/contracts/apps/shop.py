@@ -68,7 +68,13 @@ private = APIRouter(dependencies=[Depends(signed_in)])
 
 def order(number: int) -> Order:
     payment = Card(expires=date(2040, 1, 31)) if number % 2 else Invoice(due_in=timedelta(days=14))
-    return Order(id=number, customer=CUSTOMER, created=datetime.now(UTC), total=Decimal("19.90"), payment=payment)
+    return Order(
+        id=number,
+        customer=CUSTOMER,
+        created=datetime.now(UTC),
+        total=Decimal("19.90"),
+        payment=payment,
+    )
 
 
 @app.get("/health")
@@ -103,7 +109,10 @@ def stock() -> object:
     return {"count": 3 if IS_FIRST else {"north": 3}}
 
 
-@app.get("/offers" if IS_FIRST else "/coupons", operation_id="list_offers" if IS_FIRST else "list_coupons")
+@app.get(
+    "/offers" if IS_FIRST else "/coupons",
+    operation_id="list_offers" if IS_FIRST else "list_coupons",
+)
 def offers() -> list[str]:
     return ["spring"]
 

@@ -15,17 +15,30 @@ def problems(truth: Truth, answers: Answers, alerts: Sequence[Alert]) -> Iterato
     """`alerts` are those of the monitor's team. Whether a notification was due, the webhook's checks decide."""
     for outage in truth.outages:
         for incident in incidents_of(outage, answers):
-            own = [one for one in answers.notifications if one.incident == incident.id and not one.group]
+            own = [
+                one
+                for one in answers.notifications
+                if one.incident == incident.id and not one.group
+            ]
             opened_at = min((one.arrived_at for one in own if one.type == OPENED), default=inf)
             ended_at = min((one.arrived_at for one in own if one.type == RESOLVED), default=inf)
             # A shorter alert may end before it is delivered or seen.
             if opened_at == inf or ended_at - opened_at < DELIVERY + 2 * ALERTMANAGER_POLL:
                 continue
             for service in SERVICES:
-                held = [one for one in alerts if (one.service, one.incident) == (service, incident.id)]
-                if not any(one.is_critical and one.closed_at > outage.span.end - truth.tolerance for one in held):
+                held = [
+                    one for one in alerts if (one.service, one.incident) == (service, incident.id)
+                ]
+                if not any(
+                    one.is_critical and one.closed_at > outage.span.end - truth.tolerance
+                    for one in held
+                ):
                     yield f"{service} held no critical alert for the outage from {outage.span.text(truth.span.start)}"
-    over = {one.id for one in answers.incidents if one.is_resolved and one.group not in answers.open_groups}
+    over = {
+        one.id
+        for one in answers.incidents
+        if one.is_resolved and one.group not in answers.open_groups
+    }
     for alert in alerts:
         if alert.incident in over and alert.closed_at == inf:
             yield f"{alert.service} still holds an alert for the resolved incident {alert.incident}"

@@ -30,5 +30,8 @@ def no_state_is_invented(truth: Truth, answers: Answers) -> Iterator[str]:
 
 def largest_error(truth: Truth, answers: Answers) -> float:
     """The largest error of a down time, in intervals."""
-    errors = [time_in("down", truth.history, one.span).error(one.seconds["down"]) for one in answers.history]
+    errors = [
+        time_in("down", truth.history, one.span).error(one.seconds["down"])
+        for one in answers.history
+    ]
     return max(errors, default=0.0) / truth.interval

@@ -53,7 +53,11 @@ def outages_are_true(truth: Truth, answers: Answers) -> Iterator[str]:
         name = f"the outage from {outage.span.text(truth.span.start)}"
         if not found and outage.is_certain:
             yield f"the report lacks {name}"
-        if found and outage.is_distinct and (len(found) > 1 or outage.length.error(found[0].length) > truth.tolerance):
+        if (
+            found
+            and outage.is_distinct
+            and (len(found) > 1 or outage.length.error(found[0].length) > truth.tolerance)
+        ):
             yield f"the report lists {name} as {', '.join(one.text(truth.span.start) for one in found)}"
     for one in listed:
         if not any(one.widened(truth.tolerance).overlap(outage.span) for outage in truth.outages):

@@ -46,10 +46,16 @@ def state_is_true(truth: Truth, answers: Answers) -> Iterator[str]:
     elif all(track.at(view.page.at) == "up" for track in truth.history):
         if view.part.state != "up":
             yield f"the part is {view.part.state}, although its monitor is up"
-        if view.page.headline not in ALL_UP and all(part.state == "up" for part in view.page.parts.values()):
+        if view.page.headline not in ALL_UP and all(
+            part.state == "up" for part in view.page.parts.values()
+        ):
             yield f"the page says {view.page.headline!r}, although all parts are up"
 
 
 def part_is_up_only_after_a_good_check(truth: Truth, answers: Answers) -> Iterator[str]:
-    if answers.page and answers.page.part.state == "up" and not truth.log.was_good(Span(-inf, answers.page.page.at)):
+    if (
+        answers.page
+        and answers.page.part.state == "up"
+        and not truth.log.was_good(Span(-inf, answers.page.page.at))
+    ):
         yield "the part is up, although its monitor never was"
