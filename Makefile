@@ -19,8 +19,13 @@ test: ## run the unit, integration and end-to-end tests that need neither root n
 test-system: ## run the tests that use PostgreSQL, browsers and real servers (requires root)
 	@scripts/test-system
 
+.PHONY: fmt
+fmt: ## format the Rust, TypeScript, JavaScript and Python sources
+	cargo fmt --all
+	scripts/lint-scripts --format
+
 .PHONY: lint
-lint: ## run rustfmt, clippy, rustdoc, the script linters and the dependency checks
+lint: ## check formatting, and run clippy, rustdoc, the script linters and the dependency checks
 	@scripts/lint
 
 .PHONY: check
