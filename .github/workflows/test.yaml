@@ -30,14 +30,14 @@ jobs:
     # Root on Debian 12, so that the set-up installs the servers and no test is left out.
     container:
       image: rust:1.95-bookworm
-      # Tests make network namespaces, and count on somebody to reap ended processes.
+      # Tests create network namespaces, and need an init process to reap orphans.
       options: --privileged --init --shm-size 1g
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: scripts/set-up container
-      # Only the dependencies are reused, because a checkout gives our own files a new time.
+      # Only the dependencies are reused, because a checkout changes the modification times of our own files.
       - uses: actions/cache@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
         with:
           key: ${{ matrix.command == 'make lint' && 'lints' || 'tests' }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'scripts/set-up') }}

@@ -1,4 +1,4 @@
-# Finds vulnerabilities that became known after the last change.
+# Runs the long test campaigns, and finds vulnerabilities that became known after the last change.
 name: Weekly
 
 on:
@@ -18,6 +18,73 @@ jobs:
         with:
           persist-credentials: false
       - run: make audit
+
+  # Leaves out the benchmarks, which need dedicated hardware or external data, and the campaigns that start containers
+  # or install whole systems.
+  campaign:
+    strategy:
+      fail-fast: false
+      matrix:
+        name:
+          - bulk
+          - cli-platforms
+          - clients
+          - contracts
+          - crates
+          - discovery
+          - faults
+          - fleet
+          - fuzz
+          - import-mutations
+          - imports
+          - install
+          - kills
+          - kubernetes
+          - logins
+          - notifications
+          - packet-loss
+          - partial
+          - properties
+          - region-faults
+          - released
+          - rules
+          - schema
+          - secrets
+          - seeds
+          - servers
+          - storage
+          - timeline
+          - tokens
+          - twins
+        # `release-format` selects a release from testing/scenarios/released/releases.txt.
+        include:
+          - { name: fallback, release-format: 5 }
+          - { name: pacing, release-format: 5 }
+          - { name: restore, release-format: 5 }
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init --shm-size 1g
+      # Some campaigns install servers with the runner's conda.
+      volumes:
+        - /usr/share/miniconda:/usr/share/miniconda
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          # Earlier releases are built from the Git history.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: echo /usr/share/miniconda/condabin >>"$GITHUB_PATH"
+      - run: scripts/set-up container servers pooler alertmanager
+      - run: make console
+      - name: Build the earlier release
+        if: matrix.release-format
+        run: |
+          cd "$(scripts/released-source ${{ matrix.release-format }})"
+          cargo build --locked --bins
+          echo "RELEASED_BIN=$PWD/target/debug" >>"$GITHUB_ENV"
+      - run: make campaign NAME=${{ matrix.name }}
 
   archives:
     uses: ./.github/workflows/archives.yaml

@@ -25,6 +25,9 @@ class Servers:
         self.loop.call_soon(self.tick, time.time())
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
+    def stop(self) -> None:
+        self.loop.call_soon_threadsafe(self.loop.stop)
+
     def tick(self, previous: float) -> None:
         now = time.time()
         if now - previous > STALL + TICK:

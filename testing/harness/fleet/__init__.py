@@ -1,6 +1,4 @@
-"""Real agents and control planes in networks and fleets that change.
+"""System tests for networks, replicas, agents, keys, the CLI and the console.
 
-    python3 -m harness.fleet networks    # in testing/, inside scripts/test-environment
-
-`make test-system` runs the short cases. `make campaign NAME=fleet` runs all, and prints their times.
+To add a test, subclass `FleetCase` in a `test_*.py` file. Run it with `scripts/test-python -k NAME`.
 """

@@ -1,6 +1,7 @@
 """What each case begins with: an installation that does not run yet, and a target."""
 
 import json
+import logging
 import os
 import tempfile
 import time
@@ -19,6 +20,7 @@ PROGRAMS = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"])
 IS_CAMPAIGN = "HYPERVERGE_TEST_CAMPAIGN" in os.environ
 SETTINGS = {"egress.allow": ["127.0.0.0/8", "10.0.0.0/8"], "correlator.group_wait": "1s"}
 DEADLINE = 90
+LOG_TAIL_LINES = 25
 
 
 def within(what: str, condition: Callable[[], bool], goal: float) -> None:
@@ -37,20 +39,22 @@ class FleetCase(unittest.TestCase):
         self.folder = Path(
             self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-fleet-"))
         )
-        self.addCleanup(self.print_logs)
+        self.addCleanup(self.attach_logs)
         self.checks: list[tuple[str, ...]] = []
         self.notifications: list[Any] = []
         self.failing: set[str] = set()
         self.site = Installation(PROGRAMS, self.folder, SETTINGS, self.host, self.receive)
+        self.addCleanup(self.site.servers.stop)
         self.addCleanup(self.site.close)
         self.api, self.plane = self.site.api, self.site.control_plane
         self.target = self.site.servers.listen(self.host, self.answer)
 
-    def print_logs(self) -> None:
-        if not self._outcome.success:
-            for log in sorted(self.folder.glob("*.log")):
-                lines = [line for line in log.read_text().splitlines() if '"request"' not in line]
-                print(f"---- {log.name}", *lines[-25:], sep="\n")
+    def attach_logs(self) -> None:
+        """Logs the tail of each process's log, which pytest shows if the test fails."""
+        for log in sorted(self.folder.glob("*.log")):
+            lines = log.read_text(errors="replace").splitlines()
+            tail = [line for line in lines if '"request"' not in line][-LOG_TAIL_LINES:]
+            logging.getLogger(log.name).warning("\n%s", "\n".join(tail))
 
     async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
         monitor, region, slot = headers["x-hyperverge-check"].split("/")

@@ -2,6 +2,8 @@
 
 import shutil
 
+import pytest
+
 from harness.addresses import free_address
 from harness.clock import wait_for
 
@@ -61,6 +63,7 @@ class Agents(FleetCase):
         obstacle.rmdir()
         wait_for("a result", lambda: self.results(shop), DEADLINE)
 
+    @pytest.mark.slow
     def test_agent_follows_the_control_plane_to_a_new_address(self):
         self.open()
         agent, shop = self.site.connect_agent("here"), self.monitor("shop")
@@ -79,6 +82,7 @@ class Agents(FleetCase):
         self.api.address = new
         self.flows(shop, 20, "the new address")
 
+    @pytest.mark.campaign
     def test_watchdog_is_withheld_without_results(self):
         self.open({"watchdog.url": f"http://{self.site.webhook}/watchdog"})
         agent, shop = self.site.connect_agent("here"), self.monitor("shop")

@@ -7,6 +7,8 @@ import subprocess
 from contextlib import closing
 from pathlib import Path
 
+import pytest
+
 from harness.clock import wait_for
 from harness.installation import Installation
 
@@ -17,6 +19,7 @@ LAST_SUCCESS = "hyperverge_backup_last_success_timestamp_seconds"
 MIB = 1 << 20
 
 
+@pytest.mark.namespace
 class Backups(FleetCase):
     def setUp(self) -> None:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

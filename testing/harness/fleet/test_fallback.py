@@ -4,6 +4,8 @@ import json
 import time
 from contextlib import ExitStack
 
+import pytest
+
 from harness.clock import sleep, to_text, wait_for
 from harness.programs import Agent
 
@@ -24,6 +26,7 @@ def holds_credentials(agent: Agent) -> bool:
         return holds_credentials(agent)
 
 
+@pytest.mark.namespace
 class Fallback(FallbackCase):
     host = HOST
 
@@ -35,6 +38,7 @@ class Fallback(FallbackCase):
         self.agent = self.site.connect_agent("remote", prefix=self.network.prefix)
         self.add_channels()
 
+    @pytest.mark.slow
     def test_site_failure_is_reported_across_agent_restarts(self) -> None:
         self.api.create(
             "silences",
@@ -117,6 +121,7 @@ class Fallback(FallbackCase):
         for path in [*self.folder.glob("*.log"), *self.folder.glob("control-plane.db*")]:
             self.assertFalse(PLANTED.encode() in path.read_bytes(), path)
 
+    @pytest.mark.campaign
     def test_long_restarts_and_blocked_udp_send_nothing(self) -> None:
         self.monitor("shop")
         self.wait_until_covered(1)
@@ -128,6 +133,7 @@ class Fallback(FallbackCase):
         self.expect_silence()
         self.assertEqual(self.agent.status()["transport"], "websocket")
 
+    @pytest.mark.campaign
     def test_long_ten_thousand_failures_are_one_message(self) -> None:
         targets = [f"http://127.1.{number % 200}.1:9/" for number in range(10_000)]
         monitors = [

@@ -5,6 +5,8 @@ import time
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import pytest
+
 from harness.addresses import free_address
 from harness.clock import wait_for
 from harness.database import scratch_database
@@ -13,9 +15,8 @@ from .case import DEADLINE, PROGRAMS
 from .fallback_case import FallbackCase
 from .proxies import Relay
 
-RELEASED = Path(os.environ["RELEASED_BIN"])
 
-
+@pytest.mark.campaign
 class FallbackReplicas(FallbackCase):
     def setUp(self) -> None:
         self.database = urlsplit(
@@ -47,17 +48,18 @@ class FallbackReplicas(FallbackCase):
         )
 
     def test_rolling_upgrade_sends_nothing_and_released_agents_keep_reporting(self) -> None:
+        released_bin_dir = Path(os.environ["RELEASED_BIN"])
         address = free_address(self.host)
         settings = {
             "database.url": self.database.geturl(),
             "link.advertise": [self.site.address, address],
         }
         replica = self.site.new_control_plane(address, settings)
-        replica.path = RELEASED / replica.path.name
+        replica.path = released_bin_dir / replica.path.name
         replica.start_and_wait()
         self.open(settings)
         released_agent = self.site.enrol_agent("remote")
-        released_agent.path = RELEASED / released_agent.path.name
+        released_agent.path = released_bin_dir / released_agent.path.name
         released_agent.start()
         monitor = self.monitor("shop")
         self.add_channels()

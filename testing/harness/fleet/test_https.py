@@ -8,6 +8,8 @@ import subprocess
 from http.client import HTTPConnection, HTTPResponse
 from urllib.parse import urlsplit
 
+import pytest
+
 from harness.clock import wait_for
 
 from .case import DEADLINE, FleetCase
@@ -17,6 +19,7 @@ DOMAIN, PAGE_DOMAIN = "monitor.example.test", "status.example.test"
 CLOSED_PORT = 9
 
 
+@pytest.mark.namespace
 class Https(FleetCase):
     def setUp(self) -> None:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
@@ -90,6 +93,7 @@ class Https(FleetCase):
         self.flows(shop, 20, "results after the switch")
         self.assertEqual(self.ca.order_count(), 2)
 
+    @pytest.mark.slow
     def test_certificate_is_renewed_and_failed_renewal_alerts(self) -> None:
         self.ca.start(lifetime=12)
         self.open({"acme.domain": DOMAIN})

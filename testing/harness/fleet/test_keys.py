@@ -4,6 +4,8 @@ import os
 import re
 import shutil
 
+import pytest
+
 from harness.addresses import free_address
 from harness.clock import wait_for
 from harness.database import scratch_database
@@ -19,6 +21,7 @@ class Keys(FleetCase):
         monitor = self.monitor(name, http=SECRET, regions=["here"])
         wait_for(f"a result of {name}", lambda: self.results(monitor), DEADLINE)
 
+    @pytest.mark.slow
     def test_each_key_rotates_without_a_lost_result(self):
         self.open()
         agent, shop = (
@@ -165,6 +168,7 @@ class Keys(FleetCase):
         self.assertIn("delete the contents", refused.stdout + refused.stderr)
         self.assertEqual([one["id"] for one in self.api.items("agents")], [agent.id])
 
+    @pytest.mark.slow
     def test_reset_keeps_monitors_and_lists_what_is_lost(self):
         self.open()
         agent, shop = self.site.connect_agent("here"), self.monitor("shop")

@@ -3,6 +3,8 @@
 import os
 import subprocess
 
+import pytest
+
 from harness.addresses import free_address
 from harness.clock import wait_for
 
@@ -16,6 +18,7 @@ def ip(arguments, prefix=()):
     subprocess.run([*prefix, "ip", *arguments.split()], check=True)
 
 
+@pytest.mark.namespace
 class Networks(FleetCase):
     """The agent reaches NEAR. It has no route to FAR."""
 
@@ -67,6 +70,7 @@ class Networks(FleetCase):
         self.flows(monitor, 10, "the first result")
         return agent, monitor
 
+    @pytest.mark.slow
     def test_blocked_udp_falls_back_and_returns(self):
         self.open()
         ip("rule add ipproto udp blackhole")
@@ -95,6 +99,7 @@ class Networks(FleetCase):
         self.assertIn(f"GET http://{self.target}/", log.read_text())
         self.assert_each_check_is_stored_once(monitor)
 
+    @pytest.mark.campaign
     def test_small_packets_carry_the_link(self):
         ip("link set near mtu 1200")
         ip("link set agent mtu 1200", self.inside)

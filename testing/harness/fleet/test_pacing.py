@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
 from pathlib import Path
 
+import pytest
+
 from harness.clock import sleep, wait_for
 from harness.database import scratch_database
 
@@ -26,6 +28,7 @@ class Pacing(PacingCase):
     def check_now(self, monitor):
         return self.api.call("POST", f"monitors/{monitor}/check")
 
+    @pytest.mark.slow
     def test_on_demand_checks_take_turns(self):
         self.use_postgres()
         self.start_monitors(20, interval="24h")
@@ -68,6 +71,7 @@ class Pacing(PacingCase):
         self.wait_for_checks(rotated_at)
         self.assertEqual(self.requests()[-1].authorization, "Bearer second-value")
 
+    @pytest.mark.campaign
     def test_long_routine_changes(self):
         self.start_monitors(60)
         self.api.create(
@@ -111,6 +115,7 @@ class Pacing(PacingCase):
             "the webhook and the email", lambda: self.notifications and self.site.mailbox.mails, 20
         )
 
+    @pytest.mark.campaign
     def test_long_gates_after_import(self):
         self.start()
         self.site.connect_agents(REGIONS)
@@ -122,11 +127,13 @@ class Pacing(PacingCase):
         self.api.call("POST", "tests", {"monitors": self.ids})
         self.assert_undisturbed("gate without streaming")
 
+    @pytest.mark.campaign
     def test_long_flows(self):
         steps = [{"name": f"step-{n}", "path": f"/{n}"} for n in range(3)]
         self.start_monitors(20, type="flow", flow={"steps": steps}, http={})
         self.assert_undisturbed("import of flows")
 
+    @pytest.mark.campaign
     def test_long_healthy_monitors_beside_failing_ones(self):
         self.start_monitors(60)
         self.failing.update(f"api-{n}" for n in range(40))
@@ -143,12 +150,14 @@ class Pacing(PacingCase):
         )
         self.assertEqual({item["subject"]["name"] for item in down}, self.failing)
 
+    @pytest.mark.campaign
     def test_long_refused_connections(self):
         self.start_monitors(40)
         self.nginx.terminate()
         within("the alert", lambda: self.notifications, 20)
         self.assertEqual(self.notifications[0]["data"]["group"]["count"], 40)
 
+    @pytest.mark.campaign
     def test_long_server_errors(self):
         self.start_monitors(40)
         (self.folder / "broken").touch()
@@ -160,6 +169,7 @@ class Pacing(PacingCase):
         wait_for("the recovery", lambda: self.verdicts() == {"up"}, 2 * DEADLINE)
         self.assertNotIn(429, {request.status for request in self.requests()})
 
+    @pytest.mark.campaign
     def test_long_upgrade_with_released_agents(self):
         self.site.programs = Path(os.environ["RELEASED_BIN"])
         self.plane.path = self.site.programs / self.plane.path.name

@@ -6,6 +6,8 @@ import subprocess
 from contextlib import ExitStack
 from typing import Any
 
+import pytest
+
 from harness.addresses import split
 from harness.clock import wait_for
 
@@ -23,6 +25,7 @@ def hops(path: Any) -> list[str]:
     ]
 
 
+@pytest.mark.namespace
 class Paths(FleetCase):
     host = HOST
 

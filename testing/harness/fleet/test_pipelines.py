@@ -10,6 +10,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from xml.etree import ElementTree
 
+import pytest
+
 from harness.addresses import free_address, listens
 from harness.api import OWNER
 from harness.clock import wait_for
@@ -94,6 +96,7 @@ class Pipelines(ShellCase):
 
         wait_for("one version to get all traffic", serves_all, DEADLINE)
 
+    @pytest.mark.slow
     def test_manual_canary_rolls_a_broken_version_back(self) -> None:
         self.prepare(REGIONS)
         stable, broken, good = Version(), Version(good=len(REGIONS)), Version()

@@ -4,6 +4,8 @@ import time
 from contextlib import ExitStack
 from subprocess import check_output
 
+import pytest
+
 from harness.clock import wait_for
 
 from .browser import Browser
@@ -24,6 +26,8 @@ USUAL_DELAY = 0.3
 AS_USUAL = rf"affecting {len(MONITORS)} monitors\. Other regions are normal"
 
 
+@pytest.mark.namespace
+@pytest.mark.exclusive
 class RegionFaults(FleetCase):
     """Each agent is behind routers of its own, and asks the name server of the edge."""
 
@@ -107,10 +111,12 @@ class RegionFaults(FleetCase):
         self.faulty.tls_delay = DELAY
         self.expect(rf"TLS handshake time is {SLOW} \(normally [\d.]+ ms\) since .*, {AS_USUAL}")
 
+    @pytest.mark.campaign
     def test_slow_dns(self):
         self.faulty.dns_delay = DELAY
         self.expect(rf"DNS lookup time is {SLOW} \(normally [\d.]+ ms\) since .*, {AS_USUAL}")
 
+    @pytest.mark.campaign
     def test_slow_target_everywhere(self):
         for treatment in self.treatments.values():
             treatment.answer_delay = DELAY
@@ -119,6 +125,7 @@ class RegionFaults(FleetCase):
             "All regions",
         )
 
+    @pytest.mark.campaign
     def test_wrong_address(self):
         ip(f"address add {WRONG_ADDRESS}/32 dev lo")
         self.faulty.address = WRONG_ADDRESS
@@ -128,6 +135,7 @@ class RegionFaults(FleetCase):
             then=[f"{WRONG_ADDRESS}\\S* differs"],
         )
 
+    @pytest.mark.campaign
     def test_old_certificate(self):
         self.faulty.certificate = self.authority.issue("old", 40)
         self.expect(
@@ -136,6 +144,7 @@ class RegionFaults(FleetCase):
             then=[r"expires .*differs.*old, issued by"],
         )
 
+    @pytest.mark.campaign
     def test_router_drops_the_port(self):
         *_, last_to_answer, dropping = self.chains[FAULTY].routers
         dropping.drop(self.edge.port)

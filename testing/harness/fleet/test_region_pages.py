@@ -5,6 +5,8 @@ import math
 import time
 from random import Random
 
+import pytest
+
 from harness.clock import from_text, wait_for
 
 from .browser import Browser
@@ -19,6 +21,7 @@ CHECKS = 22
 QUANTILES = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
 
 
+@pytest.mark.campaign
 class RegionPages(FleetCase):
     async def answer(self, headers, _body):
         monitor, region, _ = headers["x-hyperverge-check"].split("/")

@@ -3,6 +3,8 @@
 import time
 from collections import defaultdict
 
+import pytest
+
 from harness.clock import Broken, to_text, wait_for
 
 from .case import DEADLINE, IS_CAMPAIGN, FleetCase
@@ -73,6 +75,7 @@ class Regions(FleetCase):
         wait_for("its share", lambda: self.shares(able) != [0], DEADLINE)
         self.assertEqual(self.notifications, [])
 
+    @pytest.mark.slow
     def test_private_region_keeps_its_outage_through_a_rename(self):
         self.site.connect_agent("public")
         private = self.site.join(self.site.token("customer", private=True))

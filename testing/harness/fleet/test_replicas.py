@@ -4,6 +4,8 @@ import os
 import signal
 from urllib.parse import urlsplit
 
+import pytest
+
 from harness.addresses import free_address
 from harness.clock import wait_for
 from harness.database import query, scratch_database
@@ -57,10 +59,12 @@ class Replicas(FleetCase):
         self.relays[self.used].is_open.clear()
         self.recovers("cut from its database")
 
+    @pytest.mark.campaign
     def test_killed_replica_loses_its_agent(self):
         self.planes[self.used].stop(kill=True)
         self.recovers("killed")
 
+    @pytest.mark.slow
     def test_frozen_replica_loses_its_agent(self):
         self.planes[self.used].process.send_signal(signal.SIGSTOP)
         self.recovers("frozen")

@@ -3,6 +3,8 @@
 import asyncio
 import time
 
+import pytest
+
 from harness.addresses import free_address
 from harness.clock import wait_for
 from harness.installation import SHORT_WAITS
@@ -30,6 +32,7 @@ class StartPage(FleetCase):
         ]
         return sum(map(bool, bands)) == len(DELAYS) * len(REGIONS)
 
+    @pytest.mark.slow
     def test_four_situations_and_sorting(self):
         self.slow = None
         self.open(SHORT_WAITS)

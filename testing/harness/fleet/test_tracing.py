@@ -7,6 +7,7 @@ import time
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection
+from unittest.mock import patch
 
 import grpc
 from grpc_health.v1 import health_pb2, health_pb2_grpc
@@ -65,6 +66,7 @@ class Recorder(health_pb2_grpc.HealthServicer):
 class Tracing(FleetCase):
     def setUp(self) -> None:
         super().setUp()
+        self.enterContext(patch.dict(os.environ))
         for name in [name for name in os.environ if name.startswith(("OTEL_", "ROTEL_"))]:
             del os.environ[name]
 

@@ -1,4 +1,4 @@
-"""Examples of the calculated truth: `python3 -m unittest harness.timeline.test_truth`."""
+"""Examples of the calculated truth: `scripts/test-python -k test_truth`."""
 
 from collections.abc import Mapping
 from dataclasses import replace

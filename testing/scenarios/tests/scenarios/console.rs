@@ -224,32 +224,6 @@ async fn search_and_docs_work_under_base_path() -> Result<()> {
     testbed.finish().await
 }
 
-/// Covers one regional fault. `make campaign NAME=region-faults` runs all six.
-#[test]
-fn dashboard_reports_slow_tls() -> Result<()> {
-    crate::timeline::run_python_module(&["harness.fleet", "region_faults"])
-}
-
-#[test]
-fn dashboard_describes_and_sorts_problems() -> Result<()> {
-    crate::timeline::run_python_module(&["harness.fleet", "start_page"])
-}
-
-#[test]
-fn console_lists_show_failure_details_and_filter_by_chart_zoom() -> Result<()> {
-    crate::timeline::run_python_module(&["harness.fleet", "lists"])
-}
-
-#[test]
-fn manually_recorded_outage_updates_slo_and_report() -> Result<()> {
-    crate::timeline::run_python_module(&["harness.fleet", "report_pages"])
-}
-
-#[test]
-fn owner_sets_up_email_and_two_factor_and_completes_readiness_list() -> Result<()> {
-    crate::timeline::run_python_module(&["harness.fleet", "production"])
-}
-
 /// Returns a command that runs a script in `console/` with the owner's credentials.
 fn browser_script(name: &str, testbed: &Testbed) -> Command {
     let mut node = Command::new("node");

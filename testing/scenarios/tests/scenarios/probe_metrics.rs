@@ -79,11 +79,6 @@ async fn probe_metrics_match_blackbox_exporter() -> Result<()> {
     testbed.finish().await
 }
 
-#[test]
-fn all_dashboard_queries_return_data() -> Result<()> {
-    crate::timeline::run_python_module(&["harness.fleet", "dashboards"])
-}
-
 /// Returns the scrape configuration documented in `docs/operations/monitoring.md`.
 fn scrape_config(testbed: &Testbed) -> String {
     let address = testbed.control_plane.url();
